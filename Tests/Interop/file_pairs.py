@@ -50,7 +50,8 @@ def partition_files(is_cluster: bool) -> dict[str, tuple[str, ...]]:
 
 def shared_files(is_cluster: bool) -> list[str]:
     logs = {"meta": (*LOG_FILES, "lineage")} | ({} if is_cluster else {"groups": GROUP_FILES})
-    return ["lock", "reserve", "arrivals", "store.id", "cluster.id" if is_cluster else "deletions",
+    own = ["cluster.id"] if is_cluster else ["deletions", "topic.defaults"]
+    return ["lock", "reserve", "arrivals", "store.id", *own,
             "hardstate", f"wal/{FOLDER}", "wal/manifest", "wal/file",
             *(f"{folder}/{kind}" for folder, kinds in logs.items() for kind in kinds)]
 

@@ -296,6 +296,28 @@ def test_a_group_shows_epochs_and_assignments_during_a_rebalance(site, visit):
         console.open("groups").expect_row("Groups", "modern", "modern", "consumer", "Stable", "2")
 
 
+def test_a_shorter_retention_shows_what_it_deletes_and_asks(site, visit):
+    def retention():
+        settings = site.read("topics/shortened")["topic"]["settings"]
+        return next(row["value"] for row in settings if row["name"] == "retention.ms")
+
+    def shorten():
+        console.click("Change retention.ms")
+        console.fill({"Value": "1"})
+        console.click("Save")
+        expect(console.dialog).to_have_text([re.compile("Retention deletes up to 7 of 7 records")])
+
+    site.create("shortened", records=7)
+    console = visit("alice", "topics/shortened/settings")
+    shorten()
+    assert violations(console.page) == []
+    console.click("Cancel")
+    assert retention() == "-1"
+    shorten()
+    console.submit()
+    eventually(lambda: site.read("topics/shortened")["partitions"][0]["log_start_offset"] == 7)
+
+
 def test_change_a_group_setting(site, visit):
     name, path = "consumer.session.timeout.ms", f"{group_path(MARKUP)}/settings"
     viewer = visit("viewer", path)

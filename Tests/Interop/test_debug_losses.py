@@ -108,7 +108,7 @@ def used(server):
 
 @pytest.mark.parametrize("name, is_deleted", [
     ("groups", True), ("meta", True), ("hardstate", True), ("hardstate", False),
-    ("store.id", True), ("store.id", False), ("deletions", False)])
+    ("store.id", True), ("store.id", False), ("deletions", False), ("topic.defaults", False)])
 def test_a_lost_file_prevents_the_start_until_a_repair(make_server, name, is_deleted):
     server = make_server()
     topic = used(server)

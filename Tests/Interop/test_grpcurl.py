@@ -19,7 +19,8 @@ METHODS = {
     "cordwood.v1.LogService": {"Produce", "ProduceStream", "Consume", "ListOffsets"},
     "cordwood.v1.TopicService": {
         "CreateTopic", "ListTopics", "DescribeTopic", "ConfigureTopic", "DeleteTopic",
-        "DeleteRecords", "GetTopicDefaults", "ConfigureTopicDefaults"},
+        "DeleteRecords", "GetTopicDefaults", "ConfigureTopicDefaults", "PreviewTopicSettings",
+        "PreviewTopicDefaults"},
     "cordwood.v1.GroupService": {
         "ListGroups", "DescribeGroup", "ResetOffsets", "DeleteOffsets", "DeleteGroup",
         "GetGroupSettings", "ConfigureGroup", "Heartbeat", "CommitOffsets", "FetchOffsets"},

@@ -367,7 +367,7 @@ def test_the_configured_default_tiers_topics_and_its_removal_deletes_nothing(own
         server.start()
         wait_for_eviction_pass(server)
         topic.check()
-        assert topic.name in remote_status(server)["topics_not_uploaded"]
+        assert topic.name not in remote_status(server)["topics_not_uploaded"]
 
 
 def test_tiering_requires_a_bucket(binary, shared, tmp_path):

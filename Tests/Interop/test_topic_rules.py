@@ -128,11 +128,10 @@ def test_the_default_policy_compacts_the_topics_of_users(cluster):  # noqa: F811
             assert delivery_error(cluster.servers[number], "table") == INVALID_RECORD
         groups = other.command("topic", "config", "__cordwood_groups", "-o", "json")
         assert "compact" not in json.dumps(json.loads(groups))
-        question = refusal(first, "topic", "defaults", "--reset", "cleanup.policy")
-        assert "table" in question and "plain" not in question and "__cordwood" not in question
-        assert delivery_error(first, "table") == INVALID_RECORD
     finally:
         first.command("topic", "defaults", "--reset", "cleanup.policy", "--yes")
+    assert delivery_error(first, "table") == INVALID_RECORD
+    first.command("topic", "config", "table", "--reset", "cleanup.policy")
     eventually(lambda: delivery_error(first, "table") is None)
 
 

@@ -36,6 +36,13 @@ public enum TopicName {
     /// Whether a name is reserved for the server's own topics, which users may only read.
     public static func isInternal(_ name: String) -> Bool { name.hasPrefix(internalPrefix) }
 
+    /// Names for a message, of which it shows the first 50.
+    package static func list(_ names: [String]) -> String {
+        let shown = names.prefix(50)
+        return shown.joined(separator: ", ")
+            + (names.count > shown.count ? " and \(names.count - shown.count) more" : "")
+    }
+
     private static func isAllowed(_ byte: UInt8) -> Bool {
         switch byte {
         case 0x30...0x39, 0x41...0x5a, 0x61...0x7a, 0x2d, 0x2e, 0x5f: true

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ArgumentParser
-internal import ClusterCore
 internal import CordwoodClient
 
 /// `cordwood topic defaults`.
@@ -12,7 +11,11 @@ struct TopicDefaultsCommand: Verb {
         discussion: examples(
             "cordwood topic defaults",
             "cordwood topic defaults --set retention.ms=30d --set partitions=3",
-            "Changes also apply to existing topics that do not override the setting."))
+            """
+            Changes also apply to existing topics that do not override the setting. These keep \
+            their cleanup policy and their tiering if they could lose records otherwise. On a \
+            terminal, a shorter retention shows how many records it deletes, and asks.
+            """))
 
     @Option(
         help: ArgumentHelp(
@@ -25,9 +28,7 @@ struct TopicDefaultsCommand: Verb {
             "A default to reset to its built-in value; may be repeated.", valueName: "name"))
     var reset: [String] = []
 
-    @Flag(
-        name: [.short, .long],
-        help: "Change the cleanup policy of existing topics without confirmation.")
+    @Flag(name: [.short, .long], help: "Do not prompt for confirmation.")
     var yes = false
 
     @OptionGroup var output: OutputOptions
@@ -37,9 +38,9 @@ struct TopicDefaultsCommand: Verb {
         let defaults = try await connection.withClient(in: session) { client in
             if set.isEmpty, reset.isEmpty { return try await client.topicDefaults() }
             let values = TopicSettingText.values(set)
-            let name = TopicSettingDefinition.policyName
-            if !yes, let policy = values[name] ?? (reset.contains(name) ? "delete" : nil) {
-                try await confirm(policy, for: client.listTopics(), session)
+            if !yes {
+                try await SettingsQuestion(topic: nil, set: values, reset: reset)
+                    .ask(client, session)
             }
             return try await client.configureTopicDefaults(set: values, reset: reset)
         }
@@ -47,23 +48,12 @@ struct TopicDefaultsCommand: Verb {
             defaults.isRecorded ? "cluster" : "server"
         }
         try await session.output.write(listing.text(as: output.format))
-    }
-
-    /// Each policy removes records that the other one keeps.
-    private func confirm(_ policy: String, for topics: [Topic], _ session: Session) async throws {
-        let name = TopicSettingDefinition.policyName
-        let affected = topics.filter { topic in
-            !TopicName.isInternal(topic.name)
-                && !topic.settings.contains { $0.name == name && ($0.isSet || $0.value == policy) }
-        }.map(\.name)
-        guard !affected.isEmpty else { return }
-        let list = affected.prefix(10).joined(separator: ", ") + (affected.count > 10 ? ", …" : "")
-        let effect =
-            "This changes \(name) of \(HumanText.noun(affected.count, "topic")), which may then lose "
-            + "records: \(list)."
-        try await Confirmation.ask(
-            effect, name: name,
-            repeated: "\(effect) Set \(name) on those that must keep theirs, then add --yes.",
-            session)
+        let kept = Dictionary(grouping: defaults.kept) { "\($0.name)=\($0.value)" }
+        for (setting, topics) in kept.sorted(by: { $0.key < $1.key }) {
+            let names = topics.map { $0.topic.isEmpty ? "(hidden)" : $0.topic }
+            session.console.say("existing topics keep \(setting): \(HumanText.list(names))")
+        }
+        guard !kept.isEmpty else { return }
+        session.console.say("to change one of them: cordwood topic config TOPIC --reset NAME")
     }
 }

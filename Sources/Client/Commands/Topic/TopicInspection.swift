@@ -88,7 +88,8 @@ struct TopicConfigCommand: Verb {
         usage: "cordwood topic config TOPIC [--set name=value] [--reset name]",
         discussion: examples(
             "cordwood topic config orders",
-            "cordwood topic config orders --set retention.ms=7d --reset segment.bytes"))
+            "cordwood topic config orders --set retention.ms=7d --reset segment.bytes",
+            "On a terminal, a change that removes records sooner shows how many, and asks."))
 
     @Argument(help: "The topic.")
     var topic: String
@@ -104,14 +105,21 @@ struct TopicConfigCommand: Verb {
             "A setting to reset to its default; may be repeated.", valueName: "name"))
     var reset: [String] = []
 
+    @Flag(name: [.short, .long], help: "Do not prompt for confirmation.")
+    var yes = false
+
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ClientOptions
 
     func perform(in session: Session) async throws {
         let found = try await connection.withClient(in: session) { client in
             if set.isEmpty, reset.isEmpty { return try await client.describeTopic(topic).topic }
-            return try await client.configureTopic(
-                topic, set: TopicSettingText.values(set), reset: reset)
+            let values = TopicSettingText.values(set)
+            if !yes {
+                try await SettingsQuestion(topic: topic, set: values, reset: reset)
+                    .ask(client, session)
+            }
+            return try await client.configureTopic(topic, set: values, reset: reset)
         }
         try await session.output.write(Self.listing(of: found).text(as: output.format))
         if let warning = ReplicaWarning.text(for: TopicSettingText.values(set), of: topic) {

@@ -128,6 +128,9 @@ extension CordwoodClient {
 
     /// Changes a cluster's defaults of topic settings, with immediate effect on existing topics too.
     ///
+    /// These keep their cleanup policy and their tiering if they could lose records otherwise;
+    /// ``DefaultTopicSettings/keepingTopics`` names them.
+    ///
     /// - Parameters:
     ///   - set: Defaults and their new values.
     ///   - reset: Defaults to return to their built-in values.
@@ -143,7 +146,7 @@ extension CordwoodClient {
         let answer = try await servers.call { server, options in
             try await server.topics.configureTopicDefaults(request, options: options)
         }
-        return DefaultTopicSettings(answer.defaults)
+        return DefaultTopicSettings(answer.defaults, kept: answer.kept)
     }
 
     /// Deletes a topic and all its records.

@@ -155,6 +155,18 @@ package struct WholeLog: Sendable {
 
     // MARK: Objects
 
+    /// The segment objects with the retained records that are only in the archive, ascending.
+    func evictedObjects() throws(LogError) -> [Manifest.Row] {
+        guard snapshot.isArchived(logStartOffset) else { return [] }
+        let isEvicted = { (row: Manifest.Row) in
+            row.end.offset > logStartOffset && row.first.offset < end
+        }
+        var objects: [Manifest.Row] = []
+        let all = try inArchive { archive throws(BucketError) in try archive.manifest().rows }
+        for row in all where isEvicted(row) { objects += try rows(of: row).filter(isEvicted) }
+        return objects
+    }
+
     /// The object with an archived offset.
     private func row(of offset: Offset) throws(LogError) -> Manifest.Row {
         let row = try firstListedRow(from: offset) { _ in true }

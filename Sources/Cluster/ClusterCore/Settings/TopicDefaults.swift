@@ -27,16 +27,21 @@ public struct TopicDefaults: Sendable, Equatable {
     /// configuration, but does not apply its retention, compaction or tiering while there are other servers: they
     /// may be configured to keep more.
     public init(of cluster: ClusterState, configured: TopicDefaults) {
-        guard !cluster.topicDefaults.isEmpty else {
-            self = configured
-            guard cluster.servers.count > 1 else { return }
-            base.suspendRetention()
-            base.disableRemoteStorage()
-            if settings.cleanupPolicy != .delete { base.set(policy: .neither) }
+        guard cluster.topicDefaults.isEmpty else {
+            self = TopicDefaults(entries: cluster.topicDefaults)
             return
         }
+        self = configured
+        guard cluster.servers.count > 1 else { return }
+        base.suspendRetention()
+        base.disableRemoteStorage()
+        if settings.cleanupPolicy != .delete { base.set(policy: .neither) }
+    }
+
+    /// The defaults with these ``entries``, and built-in values for the others.
+    package init(entries: [TopicOverride]) {
         self.init()
-        var settings = cluster.topicDefaults
+        var settings = entries
         if let place = settings.firstIndex(where: { $0.name == Self.partitionsName }),
             let count = Self.partitionCount(settings[place].value)
         {

@@ -7,8 +7,12 @@ internal import Records
 /// Changes the topic defaults of a cluster.
 ///
 /// The event replaces all defaults, so only the controller proposes it, one change at a time and from
-/// its latest state: concurrent changes of different defaults are all kept.
+/// its latest state: concurrent changes of different defaults are all kept. The proposal is exclusive, so
+/// each topic either exists and keeps what ``ClusterCore/SettingsVerdict`` says, or is created afterwards.
 package final class DefaultsChanges {
+    /// The most topics that keep their values in one proposal, whose events must share a batch.
+    static let keepingMax = 500
+
     private let context: ControlContext
     private let proposals: Proposals
     private let metadata: MetadataLog
@@ -26,10 +30,39 @@ package final class DefaultsChanges {
 
     /// Changes defaults, for existing topics too; continues once the change is applied here.
     ///
-    /// - Parameter reset: Defaults to restore to their built-in values.
+    /// - Parameters:
+    ///   - reset: Defaults to restore to their built-in values.
+    ///   - completion: Gets the values that topics have kept.
     package func configure(
-        set changes: [TopicOverride], reset: [String], then completion: @escaping Completion<Void>
+        set changes: [TopicOverride], reset: [String],
+        then completion: @escaping Completion<[KeptSetting]>
     ) throws(Fault) {
+        let call = try checkedCall(set: changes, reset: reset)
+        guard !changes.isEmpty || !reset.isEmpty else { return completion(.success([])) }
+        let steps: [(@escaping Completion<Void>) -> Void] = [
+            checkServers, proposals.awaitLatestState,
+        ]
+        let ready = step(of: completion) { [self] () throws(Fault) in
+            try send(call, then: completion)
+        }
+        forEach(steps[...], then: ready) { $0($1) }
+    }
+
+    /// Says what a change of defaults would do to the topics.
+    package func plan(
+        set changes: [TopicOverride], reset: [String],
+        then completion: @escaping Completion<SettingsPlan>
+    ) throws(Fault) {
+        let call = try checkedCall(set: changes, reset: reset)
+        proposals.awaitLatestState(
+            then: step(of: completion) { [self] () throws(Fault) in
+                completion(.success(try checkedPlan(of: call)))
+            })
+    }
+
+    private func checkedCall(set changes: [TopicOverride], reset: [String]) throws(Fault)
+        -> DefaultsCall
+    {
         guard context.settings.layout.hasPeers else {
             throw Fault(
                 .invalidSetting, "a standalone server takes its topic defaults from its settings",
@@ -43,18 +76,48 @@ package final class DefaultsChanges {
         try TopicChecks(context).checkBucket(for: changes)
         // Validates names and values, which also bounds their size.
         _ = try entries(after: call)
-        guard !changes.isEmpty || !reset.isEmpty else { return completion(.success(())) }
-        let recorded = step(of: completion) { [metadata] (end: Offset) in
-            metadata.reach(end, within: Proposals.patience, then: completion)
-        }
+        return call
+    }
+
+    /// The plan of a call; throws if topics have to keep values, which the controller may not know.
+    private func checkedPlan(of call: DefaultsCall) throws(Fault) -> SettingsPlan {
+        let plan = try plan(for: entries(after: call))
+        guard let first = plan.kept.first, context.state.servers.count > 1,
+            gate.level < ClusterState.lastCopyLevel
+        else { return plan }
+        let names = plan.kept.filter { $0.setting == first.setting }.map(\.topic)
+        throw Fault(
+            .invalidSetting,
+            "below feature level \(ClusterState.lastCopyLevel), the default of "
+                + "\(first.setting.name) cannot change while topics could lose records by it: "
+                + TopicName.list(names),
+            hint: "Upgrade all servers, or first give each of these topics its own value: "
+                + "cordwood topic config TOPIC --set \([first.setting].text)")
+    }
+
+    private func checkServers(then completion: @escaping Completion<Void>) {
         review(
-            then: step(of: completion) { [self] review throws(Fault) in
+            then: step(of: completion) { review throws(Fault) in
                 try review.checkChange()
-                proposals.awaitController(
-                    then: step(of: completion) { [context] in
-                        context.call(context.view.controller ?? context.own, call, then: recorded)
-                    })
+                completion(.success(()))
             })
+    }
+
+    /// Has the controller make a change.
+    private func send(_ call: DefaultsCall, then completion: @escaping Completion<[KeptSetting]>)
+        throws(Fault)
+    {
+        _ = try checkedPlan(of: call)
+        let before = context.state
+        let applied = step(of: completion) { [context] () throws(Fault) in
+            let kept = try KeptSetting.all(
+                from: before, to: context.state, configured: context.settings.topicDefaults)
+            completion(.success(kept))
+        }
+        let recorded = step(of: completion) { [metadata] (end: Offset) in
+            metadata.reach(end, within: Proposals.patience, then: applied)
+        }
+        context.call(context.view.controller ?? context.own, call, then: recorded)
     }
 
     /// Records the defaults of an upgraded cluster, if all its servers are configured alike.
@@ -101,22 +164,38 @@ package final class DefaultsChanges {
             reset: call.reset)
     }
 
+    private func plan(for entries: [TopicOverride]) throws(Fault) -> SettingsPlan {
+        try SettingsPlan(
+            of: context.state.topics, from: context.topicDefaults,
+            to: TopicDefaults(entries: entries))
+    }
+
     /// As the controller, commits the entries that follow from the latest state; `nil` changes nothing.
+    ///
+    /// With many topics, earlier proposals have some of them keep their values.
     private func record(
         then completion: @escaping Completion<Offset>,
         _ decide: @escaping () throws(Fault) -> [TopicOverride]?
     ) {
+        var isLast = true
         // One attempt, in the term of the decision: no other controller can come in between.
-        proposals.offer { [self] _ throws(Fault) in
+        proposals.offer(isExclusive: true) { [self] _ throws(Fault) in
             guard metadata.isControlling else { throw Proposals.noController }
             guard let entries = try decide() else { return [] }
             try checkLevel(of: entries)
-            return [.topic(.setDefaults(entries))]
-        } then: { [metadata] result in
-            if case .success(let outcomes) = result, case .refused(let fault)? = outcomes.first {
-                return completion(.failure(fault))
+            let keeping = try plan(for: entries).keepingEvents
+            isLast = keeping.count <= Self.keepingMax
+            return isLast
+                ? keeping + [.topic(.setDefaults(entries))]
+                : Array(keeping.prefix(Self.keepingMax))
+        } then: { [self] result in
+            do throws(Fault) {
+                for case .refused(let fault) in try result.get() { throw fault }
+            } catch {
+                return completion(.failure(error))
             }
-            completion(result.map { _ in metadata.next })
+            guard isLast else { return record(then: completion, decide) }
+            completion(.success(metadata.next))
         }
     }
 }

@@ -62,6 +62,9 @@ package final class TopicChanges {
                 assigned: assignment?.map { ReplicaSet(voters: $0) })
             topic.place(partitions, from: 0)
             topic.mirror = mirror
+            _ = try SettingsVerdict(
+                from: TopicSettings(), to: context.topicDefaults.settings(of: topic).values,
+                by: .topic)
             return (
                 topic,
                 .create(id: id, name: name, partitions: partitions, settings: topic.overrides)
@@ -166,34 +169,67 @@ package final class TopicChanges {
         _ name: String, set changes: [TopicOverride], reset: [String], replacesAll: Bool = false,
         validateOnly: Bool = false, then completion: @escaping Completion<AppliedTopic>
     ) throws(Fault) {
-        // Servers of every release parse the plain form.
-        let changes = TopicSettingDefinition.normalized(changes)
-        try checks.checkLimits(of: changes)
-        try gate.check(changes)
-        try checks.checkBucket(for: changes)
-        propose(validateOnly: validateOnly, then: completion) { [self] _ throws(Fault) in
-            let named = changes.map(\.name) + reset
-            // A reassignment throttles whichever topics it moves.
-            let isThrottle =
-                !replacesAll && !named.isEmpty
-                && named.allSatisfy { $0.hasSuffix(".replication.throttled.replicas") }
-            var topic = try changeable(name, mayBeInternal: isThrottle)
-            if named.contains(ClusterState.Topic.replicasSetting) { topic.forgetVoterCounts() }
-            let others = (TopicSettings.names + (TopicSettings.facts + topic.overrides).map(\.name))
-                .filter { replacesAll && !Self.keptSettings.contains($0) }
-            let reset = Set(reset + others).sorted()
-            let before = context.topicDefaults.settings(of: topic).values
-            topic.overrides = try topic.overrides.changed(set: changes, reset: reset)
-            try context.topicDefaults.settings(of: topic).values.checkRemoteChange(from: before)
-            try checks.checkReplicas(of: topic, changes)
-            if changes.contains(where: { $0.name.hasSuffix(".compaction.lag.ms") }) {
-                try TopicChecks.checkLags(in: topic.overrides)
-            }
+        let changes = try checked(changes)
+        let isExclusive =
+            context.settings.layout.hasPeers
+            && (replacesAll
+                || (changes.map(\.name) + reset).contains(where: SettingsVerdict.dependsOnOthers))
+        propose(validateOnly: validateOnly, isExclusive: isExclusive, then: completion) {
+            [self] _ throws(Fault) in
+            let (topic, reset, _) = try judge(name, changes, reset, replacesAll: replacesAll)
             // Only the difference, and even if it looks void here: this server may not have applied a
             // change that another one has acknowledged.
             let isVoid = changes.isEmpty && reset.isEmpty
             return (topic, isVoid ? nil : .configure(id: topic.id, set: changes, reset: reset))
         }
+    }
+
+    /// Says what a change of a topic's settings would do, or fails as the change would.
+    package func plan(
+        _ name: String, set changes: [TopicOverride], reset: [String],
+        then completion: @escaping Completion<SettingsPlan>
+    ) throws(Fault) {
+        let changes = try checked(changes)
+        proposals.awaitLatestState(
+            then: step(of: completion) { [self] () throws(Fault) in
+                completion(.success(try judge(name, changes, reset, replacesAll: false).plan))
+            })
+    }
+
+    /// Checks values against this server, and returns their plain form, which every release parses.
+    private func checked(_ changes: [TopicOverride]) throws(Fault) -> [TopicOverride] {
+        let changes = TopicSettingDefinition.normalized(changes)
+        try checks.checkLimits(of: changes)
+        try gate.check(changes)
+        try checks.checkBucket(for: changes)
+        return changes
+    }
+
+    /// Checks a change against the state.
+    ///
+    /// - Returns: The changed topic, all names that are reset, and the consequences.
+    private func judge(
+        _ name: String, _ changes: [TopicOverride], _ reset: [String], replacesAll: Bool
+    ) throws(Fault) -> (topic: ClusterState.Topic, reset: [String], plan: SettingsPlan) {
+        let named = changes.map(\.name) + reset
+        // A reassignment throttles whichever topics it moves.
+        let isThrottle =
+            !replacesAll && !named.isEmpty
+            && named.allSatisfy { $0.hasSuffix(".replication.throttled.replicas") }
+        let before = try changeable(name, mayBeInternal: isThrottle)
+        var topic = before
+        if named.contains(ClusterState.Topic.replicasSetting) { topic.forgetVoterCounts() }
+        let others = (TopicSettings.names + (TopicSettings.facts + topic.overrides).map(\.name))
+            .filter { replacesAll && !Self.keptSettings.contains($0) }
+        let reset = Set(reset + others).sorted()
+        topic.overrides = try topic.overrides.changed(set: changes, reset: reset)
+        let plan = try SettingsPlan(
+            of: before, setting: changes, resetting: reset, under: context.topicDefaults)
+        try checks.checkReplicas(of: topic, changes)
+        if changes.contains(where: { $0.name.hasSuffix(".compaction.lag.ms") }) {
+            try TopicChecks.checkLags(in: topic.overrides)
+        }
+        return (topic, reset, plan)
     }
 
     /// Deletes a topic with its records.
@@ -294,11 +330,12 @@ package final class TopicChanges {
 
     /// Proposes the change of a topic, and continues with the topic as it is afterwards, or would be.
     private func propose(
-        validateOnly: Bool, then completion: @escaping Completion<AppliedTopic>,
+        validateOnly: Bool, isExclusive: Bool = false,
+        then completion: @escaping Completion<AppliedTopic>,
         _ decide: @escaping (ClusterState) throws(Fault) -> (ClusterState.Topic, TopicChange?)
     ) {
         var expected: ClusterState.Topic?
-        proposals.submit { [gate] state throws(Fault) in
+        proposals.submit(isExclusive: isExclusive) { [gate] state throws(Fault) in
             let (topic, change) = try decide(state)
             if !validateOnly { try gate.mark(for: topic.overrides) }
             expected = topic

@@ -110,6 +110,21 @@ struct TopicChecks {
         try Self.check(topic.overrides, voterCount: count)
     }
 
+    /// Whether the controller has to judge an event again: its proposer may have missed other changes.
+    static func needsReview(_ event: ClusterEvent) -> Bool {
+        guard case .topic(.configure(_, let set, let reset)) = event else { return false }
+        return (set.map(\.name) + reset).contains(where: SettingsVerdict.dependsOnOthers)
+    }
+
+    /// Throws if the present state does not permit an event's change of settings.
+    func review(_ event: ClusterEvent) throws(Fault) {
+        guard case .topic(.configure(let id, let set, let reset)) = event,
+            let topic = context.state.topic(id: id)
+        else { return }
+        _ = try SettingsPlan(
+            of: topic, setting: set, resetting: reset, under: context.topicDefaults)
+    }
+
     /// Throws if a topic would have to be compacted before it may be.
     static func checkLags(in overrides: [TopicOverride]) throws(Fault) {
         func value(of name: String) -> Int64? {

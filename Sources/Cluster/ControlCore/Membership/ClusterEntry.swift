@@ -13,14 +13,19 @@ package final class ClusterEntry {
     private let context: ControlContext
     private let proposals: Proposals
     private let gate: FeatureGate
+    private let defaults: ConfiguredDefaults
     /// This server's start with all its named listeners, once the cluster has recorded the start.
     private var joined: ServerStart?
     private var isRegistering = false
 
-    init(_ context: ControlContext, _ proposals: Proposals, _ gate: FeatureGate) {
+    init(
+        _ context: ControlContext, _ proposals: Proposals, _ gate: FeatureGate,
+        _ defaults: ConfiguredDefaults
+    ) {
         self.context = context
         self.proposals = proposals
         self.gate = gate
+        self.defaults = defaults
     }
 
     /// Founds the cluster if that was not done yet, and tells it of this server's start.
@@ -30,7 +35,7 @@ package final class ClusterEntry {
     package func join(_ start: ServerStart, then completion: @escaping Completion<Void>) {
         let steps: [(@escaping Completion<Void>) -> Void] = [
             { self.found(with: start, then: $0) }, { self.record(start, then: $0) }, rename,
-            initialize, registerListeners,
+            completeDefaults, initialize, registerListeners,
             // Clients may ask any server for replicas on this one.
             proposals.awaitEffect, createGroupLog,
         ]
@@ -145,6 +150,12 @@ package final class ClusterEntry {
                 ["name": known.name, "reason": fault.message])
             completion(.success(()))
         }
+    }
+
+    /// Has the topics of a former standalone server keep their values, if its defaults have changed.
+    private func completeDefaults(then completion: @escaping Completion<Void>) {
+        guard context.state.servers.count == 1 else { return completion(.success(())) }
+        defaults.complete(then: completion)
     }
 
     /// Gives a cluster of one server its feature level and topic defaults.

@@ -44,6 +44,9 @@ final class MetadataLog {
     /// Whether this server is the controller, and has applied the events of all earlier ones.
     var isControlling: Bool { leadership.map { next >= $0.end } ?? false }
 
+    /// Whether this server is the controller, and has applied all events that it has appended.
+    var isDrained: Bool { isControlling && appendCount == 0 }
+
     /// Whether changes are appended here.
     ///
     /// The only voter need not wait for its election: its replica queues them, or says why it cannot.

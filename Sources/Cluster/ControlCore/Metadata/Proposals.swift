@@ -15,7 +15,9 @@ internal import Replication
 ///                                                             └retry─┘ with the same request id
 /// ```
 ///
-/// A server decides one proposal at a time, so each sees the outcome of those before it.
+/// A server decides one proposal at a time, so each sees the outcome of those before it. The events of
+/// other servers may come in between, except that the controller decides an *exclusive* proposal when
+/// its state has all events of the log: its own events then follow directly.
 package final class Proposals {
     /// Returns the events for the present state, or throws why there are none.
     typealias Decision = (ClusterState) throws(Fault) -> [ClusterEvent]
@@ -26,6 +28,7 @@ package final class Proposals {
         var deadline: Int64
         /// Milliseconds for which it retries once it is decided.
         var patience: Int64
+        var isExclusive: Bool
         var completion: Completion<[ClusterOutcome]>
     }
 
@@ -39,12 +42,16 @@ package final class Proposals {
     private static let queueTime: Int64 = 20_000
     /// Milliseconds in which a controller with a full disk hands over, if it can.
     private static let handOverTime: Int64 = 3000
+    /// Milliseconds for which the controller waits until the events in its log are applied.
+    private static let drainTime: Int64 = 3000
     /// The first and the longest pause before a retry, unless the controller changes, in milliseconds.
     private static let pauses: ClosedRange<Int64> = 25...400
     /// The size of the events of one proposal up to which they share a batch, in bytes.
     private static let batchSizeMax = 1 << 20
     package static let noController: Fault = Fault(
         .notLeader, "the cluster currently has no controller")
+    private static let timedOut = Fault(
+        .deadlineExceeded, "the change timed out waiting for earlier changes")
 
     private let context: ControlContext
     private let metadata: MetadataLog
@@ -71,6 +78,7 @@ package final class Proposals {
     ///
     /// Fails with the first refusal, or with the reason why the outcome is unknown.
     package func submit(
+        isExclusive: Bool = false,
         _ decide: @escaping (ClusterState) throws(Fault) -> [ClusterEvent],
         then completion: @escaping Completion<[ClusterOutcome]>
     ) {
@@ -81,7 +89,7 @@ package final class Proposals {
         enqueue(
             Proposal(
                 decide: decide, deadline: context.now.milliseconds + Self.patience,
-                patience: Self.patience, completion: checked))
+                patience: Self.patience, isExclusive: isExclusive, completion: checked))
     }
 
     /// Waits for a controller outside the queue, where each proposal would hold up the others as long.
@@ -91,14 +99,15 @@ package final class Proposals {
             then: step(of: proposal.completion) { self.queue.append(proposal) })
     }
 
-    /// Like ``submit(_:then:)``, with one attempt and no wait for a controller; a refusal is no error.
+    /// Like ``submit(isExclusive:_:then:)``, with one attempt and no wait for a controller; a refusal is no error.
     func offer(
-        _ decide: @escaping Decision, then completion: @escaping Completion<[ClusterOutcome]>
+        isExclusive: Bool = false, _ decide: @escaping Decision,
+        then completion: @escaping Completion<[ClusterOutcome]>
     ) {
         enqueue(
             Proposal(
                 decide: decide, deadline: context.now.milliseconds, patience: 0,
-                completion: completion))
+                isExclusive: isExclusive, completion: completion))
     }
 
     func awaitController(
@@ -113,13 +122,15 @@ package final class Proposals {
 
     /// Decides the next proposal, if none is under way; returns whether there was one.
     func beginNext() -> Bool {
-        guard !isBusy, let proposal = queue.popFirst() else { return false }
-        guard context.now.milliseconds <= proposal.deadline + Self.queueTime else {
-            let fault = Fault(
-                .deadlineExceeded, "the change timed out waiting for earlier changes")
-            proposal.completion(.failure(fault))
+        guard !isBusy, let proposal = queue.first else { return false }
+        let mustWait = proposal.isExclusive && hasUnappliedEvents
+        let limit = proposal.deadline + (mustWait ? Self.drainTime : Self.queueTime)
+        guard context.now.milliseconds <= limit else {
+            queue.removeFirst().completion(.failure(Self.timedOut))
             return true
         }
+        guard !mustWait else { return false }
+        queue.removeFirst()
         // The controller may have been lost while the proposal was queued.
         guard hasController || metadata.refusal != nil else {
             enqueue(proposal)
@@ -136,6 +147,11 @@ package final class Proposals {
             finish(.failure(error))
         }
         return true
+    }
+
+    /// Whether an event that is appended here now may follow others that the state lacks.
+    private var hasUnappliedEvents: Bool {
+        metadata.appendsHere && metadata.refusal == nil && !metadata.isDrained
     }
 
     /// Drops the queued proposals.
@@ -253,7 +269,14 @@ package final class Proposals {
         _ changes: [Change],
         then completion: @escaping Completion<(outcomes: [ClusterOutcome], end: Offset)>
     ) throws(Fault) {
-        for change in changes { try Admission.checkTakeover(change.event, in: context) }
+        for change in changes {
+            try Admission.checkTakeover(change.event, in: context)
+            // A repeated request gets its first outcome.
+            guard TopicChecks.needsReview(change.event),
+                context.state.outcome(of: change.request) == nil
+            else { continue }
+            try TopicChecks(context).review(change.event)
+        }
         // Servers that were given up are removed before anything else changes.
         let partings = context.state.partings(from: peers.lost)
         metadata.append(
@@ -285,6 +308,11 @@ package final class Proposals {
         }
     }
 
+    /// Like ``catchUp(then:)``, after waiting for a controller.
+    func awaitLatestState(then completion: @escaping Completion<Void>) {
+        awaitController(then: step(of: completion) { self.catchUp(then: completion) })
+    }
+
     /// Continues once the changes until now act on the replicas here, and on those of the other
     /// servers; waits a second at most for these.
     ///
@@ -303,15 +331,14 @@ package final class Proposals {
     // MARK: Calls of other servers
 
     func register(in handlers: inout PeerHandlers) {
-        handlers.add(ChangeCall.self) { [self] call, caller, completion throws(Fault) in
-            // Only the controller commits changes for others, so no two servers wait for each other.
-            // It has applied the start that the caller's data may lack.
-            guard metadata.isControlling || metadata.refusal != nil && metadata.appendsHere else {
-                throw Fault(.notLeader, "server \(context.own) is not the controller")
+        handlers.add(ChangeCall.self) { [self] call, caller, completion in
+            let commit = step(of: completion) { [self] () throws(Fault) in
+                try append(call, of: caller, then: completion)
             }
-            if let fault = metadata.refusal ?? caller.dismissal() { throw fault }
-            try append([(call.event, call.request)]) { result in
-                completion(result.map { ChangeCall.Response(end: $0.end, outcome: $0.outcomes[0]) })
+            context.wait(atMost: Self.drainTime) {
+                self.mayAppend(forwarded: call.event)
+            } then: {
+                commit($0 ? .success(()) : .failure(Self.timedOut))
             }
         }
         handlers.add(CommittedCall.self) { [context] _, _, completion in
@@ -330,6 +357,29 @@ package final class Proposals {
                 then: step(of: completion) {
                     context.ask(.flush) { completion($0.map { _ in NoContent() }) }
                 })
+        }
+    }
+
+    /// Whether an event of another server neither delays an exclusive proposal, nor would be reviewed
+    /// on an outdated state.
+    private func mayAppend(forwarded event: ClusterEvent) -> Bool {
+        let isExclusiveNext = !isBusy && queue.first?.isExclusive == true
+        guard !isExclusiveNext || !metadata.isControlling else { return false }
+        return !hasUnappliedEvents || !TopicChecks.needsReview(event)
+    }
+
+    private func append(
+        _ call: ChangeCall, of caller: PeerCaller,
+        then completion: @escaping Completion<ChangeCall.Response>
+    ) throws(Fault) {
+        // Only the controller commits changes for others, so no two servers wait for each other.
+        // It has applied the start that the caller's data may lack.
+        guard metadata.isControlling || metadata.refusal != nil && metadata.appendsHere else {
+            throw Fault(.notLeader, "server \(context.own) is not the controller")
+        }
+        if let fault = metadata.refusal ?? caller.dismissal() { throw fault }
+        try append([(call.event, call.request)]) { result in
+            completion(result.map { ChangeCall.Response(end: $0.end, outcome: $0.outcomes[0]) })
         }
     }
 }

@@ -29,6 +29,8 @@ final class ControlContext {
     var failure: Fault?
     /// The term of the last event at the start; the view knows no term before the first election.
     var termAtStart = Term.zero
+    /// The defaults that act in place of the configured ones, until the topics have kept their values.
+    var heldDefaults: TopicDefaults?
     lazy var deletedTerms = DeletedTerms(in: directory, isStandalone: !settings.layout.hasPeers)
 
     private var waits: [Wait] = []
@@ -53,7 +55,7 @@ final class ControlContext {
 
     /// The topic defaults that act on this server.
     var topicDefaults: TopicDefaults {
-        TopicDefaults(of: state, configured: settings.topicDefaults)
+        TopicDefaults(of: state, configured: heldDefaults ?? settings.topicDefaults)
     }
 
     /// The id of the cluster, or the id that a standalone server's cluster would get.

@@ -50,6 +50,7 @@ package final class ControlNode {
     private let metadata: MetadataLog
     private let peers: PeerDirectory
     private let gate: FeatureGate
+    private let configuredDefaults: ConfiguredDefaults
     private let reconciler: ReplicaReconciler
     private let controller: Controller
     private let retention: RetentionGate
@@ -89,6 +90,7 @@ package final class ControlNode {
         reconciler = ReplicaReconciler(context)
         topics = TopicChanges(context, proposals, gate)
         defaults = DefaultsChanges(context, proposals, metadata, gate)
+        configuredDefaults = ConfiguredDefaults(context, proposals, metadata, gate)
         servers = ServerChanges(context, proposals)
         moves = PartitionMoves(context, servers, gate)
         throttles = ThrottleChanges(context, proposals, gate)
@@ -98,7 +100,7 @@ package final class ControlNode {
         stopping = StopGate(context)
         leaders = LeaderChanges(context, stopping)
         controller = Controller(context, proposals, metadata, peers, defaults)
-        entry = ClusterEntry(context, proposals, gate)
+        entry = ClusterEntry(context, proposals, gate, configuredDefaults)
         bucket = BucketWatch(context, proposals, metadata, gate)
         rounds = PointRounds(context, proposals, metadata, bucket)
         let checks = ArchiveChecks(context, proposals, gate)
@@ -143,6 +145,7 @@ package final class ControlNode {
         try peers.checkIdentity()
         gate.follow()
         peers.connect()
+        try configuredDefaults.start()
         try reconciler.start()
         throttles.follow()
     }
@@ -301,6 +304,7 @@ package final class ControlNode {
         relay.keepUp()
         controller.keepUp()
         entry.keepUp()
+        configuredDefaults.keepUp()
         bucket.keepUp()
         rounds.keepUp()
         audit.keepUp()

@@ -40,6 +40,7 @@ package enum PeerCallKind: UInt16, CaseIterable, Sendable {
     case endImports = 33
     case archiveStates = 34
     case bucketUse = 36
+    case forecast = 38
 }
 
 /// The request or the response of a call between servers.

@@ -290,10 +290,11 @@ final class PointRounds {
                 { [point] bucket throws(BucketError) in try point.write(to: bucket) }, then: written
             )
         }
-        commit(in: term, then: announced) { state in
+        commit(in: term, then: announced) { [context] state in
             let topics = Set(state.topics.map(\.id))
             point.partitions.removeAll { !topics.contains($0.log.topic) }
-            (point.state, point.name.number) = (state, state.remote.lastNumber + 1)
+            point.state = state.recording(context.topicDefaults)
+            point.name.number = state.remote.lastNumber + 1
             return .announce(number: point.name.number)
         }
     }

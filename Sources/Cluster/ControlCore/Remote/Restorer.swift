@@ -63,7 +63,7 @@ final class Restorer {
                 return build(
                     own[...], of: restoration, attempt, from: source, until: deadline, then: finish)
             }
-            let state = restoration.importsState ? source.point.state : nil
+            let state = restoration.importsState ? source.importedState(context) : nil
             proposals.submit(
                 { _ in [ClusterEvent(.finish(attempt: attempt, imported: state))] },
                 then: finishing(finish))

@@ -19,7 +19,7 @@ extension StoreCheck {
 
     private func isRepairable(_ name: String) -> Bool {
         switch name {
-        case DeletionCount.fileName, DataDirectory.groupsName: true
+        case DeletionCount.fileName, DefaultsFile.fileName, DataDirectory.groupsName: true
         case StoreMark.fileName, HardStateJournal.name: isAlone
         default: false
         }
@@ -41,6 +41,8 @@ extension StoreCheck {
                     try LineFile(name, in: path, on: files).write(mark.lines)
                 } else if name == DeletionCount.fileName {
                     try LineFile(name, in: path, on: files).write(restoredDeletions.lines)
+                } else if name == DefaultsFile.fileName {
+                    try LineFile(name, in: path, on: files).write(DefaultsFile(nil).lines)
                 } else {
                     let life = mark?.id.life(assignment: 1) ?? recordedLife ?? 0
                     try HardStateJournal.create(in: path, on: files, with: restoredRecords(life))

@@ -80,6 +80,7 @@ package final class StoreCheck {
         if place == nil { _ = try read(DataDirectory.promiseName, as: DataDirectory.promise) }
         _ = try read(DataDirectory.lostName, as: DataDirectory.lostServers)
         _ = try read(DeletionCount.fileName) { DeletionCount(lines: $0) }
+        _ = try read(DefaultsFile.fileName) { DefaultsFile(lines: $0) }
         // A start that has come far enough to vote has added itself to the lineage.
         let mayHaveVoted = membership.map { $0.lineage != StartLineage() } ?? false
         let journal = try Self.readJournal(in: path, on: files, isExpected: hasLogs || mayHaveVoted)

@@ -105,7 +105,9 @@ package struct UnusedStore {
             }
             try files.syncDirectory(directory.metadata)
             for name in try files.list(directory.path)
-            where name.hasPrefix(HardStateJournal.name) || name == DataDirectory.arrivalsName {
+            where name.hasPrefix(HardStateJournal.name)
+                || [DataDirectory.arrivalsName, DefaultsFile.fileName].contains(name)
+            {
                 try files.remove(directory.path + "/" + name)
             }
             try directory.wal.remove()

@@ -74,6 +74,19 @@ public enum Cordwood_V1_TopicService: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "PreviewTopicSettings" metadata.
+        public enum PreviewTopicSettings: Sendable {
+            /// Request type for "PreviewTopicSettings".
+            public typealias Input = Cordwood_V1_PreviewTopicSettingsRequest
+            /// Response type for "PreviewTopicSettings".
+            public typealias Output = Cordwood_V1_PreviewTopicSettingsResponse
+            /// Descriptor for "PreviewTopicSettings".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.TopicService"),
+                method: "PreviewTopicSettings",
+                type: .unary
+            )
+        }
         /// Namespace for "DeleteTopic" metadata.
         public enum DeleteTopic: Sendable {
             /// Request type for "DeleteTopic".
@@ -126,16 +139,31 @@ public enum Cordwood_V1_TopicService: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "PreviewTopicDefaults" metadata.
+        public enum PreviewTopicDefaults: Sendable {
+            /// Request type for "PreviewTopicDefaults".
+            public typealias Input = Cordwood_V1_PreviewTopicDefaultsRequest
+            /// Response type for "PreviewTopicDefaults".
+            public typealias Output = Cordwood_V1_PreviewTopicDefaultsResponse
+            /// Descriptor for "PreviewTopicDefaults".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.TopicService"),
+                method: "PreviewTopicDefaults",
+                type: .unary
+            )
+        }
         /// Descriptors for all methods in the "cordwood.v1.TopicService" service.
         public static let descriptors: [GRPCCore.MethodDescriptor] = [
             CreateTopic.descriptor,
             ListTopics.descriptor,
             DescribeTopic.descriptor,
             ConfigureTopic.descriptor,
+            PreviewTopicSettings.descriptor,
             DeleteTopic.descriptor,
             DeleteRecords.descriptor,
             GetTopicDefaults.descriptor,
-            ConfigureTopicDefaults.descriptor
+            ConfigureTopicDefaults.descriptor,
+            PreviewTopicDefaults.descriptor
         ]
     }
 }
@@ -238,6 +266,24 @@ extension Cordwood_V1_TopicService {
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ConfigureTopicResponse>
 
+        /// Handle the "PreviewTopicSettings" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what `ConfigureTopic` would delete, and changes nothing. Needs the same right.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_PreviewTopicSettingsRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_PreviewTopicSettingsResponse` messages.
+        func previewTopicSettings(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_PreviewTopicSettingsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_PreviewTopicSettingsResponse>
+
         /// Handle the "DeleteTopic" method.
         ///
         /// > Source IDL Documentation:
@@ -297,7 +343,8 @@ extension Cordwood_V1_TopicService {
         /// > Source IDL Documentation:
         /// >
         /// > Changes the defaults of topic settings in a cluster. They take effect immediately, for existing
-        /// > topics too. A standalone server follows its own configuration and rejects the request.
+        /// > topics too. These keep their `cleanup.policy` if the new one removes records in another way, and
+        /// > stay tiered. A standalone server follows its own configuration and rejects the request.
         ///
         /// - Parameters:
         ///   - request: A streaming request of `Cordwood_V1_ConfigureTopicDefaultsRequest` messages.
@@ -310,6 +357,24 @@ extension Cordwood_V1_TopicService {
             request: GRPCCore.StreamingServerRequest<Cordwood_V1_ConfigureTopicDefaultsRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ConfigureTopicDefaultsResponse>
+
+        /// Handle the "PreviewTopicDefaults" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what `ConfigureTopicDefaults` would delete, and changes nothing. Needs the same right.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_PreviewTopicDefaultsRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_PreviewTopicDefaultsResponse` messages.
+        func previewTopicDefaults(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_PreviewTopicDefaultsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_PreviewTopicDefaultsResponse>
     }
 
     /// Service protocol for the "cordwood.v1.TopicService" service.
@@ -396,6 +461,24 @@ extension Cordwood_V1_TopicService {
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ConfigureTopicResponse>
 
+        /// Handle the "PreviewTopicSettings" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what `ConfigureTopic` would delete, and changes nothing. Needs the same right.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_PreviewTopicSettingsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_PreviewTopicSettingsResponse` message.
+        func previewTopicSettings(
+            request: GRPCCore.ServerRequest<Cordwood_V1_PreviewTopicSettingsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_PreviewTopicSettingsResponse>
+
         /// Handle the "DeleteTopic" method.
         ///
         /// > Source IDL Documentation:
@@ -455,7 +538,8 @@ extension Cordwood_V1_TopicService {
         /// > Source IDL Documentation:
         /// >
         /// > Changes the defaults of topic settings in a cluster. They take effect immediately, for existing
-        /// > topics too. A standalone server follows its own configuration and rejects the request.
+        /// > topics too. These keep their `cleanup.policy` if the new one removes records in another way, and
+        /// > stay tiered. A standalone server follows its own configuration and rejects the request.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Cordwood_V1_ConfigureTopicDefaultsRequest` message.
@@ -468,6 +552,24 @@ extension Cordwood_V1_TopicService {
             request: GRPCCore.ServerRequest<Cordwood_V1_ConfigureTopicDefaultsRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ConfigureTopicDefaultsResponse>
+
+        /// Handle the "PreviewTopicDefaults" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what `ConfigureTopicDefaults` would delete, and changes nothing. Needs the same right.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_PreviewTopicDefaultsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_PreviewTopicDefaultsResponse` message.
+        func previewTopicDefaults(
+            request: GRPCCore.ServerRequest<Cordwood_V1_PreviewTopicDefaultsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_PreviewTopicDefaultsResponse>
     }
 
     /// Simple service protocol for the "cordwood.v1.TopicService" service.
@@ -552,6 +654,24 @@ extension Cordwood_V1_TopicService {
             context: GRPCCore.ServerContext
         ) async throws -> Cordwood_V1_ConfigureTopicResponse
 
+        /// Handle the "PreviewTopicSettings" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what `ConfigureTopic` would delete, and changes nothing. Needs the same right.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_PreviewTopicSettingsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_PreviewTopicSettingsResponse` to respond with.
+        func previewTopicSettings(
+            request: Cordwood_V1_PreviewTopicSettingsRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_PreviewTopicSettingsResponse
+
         /// Handle the "DeleteTopic" method.
         ///
         /// > Source IDL Documentation:
@@ -611,7 +731,8 @@ extension Cordwood_V1_TopicService {
         /// > Source IDL Documentation:
         /// >
         /// > Changes the defaults of topic settings in a cluster. They take effect immediately, for existing
-        /// > topics too. A standalone server follows its own configuration and rejects the request.
+        /// > topics too. These keep their `cleanup.policy` if the new one removes records in another way, and
+        /// > stay tiered. A standalone server follows its own configuration and rejects the request.
         ///
         /// - Parameters:
         ///   - request: A `Cordwood_V1_ConfigureTopicDefaultsRequest` message.
@@ -624,6 +745,24 @@ extension Cordwood_V1_TopicService {
             request: Cordwood_V1_ConfigureTopicDefaultsRequest,
             context: GRPCCore.ServerContext
         ) async throws -> Cordwood_V1_ConfigureTopicDefaultsResponse
+
+        /// Handle the "PreviewTopicDefaults" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what `ConfigureTopicDefaults` would delete, and changes nothing. Needs the same right.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_PreviewTopicDefaultsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_PreviewTopicDefaultsResponse` to respond with.
+        func previewTopicDefaults(
+            request: Cordwood_V1_PreviewTopicDefaultsRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_PreviewTopicDefaultsResponse
     }
 }
 
@@ -676,6 +815,17 @@ extension Cordwood_V1_TopicService.StreamingServiceProtocol {
             }
         )
         router.registerHandler(
+            forMethod: Cordwood_V1_TopicService.Method.PreviewTopicSettings.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_PreviewTopicSettingsRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_PreviewTopicSettingsResponse>(),
+            handler: { request, context in
+                try await self.previewTopicSettings(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
             forMethod: Cordwood_V1_TopicService.Method.DeleteTopic.descriptor,
             deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_DeleteTopicRequest>(),
             serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_DeleteTopicResponse>(),
@@ -714,6 +864,17 @@ extension Cordwood_V1_TopicService.StreamingServiceProtocol {
             serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ConfigureTopicDefaultsResponse>(),
             handler: { request, context in
                 try await self.configureTopicDefaults(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
+            forMethod: Cordwood_V1_TopicService.Method.PreviewTopicDefaults.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_PreviewTopicDefaultsRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_PreviewTopicDefaultsResponse>(),
+            handler: { request, context in
+                try await self.previewTopicDefaults(
                     request: request,
                     context: context
                 )
@@ -769,6 +930,17 @@ extension Cordwood_V1_TopicService.ServiceProtocol {
         return GRPCCore.StreamingServerResponse(single: response)
     }
 
+    public func previewTopicSettings(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_PreviewTopicSettingsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_PreviewTopicSettingsResponse> {
+        let response = try await self.previewTopicSettings(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
     public func deleteTopic(
         request: GRPCCore.StreamingServerRequest<Cordwood_V1_DeleteTopicRequest>,
         context: GRPCCore.ServerContext
@@ -807,6 +979,17 @@ extension Cordwood_V1_TopicService.ServiceProtocol {
         context: GRPCCore.ServerContext
     ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ConfigureTopicDefaultsResponse> {
         let response = try await self.configureTopicDefaults(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func previewTopicDefaults(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_PreviewTopicDefaultsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_PreviewTopicDefaultsResponse> {
+        let response = try await self.previewTopicDefaults(
             request: GRPCCore.ServerRequest(stream: request),
             context: context
         )
@@ -869,6 +1052,19 @@ extension Cordwood_V1_TopicService.SimpleServiceProtocol {
         )
     }
 
+    public func previewTopicSettings(
+        request: GRPCCore.ServerRequest<Cordwood_V1_PreviewTopicSettingsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_PreviewTopicSettingsResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_PreviewTopicSettingsResponse>(
+            message: try await self.previewTopicSettings(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
     public func deleteTopic(
         request: GRPCCore.ServerRequest<Cordwood_V1_DeleteTopicRequest>,
         context: GRPCCore.ServerContext
@@ -914,6 +1110,19 @@ extension Cordwood_V1_TopicService.SimpleServiceProtocol {
     ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ConfigureTopicDefaultsResponse> {
         return GRPCCore.ServerResponse<Cordwood_V1_ConfigureTopicDefaultsResponse>(
             message: try await self.configureTopicDefaults(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func previewTopicDefaults(
+        request: GRPCCore.ServerRequest<Cordwood_V1_PreviewTopicDefaultsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_PreviewTopicDefaultsResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_PreviewTopicDefaultsResponse>(
+            message: try await self.previewTopicDefaults(
                 request: request.message,
                 context: context
             ),
@@ -1027,6 +1236,29 @@ extension Cordwood_V1_TopicService {
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ConfigureTopicResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
 
+        /// Call the "PreviewTopicSettings" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what `ConfigureTopic` would delete, and changes nothing. Needs the same right.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_PreviewTopicSettingsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_PreviewTopicSettingsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_PreviewTopicSettingsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func previewTopicSettings<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_PreviewTopicSettingsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_PreviewTopicSettingsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_PreviewTopicSettingsResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PreviewTopicSettingsResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
         /// Call the "DeleteTopic" method.
         ///
         /// > Source IDL Documentation:
@@ -1101,7 +1333,8 @@ extension Cordwood_V1_TopicService {
         /// > Source IDL Documentation:
         /// >
         /// > Changes the defaults of topic settings in a cluster. They take effect immediately, for existing
-        /// > topics too. A standalone server follows its own configuration and rejects the request.
+        /// > topics too. These keep their `cleanup.policy` if the new one removes records in another way, and
+        /// > stay tiered. A standalone server follows its own configuration and rejects the request.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Cordwood_V1_ConfigureTopicDefaultsRequest` message.
@@ -1118,6 +1351,29 @@ extension Cordwood_V1_TopicService {
             deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ConfigureTopicDefaultsResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ConfigureTopicDefaultsResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "PreviewTopicDefaults" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what `ConfigureTopicDefaults` would delete, and changes nothing. Needs the same right.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_PreviewTopicDefaultsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_PreviewTopicDefaultsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_PreviewTopicDefaultsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func previewTopicDefaults<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_PreviewTopicDefaultsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_PreviewTopicDefaultsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_PreviewTopicDefaultsResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PreviewTopicDefaultsResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
     }
 
@@ -1277,6 +1533,40 @@ extension Cordwood_V1_TopicService {
             )
         }
 
+        /// Call the "PreviewTopicSettings" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what `ConfigureTopic` would delete, and changes nothing. Needs the same right.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_PreviewTopicSettingsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_PreviewTopicSettingsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_PreviewTopicSettingsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func previewTopicSettings<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_PreviewTopicSettingsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_PreviewTopicSettingsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_PreviewTopicSettingsResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PreviewTopicSettingsResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_TopicService.Method.PreviewTopicSettings.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
         /// Call the "DeleteTopic" method.
         ///
         /// > Source IDL Documentation:
@@ -1384,7 +1674,8 @@ extension Cordwood_V1_TopicService {
         /// > Source IDL Documentation:
         /// >
         /// > Changes the defaults of topic settings in a cluster. They take effect immediately, for existing
-        /// > topics too. A standalone server follows its own configuration and rejects the request.
+        /// > topics too. These keep their `cleanup.policy` if the new one removes records in another way, and
+        /// > stay tiered. A standalone server follows its own configuration and rejects the request.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Cordwood_V1_ConfigureTopicDefaultsRequest` message.
@@ -1407,6 +1698,40 @@ extension Cordwood_V1_TopicService {
             try await self.client.unary(
                 request: request,
                 descriptor: Cordwood_V1_TopicService.Method.ConfigureTopicDefaults.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "PreviewTopicDefaults" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what `ConfigureTopicDefaults` would delete, and changes nothing. Needs the same right.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_PreviewTopicDefaultsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_PreviewTopicDefaultsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_PreviewTopicDefaultsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func previewTopicDefaults<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_PreviewTopicDefaultsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_PreviewTopicDefaultsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_PreviewTopicDefaultsResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PreviewTopicDefaultsResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_TopicService.Method.PreviewTopicDefaults.descriptor,
                 serializer: serializer,
                 deserializer: deserializer,
                 options: options,
@@ -1535,6 +1860,35 @@ extension Cordwood_V1_TopicService.ClientProtocol {
         )
     }
 
+    /// Call the "PreviewTopicSettings" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Says what `ConfigureTopic` would delete, and changes nothing. Needs the same right.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_PreviewTopicSettingsRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func previewTopicSettings<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_PreviewTopicSettingsRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PreviewTopicSettingsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.previewTopicSettings(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_PreviewTopicSettingsRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_PreviewTopicSettingsResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
     /// Call the "DeleteTopic" method.
     ///
     /// > Source IDL Documentation:
@@ -1627,7 +1981,8 @@ extension Cordwood_V1_TopicService.ClientProtocol {
     /// > Source IDL Documentation:
     /// >
     /// > Changes the defaults of topic settings in a cluster. They take effect immediately, for existing
-    /// > topics too. A standalone server follows its own configuration and rejects the request.
+    /// > topics too. These keep their `cleanup.policy` if the new one removes records in another way, and
+    /// > stay tiered. A standalone server follows its own configuration and rejects the request.
     ///
     /// - Parameters:
     ///   - request: A request containing a single `Cordwood_V1_ConfigureTopicDefaultsRequest` message.
@@ -1647,6 +2002,35 @@ extension Cordwood_V1_TopicService.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ConfigureTopicDefaultsRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ConfigureTopicDefaultsResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "PreviewTopicDefaults" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Says what `ConfigureTopicDefaults` would delete, and changes nothing. Needs the same right.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_PreviewTopicDefaultsRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func previewTopicDefaults<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_PreviewTopicDefaultsRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PreviewTopicDefaultsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.previewTopicDefaults(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_PreviewTopicDefaultsRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_PreviewTopicDefaultsResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -1788,6 +2172,39 @@ extension Cordwood_V1_TopicService.ClientProtocol {
         )
     }
 
+    /// Call the "PreviewTopicSettings" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Says what `ConfigureTopic` would delete, and changes nothing. Needs the same right.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func previewTopicSettings<Result>(
+        _ message: Cordwood_V1_PreviewTopicSettingsRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PreviewTopicSettingsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_PreviewTopicSettingsRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.previewTopicSettings(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
     /// Call the "DeleteTopic" method.
     ///
     /// > Source IDL Documentation:
@@ -1892,7 +2309,8 @@ extension Cordwood_V1_TopicService.ClientProtocol {
     /// > Source IDL Documentation:
     /// >
     /// > Changes the defaults of topic settings in a cluster. They take effect immediately, for existing
-    /// > topics too. A standalone server follows its own configuration and rejects the request.
+    /// > topics too. These keep their `cleanup.policy` if the new one removes records in another way, and
+    /// > stay tiered. A standalone server follows its own configuration and rejects the request.
     ///
     /// - Parameters:
     ///   - message: request message to send.
@@ -1915,6 +2333,39 @@ extension Cordwood_V1_TopicService.ClientProtocol {
             metadata: metadata
         )
         return try await self.configureTopicDefaults(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "PreviewTopicDefaults" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Says what `ConfigureTopicDefaults` would delete, and changes nothing. Needs the same right.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func previewTopicDefaults<Result>(
+        _ message: Cordwood_V1_PreviewTopicDefaultsRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PreviewTopicDefaultsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_PreviewTopicDefaultsRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.previewTopicDefaults(
             request: request,
             options: options,
             onResponse: handleResponse

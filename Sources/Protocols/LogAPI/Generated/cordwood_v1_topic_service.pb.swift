@@ -547,11 +547,146 @@ public nonisolated struct Cordwood_V1_ConfigureTopicDefaultsResponse: Sendable {
   /// Clears the value of `defaults`. Subsequent reads from it will return its default value.
   public mutating func clearDefaults() {self._defaults = nil}
 
+  /// The former defaults that existing topics have kept, sorted by topic.
+  public var kept: [Cordwood_V1_KeptSetting] = []
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
 
   fileprivate var _defaults: Cordwood_V1_TopicDefaults? = nil
+}
+
+/// A former default that becomes a topic's own setting, since the new one could cost it records.
+public nonisolated struct Cordwood_V1_KeptSetting: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The name of the topic. Empty if the caller may not describe it.
+  public var topic: String = String()
+
+  /// The name of the setting.
+  public var name: String = String()
+
+  /// The value that the topic keeps.
+  public var value: String = String()
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// A topic with records that go sooner after a change of settings.
+public nonisolated struct Cordwood_V1_RecordRemoval: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The name of the topic. Empty if the caller may not describe it.
+  public var topic: String = String()
+
+  /// The records that it has, counted as in `TopicStatistics`.
+  public var records: Int64 = 0
+
+  /// An upper bound of the records that are deleted at once. Compaction is not included.
+  public var deletedRecords: Int64 = 0
+
+  /// The size of their segments in one replica, in bytes.
+  public var deletedBytes: Int64 = 0
+
+  /// The number of partitions whose leader has not answered. The figures omit them.
+  public var unknownPartitions: Int32 = 0
+
+  /// Whether retention deletes records sooner than before, by time or by size.
+  public var shortensRetention: Bool = false
+
+  /// Whether compaction begins to remove all but the latest record of each key.
+  public var startsCompaction: Bool = false
+
+  /// Whether the records that are only in the bucket are deleted.
+  public var endsTiering: Bool = false
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// A change of a topic's settings to preview.
+public nonisolated struct Cordwood_V1_PreviewTopicSettingsRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The name of the topic.
+  public var name: String = String()
+
+  /// The settings to set, by name.
+  public var set: Dictionary<String,String> = [:]
+
+  /// The names of settings to reset to the server's default.
+  public var reset: [String] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The consequences of a change of a topic's settings.
+public nonisolated struct Cordwood_V1_PreviewTopicSettingsResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// Absent if no record goes sooner.
+  public var removal: Cordwood_V1_RecordRemoval {
+    get {_removal ?? Cordwood_V1_RecordRemoval()}
+    set {_removal = newValue}
+  }
+  /// Returns true if `removal` has been explicitly set.
+  public var hasRemoval: Bool {self._removal != nil}
+  /// Clears the value of `removal`. Subsequent reads from it will return its default value.
+  public mutating func clearRemoval() {self._removal = nil}
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+
+  fileprivate var _removal: Cordwood_V1_RecordRemoval? = nil
+}
+
+/// A change of the defaults to preview.
+public nonisolated struct Cordwood_V1_PreviewTopicDefaultsRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The defaults to set, by name.
+  public var set: Dictionary<String,String> = [:]
+
+  /// The names of defaults to reset to their built-in values.
+  public var reset: [String] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The consequences of a change of the defaults.
+public nonisolated struct Cordwood_V1_PreviewTopicDefaultsResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The topics with records that go sooner, sorted by name.
+  public var removals: [Cordwood_V1_RecordRemoval] = []
+
+  /// The former defaults that existing topics would keep, sorted by topic.
+  public var kept: [Cordwood_V1_KeptSetting] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
 }
 
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
@@ -1471,7 +1606,7 @@ nonisolated extension Cordwood_V1_ConfigureTopicDefaultsRequest: SwiftProtobuf.M
 
 nonisolated extension Cordwood_V1_ConfigureTopicDefaultsResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".ConfigureTopicDefaultsResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}defaults\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}defaults\0\u{1}kept\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1480,6 +1615,7 @@ nonisolated extension Cordwood_V1_ConfigureTopicDefaultsResponse: SwiftProtobuf.
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularMessageField(value: &self._defaults) }()
+      case 2: try { try decoder.decodeRepeatedMessageField(value: &self.kept) }()
       default: break
       }
     }
@@ -1493,11 +1629,264 @@ nonisolated extension Cordwood_V1_ConfigureTopicDefaultsResponse: SwiftProtobuf.
     try { if let v = self._defaults {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
     } }()
+    if !self.kept.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.kept, fieldNumber: 2)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Cordwood_V1_ConfigureTopicDefaultsResponse, rhs: Cordwood_V1_ConfigureTopicDefaultsResponse) -> Bool {
     if lhs._defaults != rhs._defaults {return false}
+    if lhs.kept != rhs.kept {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_KeptSetting: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".KeptSetting"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topic\0\u{1}name\0\u{1}value\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.topic) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.name) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self.value) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.topic.isEmpty {
+      try visitor.visitSingularStringField(value: self.topic, fieldNumber: 1)
+    }
+    if !self.name.isEmpty {
+      try visitor.visitSingularStringField(value: self.name, fieldNumber: 2)
+    }
+    if !self.value.isEmpty {
+      try visitor.visitSingularStringField(value: self.value, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_KeptSetting, rhs: Cordwood_V1_KeptSetting) -> Bool {
+    if lhs.topic != rhs.topic {return false}
+    if lhs.name != rhs.name {return false}
+    if lhs.value != rhs.value {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_RecordRemoval: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".RecordRemoval"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topic\0\u{1}records\0\u{3}deleted_records\0\u{3}deleted_bytes\0\u{3}unknown_partitions\0\u{3}shortens_retention\0\u{3}starts_compaction\0\u{3}ends_tiering\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.topic) }()
+      case 2: try { try decoder.decodeSingularInt64Field(value: &self.records) }()
+      case 3: try { try decoder.decodeSingularInt64Field(value: &self.deletedRecords) }()
+      case 4: try { try decoder.decodeSingularInt64Field(value: &self.deletedBytes) }()
+      case 5: try { try decoder.decodeSingularInt32Field(value: &self.unknownPartitions) }()
+      case 6: try { try decoder.decodeSingularBoolField(value: &self.shortensRetention) }()
+      case 7: try { try decoder.decodeSingularBoolField(value: &self.startsCompaction) }()
+      case 8: try { try decoder.decodeSingularBoolField(value: &self.endsTiering) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.topic.isEmpty {
+      try visitor.visitSingularStringField(value: self.topic, fieldNumber: 1)
+    }
+    if self.records != 0 {
+      try visitor.visitSingularInt64Field(value: self.records, fieldNumber: 2)
+    }
+    if self.deletedRecords != 0 {
+      try visitor.visitSingularInt64Field(value: self.deletedRecords, fieldNumber: 3)
+    }
+    if self.deletedBytes != 0 {
+      try visitor.visitSingularInt64Field(value: self.deletedBytes, fieldNumber: 4)
+    }
+    if self.unknownPartitions != 0 {
+      try visitor.visitSingularInt32Field(value: self.unknownPartitions, fieldNumber: 5)
+    }
+    if self.shortensRetention != false {
+      try visitor.visitSingularBoolField(value: self.shortensRetention, fieldNumber: 6)
+    }
+    if self.startsCompaction != false {
+      try visitor.visitSingularBoolField(value: self.startsCompaction, fieldNumber: 7)
+    }
+    if self.endsTiering != false {
+      try visitor.visitSingularBoolField(value: self.endsTiering, fieldNumber: 8)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_RecordRemoval, rhs: Cordwood_V1_RecordRemoval) -> Bool {
+    if lhs.topic != rhs.topic {return false}
+    if lhs.records != rhs.records {return false}
+    if lhs.deletedRecords != rhs.deletedRecords {return false}
+    if lhs.deletedBytes != rhs.deletedBytes {return false}
+    if lhs.unknownPartitions != rhs.unknownPartitions {return false}
+    if lhs.shortensRetention != rhs.shortensRetention {return false}
+    if lhs.startsCompaction != rhs.startsCompaction {return false}
+    if lhs.endsTiering != rhs.endsTiering {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_PreviewTopicSettingsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".PreviewTopicSettingsRequest"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}set\0\u{1}reset\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.name) }()
+      case 2: try { try decoder.decodeMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: &self.set) }()
+      case 3: try { try decoder.decodeRepeatedStringField(value: &self.reset) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.name.isEmpty {
+      try visitor.visitSingularStringField(value: self.name, fieldNumber: 1)
+    }
+    if !self.set.isEmpty {
+      try visitor.visitMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: self.set, fieldNumber: 2)
+    }
+    if !self.reset.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.reset, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_PreviewTopicSettingsRequest, rhs: Cordwood_V1_PreviewTopicSettingsRequest) -> Bool {
+    if lhs.name != rhs.name {return false}
+    if lhs.set != rhs.set {return false}
+    if lhs.reset != rhs.reset {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_PreviewTopicSettingsResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".PreviewTopicSettingsResponse"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}removal\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularMessageField(value: &self._removal) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    try { if let v = self._removal {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+    } }()
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_PreviewTopicSettingsResponse, rhs: Cordwood_V1_PreviewTopicSettingsResponse) -> Bool {
+    if lhs._removal != rhs._removal {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_PreviewTopicDefaultsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".PreviewTopicDefaultsRequest"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}set\0\u{1}reset\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: &self.set) }()
+      case 2: try { try decoder.decodeRepeatedStringField(value: &self.reset) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.set.isEmpty {
+      try visitor.visitMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: self.set, fieldNumber: 1)
+    }
+    if !self.reset.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.reset, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_PreviewTopicDefaultsRequest, rhs: Cordwood_V1_PreviewTopicDefaultsRequest) -> Bool {
+    if lhs.set != rhs.set {return false}
+    if lhs.reset != rhs.reset {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_PreviewTopicDefaultsResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".PreviewTopicDefaultsResponse"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}removals\0\u{1}kept\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.removals) }()
+      case 2: try { try decoder.decodeRepeatedMessageField(value: &self.kept) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.removals.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.removals, fieldNumber: 1)
+    }
+    if !self.kept.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.kept, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_PreviewTopicDefaultsResponse, rhs: Cordwood_V1_PreviewTopicDefaultsResponse) -> Bool {
+    if lhs.removals != rhs.removals {return false}
+    if lhs.kept != rhs.kept {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

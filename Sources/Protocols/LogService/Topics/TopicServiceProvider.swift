@@ -2,6 +2,7 @@
 
 internal import AccessCore
 internal import BrokerRuntime
+internal import ClusterCore
 internal import Faults
 internal import GRPCCore
 internal import LogAPI
@@ -104,6 +105,25 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
         }
     }
 
+    func previewTopicSettings(
+        request: ServerRequest<Cordwood_V1_PreviewTopicSettingsRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_PreviewTopicSettingsResponse> {
+        let scope = serviceContext.scope(of: request.metadata, context)
+        let request = request.message
+        return try await answer {
+            try RequestChecks.topicName(request.name)
+            let change = AuditChange.configureTopic(set: request.set, reset: request.reset)
+            let preview = try await scope.recording(change.dryRun(true))
+                .admin(ofTopic: request.name, for: .alterConfigs)
+                .preview(set: request.set, reset: request.reset)
+            var response = Cordwood_V1_PreviewTopicSettingsResponse()
+            if let removal = preview.removals.first {
+                response.removal = Cordwood_V1_RecordRemoval(removal, named: request.name)
+            }
+            return response
+        }
+    }
+
     private func addPartitions(
         _ request: Cordwood_V1_ConfigureTopicRequest, in scope: RequestScope
     ) async throws(Fault) -> TopicDescription {
@@ -148,8 +168,30 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
         return try await answer {
             let change = AuditChange.configureTopicDefaults(set: request.set, reset: request.reset)
             let admin = TopicDefaultsAdmin(try scope.recording(change).broker(for: .alterConfigs))
-            try await admin.configure(set: request.set, reset: request.reset)
-            return .with { $0.defaults = Cordwood_V1_TopicDefaults(admin) }
+            let kept = try await admin.change(set: request.set, reset: request.reset)
+            var response = Cordwood_V1_ConfigureTopicDefaultsResponse()
+            response.defaults = Cordwood_V1_TopicDefaults(admin)
+            response.kept = kept.map { .init($0, named: scope.shownName(of: $0.topic)) }
+            return response
+        }
+    }
+
+    func previewTopicDefaults(
+        request: ServerRequest<Cordwood_V1_PreviewTopicDefaultsRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_PreviewTopicDefaultsResponse> {
+        let scope = serviceContext.scope(of: request.metadata, context)
+        let request = request.message
+        return try await answer {
+            let change = AuditChange.configureTopicDefaults(set: request.set, reset: request.reset)
+            let broker = try scope.recording(change.dryRun(true)).broker(for: .alterConfigs)
+            let preview = try await TopicDefaultsAdmin(broker).preview(
+                set: request.set, reset: request.reset)
+            var response = Cordwood_V1_PreviewTopicDefaultsResponse()
+            response.removals = preview.removals.map {
+                .init($0, named: scope.shownName(of: $0.topic))
+            }
+            response.kept = preview.kept.map { .init($0, named: scope.shownName(of: $0.topic)) }
+            return response
         }
     }
 

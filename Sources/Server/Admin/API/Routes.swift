@@ -52,6 +52,10 @@ extension Route {
             Topics.ConfigureTopic.Input.self, Topics.ConfigureTopic.Output.self,
             names: ["topic": "name"]),
         Route(
+            .post, "/topics/{topic}/preview", Topics.PreviewTopicSettings.descriptor,
+            Topics.PreviewTopicSettings.Input.self, Topics.PreviewTopicSettings.Output.self,
+            names: ["topic": "name"]),
+        Route(
             .delete, "/topics/{topic}", Topics.DeleteTopic.descriptor,
             Topics.DeleteTopic.Input.self, Topics.DeleteTopic.Output.self,
             names: ["topic": "name"]),
@@ -64,6 +68,9 @@ extension Route {
         Route(
             .patch, "/topic-defaults", Topics.ConfigureTopicDefaults.descriptor,
             Topics.ConfigureTopicDefaults.Input.self, Topics.ConfigureTopicDefaults.Output.self),
+        Route(
+            .post, "/topic-defaults/preview", Topics.PreviewTopicDefaults.descriptor,
+            Topics.PreviewTopicDefaults.Input.self, Topics.PreviewTopicDefaults.Output.self),
         Route(
             .post, "/records", Logs.Produce.descriptor, Logs.Produce.Input.self,
             Logs.Produce.Output.self, check: { try RouteChecks.auditProduce($0, in: $1) }),

@@ -3,12 +3,17 @@
 
 import { ask, follow } from "./api.js";
 import { DataTable } from "./data-table.js";
-import { dialog, field, h, Part } from "./dom.js";
-import { count, number, plain, setting } from "./format.js";
+import { confirmAction, dialog, field, h, Part } from "./dom.js";
+import { bytes, count, number, plain, setting } from "./format.js";
 // @ts-expect-error: scripts/generate-console generates this module.
 import { DESCRIPTIONS as TOPIC_DESCRIPTIONS } from "./topic-settings.js";
 
 /** @typedef {{name: string, value: string, is_set: boolean}} Setting */
+
+/**
+ * @typedef {{records: number, deleted_records: number, deleted_bytes: number, unknown_partitions: number,
+ *   shortens_retention: boolean, starts_compaction: boolean, ends_tiering: boolean}} Removal
+ */
 
 /** @type {Record<string, string>} */
 const DESCRIPTIONS = {
@@ -69,15 +74,41 @@ function edit({ name, value, is_set: isSet }, save) {
 }
 
 /**
+ * The records that go sooner after a change, in words.
+ * @param {Removal} removal
+ */
+function consequences(removal) {
+  const records = number(removal.records, "record");
+  const amount = removal.deleted_records
+    ? `up to ${count(removal.deleted_records)} of ${records} (${bytes(removal.deleted_bytes)})`
+    : `none of ${records}`;
+  return [
+    removal.ends_tiering
+      ? `Ending tiering deletes ${amount}.`
+      : removal.shortens_retention && `Retention deletes ${amount} now, and later ones sooner.`,
+    removal.starts_compaction && `Compaction keeps only the latest of each key among ${records}.`,
+    removal.unknown_partitions &&
+    `${number(removal.unknown_partitions, "partition")} could not be counted, and may lose all records.`,
+    "This cannot be undone.",
+  ].filter(Boolean).join(" ");
+}
+
+/**
  * @param {string} path The API path that returns the settings for GET and PATCH.
  * @param {(response: any) => Setting[]} extract
  * @param {AbortSignal} signal
+ * @param {string} [preview] The API path that says what a change deletes.
  */
-export function settings(path, extract, signal) {
+export function settings(path, extract, signal, preview) {
   const content = new Part("Settings", { class: "page tab" });
-  const table = new DataTable("Settings", ({ name }) => name, COLUMNS, {
-    Change: (current) => edit(current, async (body) => show(await ask(path, { method: "PATCH", body }))),
-  });
+  const table = new DataTable("Settings", ({ name }) => name, COLUMNS, { Change: (current) => edit(current, save) });
+  /** @param {object} body */
+  async function save(body) {
+    const apply = async () => show(await ask(path, { method: "PATCH", body }));
+    const removal = preview && (await ask(preview, { method: "POST", body })).removal;
+    if (removal) confirmAction("Remove records?", consequences(removal), "Save and remove records", apply);
+    else await apply();
+  }
   /** @param {unknown} response */
   function show(response) {
     const all = extract(response), overrides = all.filter((each) => each.is_set).length;

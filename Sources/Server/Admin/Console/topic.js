@@ -207,7 +207,7 @@ export function topic(view, { signal, name, tab, query }) {
   view.append(h("div.title", h("h1", name), h("div.actions", buttons)), tabs(path, TITLES, tab), notice);
   if (tab === "messages") messages(view, name, signal, query);
   else if (tab === "segments") segments(view, name, signal);
-  else if (tab === "settings") view.append(settings(path, (response) => response.topic.settings, signal));
+  else if (tab === "settings") view.append(settings(path, ({ topic }) => topic.settings, signal, `${path}/preview`));
   else partitions(view, name, signal);
   return tab && Object.hasOwn(TITLES, tab) ? `${TITLES[tab]} of ${name}` : name;
 }

@@ -176,6 +176,7 @@ public struct PartitionQueries: Sendable {
             }
             return DescribeCall.Response(partitions: descriptions)
         }
+        peers.register(ForecastCall.self) { await answer($0) }
         peers.register(FindCall.self) { call throws(Fault) in
             FindCall.Response(found: try await ledPartition(of: call.group).find(call.query))
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import ClusterCore
+internal import ControlCore
 public import Coordinators
 public import Faults
 
@@ -46,6 +47,17 @@ public struct TopicHandle: Sendable {
     ) async throws(Fault) -> TopicDescription {
         try await admin.configureTopic(
             name, set: set, reset: reset, replacesAll: replacesAll, validateOnly: validateOnly)
+    }
+
+    /// Says what a change of settings would delete, or fails as the change would.
+    package func preview(set: [String: String], reset: [String]) async throws(Fault)
+        -> SettingsPreview
+    {
+        let plan: SettingsPlan = try await admin.control.request {
+            [name] node, completion throws(Fault) in
+            try node.topics.plan(name, set: .init(set), reset: reset, then: completion)
+        }
+        return await queries.preview(of: plan)
     }
 
     /// Deletes the topic, if it has the id.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ArchiveCore
+package import ClusterCore
 package import CommitLog
 public import Faults
 internal import HostCore
@@ -88,6 +89,15 @@ extension Partition {
             } againAfter: {
                 if case .unusable = $0 { false } else { true }
             }
+        }
+    }
+
+    /// The records that retention would delete at once under other limits.
+    package func forecast(under limits: RetentionForecast.Limits) async throws(Fault)
+        -> RetentionForecast
+    {
+        try await query(snapshot()) { [now = disk.clock.now] log throws(LogError) in
+            try log.forecast(under: limits, now: now)
         }
     }
 

@@ -60,6 +60,7 @@ final class SettingsLedger {
         if !before.topicDefaults.isEmpty, before.topicDefaults != after.topicDefaults {
             timeline.mark(.defaultsChanged)
             check(of: nil, from: before.topicDefaults, to: after.topicDefaults)
+            checkPolicies(from: before, to: after)
         }
         for topic in before.topics where !MirrorWorkload.owns(topic.name) {
             guard let later = after.topic(id: topic.id) else {
@@ -74,7 +75,32 @@ final class SettingsLedger {
             {
                 continue
             }
+            guard !isKeepingPolicy(topic, later, in: before) else { continue }
             check(of: topic.name, from: topic.overrides, to: later.overrides)
+        }
+    }
+
+    /// Whether a topic has only made the default policy its own, while another default is requested.
+    private func isKeepingPolicy(
+        _ topic: ClusterState.Topic, _ later: ClusterState.Topic, in state: ClusterState
+    ) -> Bool {
+        let name = TopicSettingDefinition.policyName
+        return open.contains { $0.topic == nil && $0.name == name }
+            && later.overrides.filter { $0.name != name } == topic.overrides
+            && later.overrides[name] == state.topicDefaults[name] ?? ""
+    }
+
+    /// Checks that new defaults have started neither retention nor compaction in any topic.
+    private func checkPolicies(from before: ClusterState, to after: ClusterState) {
+        let (old, new) = (
+            TopicDefaults(entries: before.topicDefaults),
+            TopicDefaults(entries: after.topicDefaults)
+        )
+        for topic in after.topics {
+            let was = old.settings(of: topic).values.cleanupPolicy
+            let now = new.settings(of: topic).values.cleanupPolicy
+            guard now.deletes && !was.deletes || now.compacts && !was.compacts else { continue }
+            timeline.fail("a default has changed the policy of \(topic.name) to \(now.rawValue)")
         }
     }
 

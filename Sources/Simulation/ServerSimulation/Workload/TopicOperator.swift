@@ -103,13 +103,31 @@ struct TopicOperator {
 
     mutating func setDefaults() {
         for name in ["retention.ms", "segment.ms"] where random.happens(percent: 70) {
-            let entry = TopicOverride(name: name, value: value(of: name))
-            let write = begin(nil, name, entry.value)
-            request("set the default \(name)=\(entry.value)") { node, done throws(Fault) in
-                try node.defaults.configure(set: [entry], reset: [], then: done)
-            } then: { [world] in
-                world.settings.acknowledge(write)
+            setDefault(TopicOverride(name: name, value: value(of: name)))
+        }
+        guard random.happens(percent: 30) else { return }
+        // The second change starts retention, while other servers create topics.
+        let name = TopicSettingDefinition.policyName
+        var next = TopicOperator(world: world, random: random.fork())
+        setDefault(TopicOverride(name: name, value: "")) { [world] in
+            guard !world.isCalm else { return }
+            next.setDefault(TopicOverride(name: name, value: "delete"))
+            for _ in 0..<3 {
+                world.timeline.after(next.random.time(0...20)) {
+                    if !world.isCalm { next.create() }
+                }
             }
+        }
+    }
+
+    private mutating func setDefault(_ entry: TopicOverride, then resume: @escaping () -> Void = {})
+    {
+        let write = begin(nil, entry.name, entry.value)
+        request("set the default \(entry.name)=\(entry.value)") { node, done throws(Fault) in
+            try node.defaults.configure(set: [entry], reset: [], then: done)
+        } then: { [world] in
+            world.settings.acknowledge(write)
+            resume()
         }
     }
 

@@ -72,6 +72,18 @@ struct FakeTopicService: Cordwood_V1_TopicService.SimpleServiceProtocol {
         .init()
     }
 
+    func previewTopicSettings(
+        request: Cordwood_V1_PreviewTopicSettingsRequest, context: ServerContext
+    ) async throws -> Cordwood_V1_PreviewTopicSettingsResponse {
+        .init()
+    }
+
+    func previewTopicDefaults(
+        request: Cordwood_V1_PreviewTopicDefaultsRequest, context: ServerContext
+    ) async throws -> Cordwood_V1_PreviewTopicDefaultsResponse {
+        .init()
+    }
+
     func deleteTopic(
         request: Cordwood_V1_DeleteTopicRequest, context: ServerContext
     ) async throws -> Cordwood_V1_DeleteTopicResponse {

@@ -116,6 +116,11 @@ struct RightsTests {
             .cluster(.describeConfigs, Cordwood_V1_GetTopicDefaultsRequest())
         case "cordwood.v1.TopicService/ConfigureTopicDefaults":
             .cluster(.alterConfigs, Cordwood_V1_ConfigureTopicDefaultsRequest())
+        case "cordwood.v1.TopicService/PreviewTopicDefaults":
+            .cluster(.alterConfigs, Cordwood_V1_PreviewTopicDefaultsRequest())
+        case "cordwood.v1.TopicService/PreviewTopicSettings":
+            .topic(
+                .alterConfigs, Cordwood_V1_PreviewTopicSettingsRequest.with { $0.name = "default" })
         case "cordwood.v1.TopicService/ListTopics":
             Row(
                 request: Cordwood_V1_ListTopicsRequest(), kind: .topic, refusal: .leftOut("default")

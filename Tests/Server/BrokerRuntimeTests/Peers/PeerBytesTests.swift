@@ -40,6 +40,7 @@ struct PeerBytesTests {
         case .describe: checkDescribe()
         case .find: checkFind()
         case .backlog: checkBacklog()
+        case .forecast: checkForecast()
         case .invite:
             let payload = Broker.Invitation(cluster: "c", gossipAddress: "h:1").payload
             check(kind: 11, InviteCall(bytes: payload), "63 0a 683a31", NoContent(), "")
@@ -146,6 +147,16 @@ struct PeerBytesTests {
             .init(
                 backlog: Backlog(logStartOffset: 1, highWatermark: 9, records: 8, milliseconds: 5)),
             "0000000000000001 0000000000000009 0000000000000008 0000000000000005")
+    }
+
+    private func checkForecast() {
+        let limits = RetentionForecast.Limits(milliseconds: 5, bytes: nil, deletesEvicted: true)
+        check(
+            kind: 38, ForecastCall(questions: [.init(group: group, limits: limits)]),
+            "0000000000000001 ffffffffffffffff 00000007 0000000000000005 ffffffffffffffff 01",
+            .init(forecasts: [RetentionForecast(recordCount: 9, deletedCount: 4, deletedBytes: 2)]),
+            "01 0000000000000009 0000000000000004 0000000000000002")
+        check(ForecastCall.Response(forecasts: [nil]), "00")
     }
 
     private func checkClients() {

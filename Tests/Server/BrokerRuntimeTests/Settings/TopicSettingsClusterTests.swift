@@ -72,6 +72,9 @@ struct TopicSettingsClusterTests {
                 let broker = try cluster.broker(2)
                 if asDefaults {
                     try await TopicDefaultsAdmin(broker).configure(set: Self.changed, reset: [])
+                    // The topic has kept its policy.
+                    _ = try await broker.configureTopic(
+                        "orders", set: [:], reset: ["cleanup.policy"])
                 } else {
                     _ = try await broker.configureTopic("orders", set: Self.changed, reset: [])
                 }

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import GRPCCore
+package import LogAPI
+
+extension CordwoodClient {
+    /// Says which records go sooner after a change of settings, and changes nothing.
+    ///
+    /// - Parameter topic: `nil` for the defaults.
+    /// - Returns: `nil` if the server is of an earlier release, which cannot tell.
+    package func previewSettings(
+        of topic: String?, set: [String: String], reset: [String]
+    ) async throws(CordwoodError) -> [Cordwood_V1_RecordRemoval]? {
+        try await servers.read { server, options in
+            do {
+                guard let topic else {
+                    var request = Cordwood_V1_PreviewTopicDefaultsRequest()
+                    (request.set, request.reset) = (set, reset)
+                    return try await server.topics.previewTopicDefaults(request, options: options)
+                        .removals
+                }
+                var request = Cordwood_V1_PreviewTopicSettingsRequest()
+                (request.name, request.set, request.reset) = (topic, set, reset)
+                let answer = try await server.topics.previewTopicSettings(request, options: options)
+                return answer.hasRemoval ? [answer.removal] : []
+            } catch let error as RPCError where error.code == .unimplemented {
+                return nil
+            }
+        }
+    }
+}

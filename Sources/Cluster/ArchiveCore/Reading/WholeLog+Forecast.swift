@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+package import CommitLog
+package import Records
+
+extension WholeLog {
+    /// A segment on the disk or in the bucket.
+    private struct Piece {
+        enum Place { case evicted, closed, active }
+
+        var place: Place
+        var end: Offset
+        var size: UInt64
+        var newestTime: Timestamp
+    }
+
+    /// The records that other limits would delete; blocks on the bucket if records were evicted.
+    ///
+    /// Retention deletes whole segments. One whose timestamps do not tell its age counts as expired.
+    package func forecast(under limits: RetentionForecast.Limits, now: Timestamp) throws(LogError)
+        -> RetentionForecast
+    {
+        let pieces = try pieces()
+        var forecast = RetentionForecast(
+            recordCount: max(0, highWatermark.rawValue - logStartOffset.rawValue))
+        var kept = pieces.reduce(0) { $0 + Int64(clamping: $1.size) }
+        for piece in pieces {
+            kept -= Int64(clamping: piece.size)
+            let count = piece.end.rawValue - logStartOffset.rawValue
+            guard count > forecast.deletedCount else { continue }
+            let isUndated = piece.newestTime == .none || piece.newestTime > now
+            let age = isUndated ? Int64.max : now.milliseconds(since: piece.newestTime)
+            let isOld = age > limits.milliseconds ?? .max
+            let isSurplus = piece.place != .active && kept >= limits.bytes ?? .max
+            guard isOld || isSurplus || piece.place == .evicted && limits.deletesEvicted else {
+                break
+            }
+            forecast.deletedCount = count
+            forecast.deletedBytes += Int64(clamping: piece.size)
+        }
+        return forecast
+    }
+
+    /// The segments, the oldest first.
+    private func pieces() throws(LogError) -> [Piece] {
+        let evicted = try evictedObjects().map {
+            Piece(
+                place: .evicted, end: min($0.end.offset, snapshot.localStart), size: $0.size,
+                newestTime: $0.newestTime)
+        }
+        let local = snapshot.segments.enumerated().map { number, segment in
+            Piece(
+                place: number + 1 < snapshot.segmentCount ? .closed : .active,
+                end: segment.endOffset, size: segment.size, newestTime: segment.maxTimestamp)
+        }
+        return evicted + local
+    }
+}

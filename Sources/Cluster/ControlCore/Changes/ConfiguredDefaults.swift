@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import Faults
+internal import HostCore
+
+/// Judges the change of defaults that a server without recorded ones gets from its configuration.
+///
+/// ```
+/// start with other topics.default.* ─▶ topics keep their values ─▶ the file has the new ones ─▶ they act
+/// ```
+///
+/// Invariant: a default that topics have to keep acts until the file has another one. So a crash at any
+/// step repeats the steps, and no topic that was created under the new default gets the old one.
+final class ConfiguredDefaults {
+    private let context: ControlContext
+    private let proposals: Proposals
+    private let metadata: MetadataLog
+    private let gate: FeatureGate
+    /// Whether the file lacks the defaults that act.
+    private var isFileOutdated = false
+    private var hasReportedFailure = false
+    private var isKeeping = false
+
+    init(
+        _ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog,
+        _ gate: FeatureGate
+    ) {
+        (self.context, self.proposals, self.metadata, self.gate) = (
+            context, proposals, metadata, gate
+        )
+    }
+
+    /// Whether the configuration decides, as on a standalone server or one that is founding a cluster.
+    private var followsConfiguration: Bool {
+        context.state.topicDefaults.isEmpty && context.state.servers.count < 2
+    }
+
+    /// Compares the configuration with the last start's; comes before any replica is opened.
+    func start() throws(Fault) {
+        guard followsConfiguration else { return }
+        let configured = context.settings.topicDefaults
+        if let last = try DefaultsFile(in: context.directory).defaults {
+            guard last.entries != configured.entries else { return }
+            try change(from: last, to: configured)
+        } else if context.settings.layout.hasPeers {
+            return
+        }
+        isFileOutdated = true
+        updateFile()
+        beginKeeping()
+    }
+
+    private func change(from last: TopicDefaults, to configured: TopicDefaults) throws(Fault) {
+        let verdict = try SettingsVerdict(
+            from: last.settings, to: configured.settings, by: .defaults)
+        if !verdict.kept.isEmpty {
+            context.heldDefaults = TopicDefaults(
+                verdict.settings, partitionCount: configured.partitionCount)
+        }
+        let shortened = try SettingsPlan(of: context.state.topics, from: last, to: configured)
+            .entries.filter(\.verdict.shortensRetention).map(\.topic.name)
+        guard !shortened.isEmpty else { return }
+        context.log(
+            .warning, "topics.default.* has shortened the retention of existing topics",
+            ["topics": TopicName.list(shortened)])
+    }
+
+    /// Repeats the steps that have failed, as on a full disk.
+    func keepUp() {
+        updateFile()
+        if metadata.isControlling { beginKeeping() }
+    }
+
+    /// Continues once the configured defaults act.
+    func complete(then completion: @escaping Completion<Void>) {
+        guard context.heldDefaults != nil else { return completion(.success(())) }
+        var plan: SettingsPlan?
+        let committed = step(of: completion) { [self] (_: [ClusterOutcome]) throws(Fault) in
+            if let plan { log(plan.kept) }
+            guard plan?.keepingEvents.count ?? 0 <= DefaultsChanges.keepingMax else {
+                return complete(then: completion)
+            }
+            if context.heldDefaults != nil {
+                try DefaultsFile(context.settings.topicDefaults).write(in: context.directory)
+            }
+            (context.heldDefaults, isFileOutdated) = (nil, false)
+            completion(.success(()))
+        }
+        proposals.submit(
+            isExclusive: true,
+            { [self] state throws(Fault) in
+                guard followsConfiguration else { return [] }
+                guard metadata.isControlling else { throw Proposals.noController }
+                let made = try SettingsPlan(
+                    of: state.topics, from: context.topicDefaults,
+                    to: context.settings.topicDefaults)
+                try gate.mark(for: made.kept.map(\.setting))
+                plan = made
+                return Array(made.keepingEvents.prefix(DefaultsChanges.keepingMax))
+            }, then: committed)
+    }
+
+    private func beginKeeping() {
+        guard context.heldDefaults != nil, !isKeeping else { return }
+        isKeeping = true
+        complete { [self] result in
+            isKeeping = false
+            if case .failure(let fault) = result { report(fault) }
+        }
+    }
+
+    private func updateFile() {
+        guard isFileOutdated, context.failure == nil else { return }
+        do throws(Fault) {
+            try DefaultsFile(context.heldDefaults ?? context.settings.topicDefaults)
+                .write(in: context.directory)
+            isFileOutdated = false
+        } catch {
+            report(error)
+        }
+    }
+
+    private func log(_ kept: [KeptSetting]) {
+        for (setting, topics) in Dictionary(grouping: kept, by: { [$0.setting].text })
+            .sorted(by: { $0.key < $1.key })
+        {
+            context.log(
+                .warning, "topics.default.* has changed; existing topics keep their setting",
+                ["setting": setting, "topics": TopicName.list(topics.map(\.topic))])
+        }
+    }
+
+    private func report(_ fault: Fault) {
+        guard !hasReportedFailure else { return }
+        hasReportedFailure = true
+        context.log(
+            .warning,
+            "cannot record topics.default.*, so a changed policy or tiering may not apply yet; "
+                + "retrying every second", ["error": "\(fault)"])
+    }
+}

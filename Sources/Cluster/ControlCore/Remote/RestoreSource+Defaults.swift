@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import ClusterCore
+internal import CommitLog
+internal import Records
+
+extension RestoreSource {
+    /// The state that a restore imports; logs a warning if the point lacks its topic defaults.
+    func importedState(_ context: ControlContext) -> ClusterState {
+        let state = point.state.replacingUnknownDefaults(
+            uploaded: Set(point.partitions.filter { $0.time != .none }.map(\.log.topic)),
+            archived: Set(point.partitions.filter { $0.state != nil }.map(\.log.topic)))
+        let changed = zip(state.topics, point.state.topics).filter { $0 != $1 }.map(\.0.name)
+        guard !changed.isEmpty else { return state }
+        context.log(
+            .warning,
+            "the restore point lacks its topic defaults; topics keep all records until you set their "
+                + "cleanup.policy and retention with cordwood topic config",
+            ["topics": TopicName.list(changed)])
+        return state
+    }
+}
