@@ -38,6 +38,13 @@ def evict(site, topic, start):
                "the eviction")
 
 
+def wait_for_first_stores(site, present):
+    """Waits until exactly some servers have the first segment of `orders`."""
+    first = f"partitions/{site.folder('orders')[5:]}-0*/{0:020}.store"
+    eventually(lambda: [any(each.data.glob(first)) for each in site.servers.values()] == present,
+               2 * SECONDS, f"the first segments {present}")
+
+
 def flip(site, key):
     data = bytearray(site.bucket.get(key))
     data[120] ^= 1
@@ -135,7 +142,7 @@ def test_a_deep_verification_finds_a_flipped_bit_and_a_lost_manifest_costs_nothi
     assert site.read("orders") == values
 
 
-def test_a_replica_with_the_last_copy_takes_over_and_uploads_it(make_site):
+def test_a_follower_uploads_the_last_copy_before_a_snapshot_resets_it(make_site):
     site = make_site(3, NO_SWEEP)
     site.run("cluster", "status", "--wait")
     values = write_segments(site, "orders")
@@ -144,10 +151,11 @@ def test_a_replica_with_the_last_copy_takes_over_and_uploads_it(make_site):
     follower.kill()
     eventually(lambda: site.attempt("topic", "describe", "orders").returncode == 0
                and site.attempt("topic", "config", "orders", *KEPT).returncode == 0, SECONDS, "new leaders")
-    evict(site, "orders", 30)
-    first = f"partitions/{site.folder('orders')[5:]}-0*/*0000.store"
-    eventually(lambda: [bool(list(each.data.glob(first))) for each in site.servers.values()]
-               == [False, False, True], SECONDS, "the eviction at both servers")
+    for number in range(3):
+        values += site.write("orders", [f"later-{number}"])
+        time.sleep(0.3)
+    evict(site, "orders", 42)
+    wait_for_first_stores(site, [False, False, True])
     site.bucket.delete(objects(site, "orders", ".segment")[0])
     assert verify(site, "orders")["lost"][0]["unreadable_end"] == 10
     status = json.loads(site.attempt("cluster", "status", "-o", "json").stdout)
@@ -158,6 +166,32 @@ def test_a_replica_with_the_last_copy_takes_over_and_uploads_it(make_site):
     site.wait_until_untroubled(LOST)
     follower.kill()
     wait_until_intact(site, "orders")
+    assert site.read("orders") == values
+
+
+def test_a_move_waits_for_the_upload_of_the_last_copy(make_site):
+    site = make_site(3, NO_SWEEP)
+    site.run("cluster", "status", "--wait")
+    values = write_segments(site, "orders")
+    site.save()
+    site.servers[3].kill()
+    eventually(lambda: site.attempt("topic", "config", "orders", *KEPT).returncode == 0, SECONDS,
+               "a controller")
+    stores = sorted(site.first.data.glob(f"partitions/{site.folder('orders')[5:]}-0*/*.store"))
+    kept = sum(each.stat().st_size for each in stores[2:])
+    site.run("topic", "config", "orders", "--set", f"local.retention.bytes={kept}")
+    wait_for_first_stores(site, [False, False, True])
+    site.run("topic", "config", "orders", "--set", "local.retention.bytes=-2")
+    # The server must not evict while it passes through the earlier setting.
+    site.proxy.hold("GET", ".segment")
+    site.servers[3].start()
+    site.run("cluster", "status", "--wait")
+    site.proxy.resume()
+
+    site.bucket.delete(objects(site, "orders", ".segment")[0])
+    site.run("cluster", "move", "orders", "0", "--to", "1,2,3", "--wait")
+    site.run("topic", "config", "orders", "--set", "replicas=1")
+    wait_for_first_stores(site, [False, False, False])
     assert site.read("orders") == values
 
 

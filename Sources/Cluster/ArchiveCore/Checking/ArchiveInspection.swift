@@ -8,7 +8,7 @@ package import Records
 /// Compares one state of a log's archive with the bucket.
 ///
 /// ```
-/// read manifest and pages ─▶ list the folders ─▶ find objects for holes ─▶ check each object
+/// read manifest and pages ─▶ list the folders ─▶ fill holes ─▶ check each object ─▶ find substitutes
 /// ```
 ///
 /// An object counts as lost only if a read of it fails for that reason; the listing just saves reads.
@@ -33,6 +33,8 @@ package struct ArchiveInspection: Sendable {
         }
     }
 
+    private typealias LostRow = (row: Manifest.Row, reason: String)
+
     /// The blocks of one request.
     private static let blockCount = 4
 
@@ -56,22 +58,46 @@ package struct ArchiveInspection: Sendable {
         var inventory = ArchiveInventory(log: log, state: state)
         try readManifest(into: &inventory, from: bucket)
         let listing = try FolderListing(of: log, in: clusters, of: bucket)
-        try salvage(&inventory, from: listing, in: bucket)
+        let salvage = ObjectSalvage(of: log, state, listing, in: bucket, now: now)
+        let stored = inventory.manifest
+        try salvage.fillHoles(of: &inventory.manifest)
 
         let manifest = inventory.manifest
-        var segmentGaps = try check(manifest.rows, .segment, listing, in: bucket, into: &inventory)
-        var tailGaps = try check(manifest.tail, .tail, listing, in: bucket, into: &inventory)
-        segmentGaps += manifest.segmentHoles(in: state).map(Self.unlisted)
-        tailGaps += manifest.tailHoles(in: state).map(Self.unlisted)
-        inventory.segmentGaps = segmentGaps.sorted { $0.entries.lowerBound < $1.entries.lowerBound }
-        inventory.tailGaps = tailGaps.sorted { $0.entries.lowerBound < $1.entries.lowerBound }
+        let lost = try check(manifest.rows, .segment, listing, in: bucket, into: &inventory)
+        let lostTail = try check(manifest.tail, .tail, listing, in: bucket, into: &inventory)
+        if !lost.isEmpty {
+            for row in try salvage.substitutes(for: lost.map(\.row), among: manifest.rows) {
+                inventory.manifest.rows.place(row)
+            }
+        }
+        if inventory.manifest != stored, inventory.manifestFlaw == nil {
+            inventory.manifestFlaw = lost.first?.reason ?? "the manifest lacks objects that exist"
+        }
+        let rows = inventory.manifest.rows
+        inventory.segmentGaps = gaps(
+            in: rows, lost, inventory.manifest.segmentHoles(in: state), from: state.start)
+        inventory.tailGaps = gaps(
+            in: manifest.tail, lostTail, manifest.tailHoles(in: state), from: .zero)
         return inventory
     }
 
-    private static func unlisted(_ entries: Range<LogPosition>) -> ArchiveInventory.Gap {
-        .init(
-            entries: entries,
-            reason: "the bucket has no object with offset \(entries.lowerBound.offset)")
+    /// The entries of lost rows and of holes from an offset on, ascending.
+    private func gaps(
+        in rows: [Manifest.Row], _ lost: [LostRow], _ holes: [Range<LogPosition>],
+        from start: Offset
+    ) -> [ArchiveInventory.Gap] {
+        let reasons = Dictionary(lost.map { ($0.row.object, $0.reason) }) { first, _ in first }
+        var gaps = holes.map {
+            ArchiveInventory.Gap(
+                entries: $0, reason: "the bucket has no object with offset \($0.lowerBound.offset)")
+        }
+        for row in rows {
+            guard let reason = reasons[row.object] else { continue }
+            var first = row.first
+            first.offset = max(first.offset, min(start, row.end.offset))
+            gaps.append(.init(entries: first..<row.end, reason: reason))
+        }
+        return gaps.sorted { $0.entries.lowerBound < $1.entries.lowerBound }
     }
 
     /// Takes the rows of the manifest and its pages, as far as these can be read.
@@ -95,28 +121,13 @@ package struct ArchiveInspection: Sendable {
         }
     }
 
-    private func salvage(
-        _ inventory: inout ArchiveInventory, from listing: FolderListing, in bucket: any Bucket
-    ) throws(BucketError) {
-        let salvage = ObjectSalvage(of: log, state, listing, in: bucket, now: now)
-        var manifest = inventory.manifest
-        try salvage.replaceUnlisted(in: &manifest.rows)
-        try salvage.fill(&manifest.rows, as: .segment) {
-            Manifest(rows: $0).segmentHoles(in: state)
-        }
-        try salvage.fill(&manifest.tail, as: .tail) { Manifest(tail: $0).tailHoles(in: state) }
-        guard manifest != inventory.manifest else { return }
-        inventory.manifest = manifest
-        inventory.manifestFlaw = inventory.manifestFlaw ?? "the manifest lacks objects that exist"
-    }
-
-    /// Returns the entries of the rows whose objects are lost.
+    /// Returns the rows whose objects are lost.
     private func check(
         _ rows: [Manifest.Row], _ kind: ObjectKeys.Kind, _ listing: FolderListing,
         in bucket: any Bucket, into inventory: inout ArchiveInventory
-    ) throws(BucketError) -> [ArchiveInventory.Gap] {
+    ) throws(BucketError) -> [LostRow] {
         let archive = LogArchive(of: log, state, from: UncachedSource(bucket))
-        var gaps: [ArchiveInventory.Gap] = []
+        var lost: [LostRow] = []
         for row in rows {
             let suspect = damaged.first { $0.random == row.object.random }.map { Int($0.block) }
             let isRead = takeReading(of: row, &inventory) || suspect != nil
@@ -125,12 +136,10 @@ package struct ArchiveInspection: Sendable {
                 let file = try archive.open(row, as: kind)
                 if isRead { try read(file, of: row, first: suspect, in: bucket, into: &inventory) }
             } catch  where error.isLoss {
-                var first = row.first
-                if kind == .segment { first.offset = max(first.offset, state.start) }
-                gaps.append(.init(entries: first..<row.end, reason: error.description))
+                lost.append((row, error.description))
             }
         }
-        return gaps
+        return lost
     }
 
     /// Whether the reading includes an object and has room for it.

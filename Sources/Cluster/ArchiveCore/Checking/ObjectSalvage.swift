@@ -31,45 +31,55 @@ struct ObjectSalvage {
         self.now = now
     }
 
-    /// Replaces each missing segment object by a twin, which a failed attempt of its upload has left.
+    /// Adds rows for the holes of a manifest, as far as there are objects; blocks.
+    func fillHoles(of manifest: inout Manifest) throws(BucketError) {
+        let (segments, tails) = (
+            spare(.segment, besides: manifest.rows), spare(.tail, besides: manifest.tail)
+        )
+        try fill(&manifest.rows, from: segments) { Manifest(rows: $0).segmentHoles(in: state) }
+        try fill(&manifest.tail, from: tails) { Manifest(tail: $0).tailHoles(in: state) }
+    }
+
+    /// Returns the rows that stand in for lost segment objects; blocks.
     ///
-    /// A manifest that was built from the listing may have named the twin, which a sweep took for garbage.
-    func replaceUnlisted(in rows: inout [Manifest.Row]) throws(BucketError) {
-        let missing = rows.indices.filter { !listing.contains(rows[$0].object) }
-        guard !missing.isEmpty else { return }
-        let spare = Dictionary(grouping: candidates(.segment, besides: rows), by: \.object.serial)
-        for place in missing {
-            let row = rows[place]
-            for entry in spare[row.object.serial] ?? []
-            where entry.object.cluster == row.object.cluster {
-                guard let twin = try describe(entry), twin.first <= row.first, twin.end >= row.end
-                else { continue }
-                (rows[place].object, rows[place].size) = (twin.object, twin.size)
-                break
-            }
-        }
-    }
-
-    private func candidates(_ kind: ObjectKeys.Kind, besides rows: [Manifest.Row])
-        -> [FolderListing.Entry]
+    /// Only a follower's rescue, or a failed attempt of the same upload, can have left such an object.
+    func substitutes(for lost: [Manifest.Row], among rows: [Manifest.Row]) throws(BucketError)
+        -> [Manifest.Row]
     {
-        let known = Set(rows.map(\.object.random))
-        return listing.newestFirst.filter {
-            $0.kind == kind && $0.object.serial <= state.manifest.serial
-                && !known.contains($0.object.random)
+        let (serials, objects) = (Set(lost.map(\.object.serial)), Set(lost.map(\.object)))
+        let candidates = spare(.segment, besides: rows).filter {
+            $0.object.serial.isRescue || serials.contains($0.object.serial)
+        }
+        var filled = rows.filter { !objects.contains($0.object) }
+        try fill(&filled, from: candidates) { Manifest(rows: $0).segmentHoles(in: state) }
+        let known = Set(rows.map(\.object))
+        return filled.filter { !known.contains($0.object) }
+    }
+
+    /// The objects that no row names and that may be of the state's history, the latest upload first.
+    private func spare(_ kind: ObjectKeys.Kind, besides rows: [Manifest.Row]) -> [FolderListing
+        .Entry]
+    {
+        let (known, last) = (Set(rows.map(\.object.random)), state.manifest.serial)
+        return listing.newestFirst.filter { entry in
+            let serial = entry.object.serial
+            let isInTime =
+                serial.isRescue
+                ? serial.term.rawValue < last.term.rawValue + Self.termGap : serial <= last
+            return entry.kind == kind && isInTime && !known.contains(entry.object.random)
         }
     }
 
-    /// Adds rows until there are no holes or no more objects, the latest upload first; blocks.
-    func fill(
-        _ rows: inout [Manifest.Row], as kind: ObjectKeys.Kind,
+    /// Adds rows until there are no holes or no more objects.
+    private func fill(
+        _ rows: inout [Manifest.Row], from candidates: [FolderListing.Entry],
         holes: ([Manifest.Row]) -> [Range<LogPosition>]
     ) throws(BucketError) {
         var open = holes(rows)
         guard !open.isEmpty else { return }
         // The objects of one upload come in any order, and one may fit only once its successor does.
         var waiting: [Manifest.Row] = []
-        for entry in candidates(kind, besides: rows) where !open.isEmpty {
+        for entry in candidates where !open.isEmpty {
             guard let row = try describe(entry) else { continue }
             waiting.append(row)
             while let part = waiting.compactMap({ part(of: $0, in: open, between: rows) }).first {

@@ -38,6 +38,9 @@ package struct Sweep: Sendable {
         !remote.isDisputed && !remote.isHolding && (remote.ownsAncestors || clusters.count == 1)
     }
 
+    /// The number of the newest point that the sweep knows.
+    package var newestNumber: UInt64 { points.last?.number ?? 0 }
+
     /// Deletes the points before the kept ones, unless other clusters depend on the folders.
     ///
     /// A restore writes its marker before it reads a point. So it either finds the point deleted, or is

@@ -13,7 +13,7 @@ internal import Records
 /// ```
 ///
 /// Invariant: the new manifest lists only objects of the base's manifest, objects of this upload, and
-/// objects that fill holes of the base. So an object that a committed manifest without holes does not
+/// objects that stand in for lost ones. So an object that a committed manifest without losses does not
 /// list, and whose serial is no higher, is garbage for good.
 package struct Upload: Sendable {
     /// The reason for a failed step.
@@ -30,14 +30,16 @@ package struct Upload: Sendable {
         case mending(ArchiveInspection)
         /// An inventory of the base; objects without records replace the lost segment objects.
         case skipping(ArchiveInventory)
+        /// None: a follower puts only the plan's segments, which its leader's next mending finds.
+        case rescuing
     }
 
     package enum Progress: Sendable, Equatable {
         case running
         /// The state is to be appended.
         case done(ArchiveState)
-        /// A mending has found nothing that this disk could replace.
-        case needless
+        /// There is no new state: after a rescue, or if a mending has found nothing to replace.
+        case unchanged
     }
 
     /// The number of rows in a page.
@@ -66,12 +68,15 @@ package struct Upload: Sendable {
     ) {
         (self.plan, self.purpose, self.log, self.pageCount) = (plan, purpose, log, pageCount)
         let last = plan.base?.manifest.serial
-        let serial = ObjectReference.Serial(
+        var serial = ObjectReference.Serial(
             term: Term(term), sequence: last?.term == Term(term) ? (last?.sequence ?? 0) + 1 : 1)
+        if case .rescuing = purpose { serial.sequence = 0 }
         writer = ObjectWriter(
             log: log, cluster: cluster, serial: serial, random: SplitMix64(seed: seed))
         if case .continuing = purpose, !plan.needsManifest { begin(with: Manifest()) }
     }
+
+    package var isRescue: Bool { writer.serial.isRescue }
 
     /// Takes the next step; blocks on the disk and on the bucket.
     package mutating func step(_ bucket: any Bucket) throws(Failure) {
@@ -85,6 +90,8 @@ package struct Upload: Sendable {
         } else if let slice = tail.popFirst() {
             let term = (manifest.tail.last ?? manifest.rows.last)?.lastTerm ?? .zero
             manifest.tail.append(try writer.put(slice, .tail, after: term, in: bucket))
+        } else if isRescue {
+            progress = .unchanged
         } else {
             try Self.remote { () throws(BucketError) in
                 try putDescription(of: &manifest, in: bucket)
@@ -105,11 +112,12 @@ package struct Upload: Sendable {
             let replacesTail = !inventory.tailGaps.isEmpty || inventory.manifestFlaw != nil
             isPartial = plan.narrow(
                 to: inventory.segmentGaps.map(\.entries), replacesTail: replacesTail)
-            if plan.segments.isEmpty, !replacesTail { progress = .needless }
+            if plan.segments.isEmpty, !replacesTail { progress = .unchanged }
             begin(with: inventory.manifest)
         case .skipping(let inventory):
             gaps = inventory.segmentGaps.map(\.entries)[...]
             begin(with: inventory.manifest)
+        case .rescuing: begin(with: Manifest())
         }
     }
 

@@ -13,14 +13,25 @@ package struct ArchiveLoss: Sendable, Equatable {
         package init(random: UInt64, block: UInt32) { (self.random, self.block) = (random, block) }
     }
 
+    /// A server whose disk has lost records, and uploads them again.
+    package struct Keeper: Sendable, Equatable {
+        package var server: UInt32
+        /// The first of the ranges of lost offsets that it has.
+        package var offsets: Range<Int64>
+
+        package init(server: UInt32, offsets: Range<Int64>) {
+            (self.server, self.offsets) = (server, offsets)
+        }
+    }
+
     /// The most damaged objects of a log that are remembered.
     package static let damagedMax = 1024
 
     package var log: LogID
     /// The first finding, which names the object.
     package var reason: String
-    /// The server whose disk has most of the lost records; it leads until it has uploaded them again.
-    package var keeper: UInt32?
+    /// The leader if it has lost records, and else any other replica that has some.
+    package var keeper: Keeper?
     /// The offsets from the first to the last lost record that no responding replica has.
     package var unreadable: Range<Int64>?
     /// The servers with a replica that have not responded, and may have those records; ascending.
@@ -30,26 +41,37 @@ package struct ArchiveLoss: Sendable, Equatable {
 
     package init(log: LogID, reason: String) { (self.log, self.reason) = (log, reason) }
 
-    /// Reads: topic id, u32 partition, text reason, u32 keeper or 0, i64 first and end of the unreadable
-    /// offsets, list of u32 silent servers, list of damaged objects: u64 random, u32 block.
+    /// Reads: topic id, u32 partition, text reason, u32 keeper or 0, its offsets, the unreadable offsets,
+    /// list of u32 silent servers, list of damaged objects: u64 random, u32 block.
+    ///
+    /// Offsets are an i64 for the first and one for the end, both 0 for none.
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         (log, reason) = (try LogID(&reader), try reader.text())
         let server = try reader.integer(UInt32.self)
-        let (first, end) = (try reader.integer(Int64.self), try reader.integer(Int64.self))
-        (keeper, unreadable) = (server == 0 ? nil : server, first < end ? first..<end : nil)
+        keeper = try Self.offsets(&reader).map { Keeper(server: server, offsets: $0) }
+        unreadable = try Self.offsets(&reader)
         silentServers = try reader.servers()
         damaged = try reader.list { reader throws(ByteReader.Malformed) in
             DamagedObject(random: try reader.integer(), block: try reader.integer())
         }
-        guard first >= 0 else { throw ByteReader.Malformed() }
+    }
+
+    private static func offsets(_ reader: inout ByteReader) throws(ByteReader.Malformed) -> Range<
+        Int64
+    >? {
+        let (first, end) = (try reader.integer(Int64.self), try reader.integer(Int64.self))
+        guard 0 <= first, first <= end else { throw ByteReader.Malformed() }
+        return first < end ? first..<end : nil
     }
 
     func append(to bytes: inout [UInt8]) {
         log.append(to: &bytes)
         bytes.appendText(reason)
-        bytes.appendBigEndian(keeper ?? 0)
-        bytes.appendBigEndian(unreadable?.lowerBound ?? 0)
-        bytes.appendBigEndian(unreadable?.upperBound ?? 0)
+        bytes.appendBigEndian(keeper?.server ?? 0)
+        for offsets in [keeper?.offsets, unreadable] {
+            bytes.appendBigEndian(offsets?.lowerBound ?? 0)
+            bytes.appendBigEndian(offsets?.upperBound ?? 0)
+        }
         bytes.appendList(silentServers) { $1.appendBigEndian($0) }
         bytes.appendList(damaged) { object, bytes in
             bytes.appendBigEndian(object.random)

@@ -27,7 +27,7 @@ struct LossReview {
     private func problem(_ loss: ArchiveLoss) -> ClusterProblem {
         Self.problem(
             "\(cluster.name(of: loss.log) ?? ""): \(loss.consequence): \(loss.reason)",
-            remedy: remedy(for: loss), servers: loss.keeper.map { [$0] } ?? [])
+            remedy: remedy(for: loss), servers: loss.keeper.map { [$0.server] } ?? [])
     }
 
     private func remedy(for loss: ArchiveLoss) -> String {
@@ -38,7 +38,7 @@ struct LossReview {
         guard loss.silentServers.isEmpty else {
             return
                 "\(Self.putBack), or start \(ClusterSurvey.list(loss.silentServers)), whose disk "
-                + "may have the records."
+                + "may have the records. If that disk is lost for good, remove the server."
         }
         let topic = cluster.topic(id: loss.log.topic)?.name ?? ""
         return "\(Self.putBack). Otherwise export the readable records before offset \(end), and "

@@ -30,23 +30,29 @@ struct LogCopies {
         var loss = ArchiveLoss(log: inventory.log, reason: String(flaw.prefix(400)))
         loss.damaged = Array(inventory.damaged.prefix(ArchiveLoss.damagedMax))
 
-        let lost = inventory.segmentGaps.map(\.offsets).filter { !$0.isEmpty }
-        func count(at holding: ArchiveHolding) -> Int {
-            lost.reduce(0) {
-                $0 + max(0, $1.upperBound.distance(from: max($1.lowerBound, holding.localStart)))
-            }
+        var lost = inventory.segmentGaps.map(\.offsets).filter { !$0.isEmpty }
+        for (server, holding) in [leader] + responses {
+            let kept = lost.first { $0.overlaps(holding.offsets) }?.clamped(to: holding.offsets)
+            loss.keeper = loss.keeper ?? kept.map { .init(server: server, offsets: $0.rawValues) }
+            lost = lost.flatMap { $0.subtracting(holding.offsets) }
         }
-        let best = responses.reduce(leader) {
-            count(at: $1.holding) > count(at: $0.holding) ? $1 : $0
-        }
-        if count(at: best.holding) > 0 { loss.keeper = best.server }
-
-        let unreadable = lost.filter { $0.lowerBound < best.holding.localStart }
-        if let first = unreadable.first, let last = unreadable.last {
-            let end = min(last.upperBound, best.holding.localStart)
-            loss.unreadable = first.lowerBound.rawValue..<max(first.lowerBound, end).rawValue
+        if let first = lost.first, let last = lost.last {
+            loss.unreadable = (first.lowerBound..<max(first.upperBound, last.upperBound)).rawValues
             loss.silentServers = servers.filter { holdings[$0] == nil }
         }
         return loss
+    }
+}
+
+extension Range<Offset> {
+    fileprivate var rawValues: Range<Int64> { lowerBound.rawValue..<upperBound.rawValue }
+
+    /// The parts before and after another range.
+    fileprivate func subtracting(_ other: Self) -> [Self] {
+        guard overlaps(other) else { return [self] }
+        let common = clamped(to: other)
+        return [lowerBound..<common.lowerBound, common.upperBound..<upperBound].filter {
+            !$0.isEmpty
+        }
     }
 }

@@ -191,6 +191,7 @@ package final class ControlNode {
         throttles.follow()
         bucket.follow()
         audit.follow()
+        rounds.follow()
         restorer.keepUp()
     }
 

@@ -49,7 +49,7 @@ struct Holdings {
         for topic in state.topics where !TopicName.isInternal(topic.name) {
             for number in 0..<topic.partitionCount {
                 let replicas = replicas(of: topic, number)
-                let localStarts = replicas.map(\.localStart)
+                let localStarts = replicas.map(\.offsets.lowerBound)
                 guard let end = needsAll ? localStarts.max() : localStarts.min()
                 else {
                     throw Fault(

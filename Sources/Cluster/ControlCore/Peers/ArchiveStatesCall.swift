@@ -6,10 +6,10 @@ internal import CommitLog
 internal import HostCore
 internal import Records
 
-/// Asks a server for the archives and the local starts of its replicas: a topic id and a u32 for each log.
+/// Asks a server for the archives and the local offsets of its replicas: a topic id and a u32 for each log.
 package struct ArchiveStatesCall: PeerCall {
-    /// For each open replica: topic id, u32 partition, u8 1 if it leads, i64 local start, u8 1 and the
-    /// state of the archive, or 0.
+    /// For each open replica: topic id, u32 partition, u8 1 if it leads, i64 first and end of the offsets
+    /// that it could upload, u8 1 and the state of the archive, or 0.
     package struct Response: PeerPayload {
         var holdings: [ArchiveHolding]
     }
@@ -31,8 +31,11 @@ extension ArchiveStatesCall {
 extension ArchiveStatesCall.Response {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         holdings = try reader.listToEnd { reader throws(ByteReader.Malformed) in
-            ArchiveHolding(
-                log: try LogID(&reader), leads: try reader.flag(), localStart: try Offset(&reader),
+            let (log, leads) = (try LogID(&reader), try reader.flag())
+            let (first, end) = (try Offset(&reader), try Offset(&reader))
+            guard first <= end else { throw ByteReader.Malformed() }
+            return ArchiveHolding(
+                log: log, leads: leads, offsets: first..<end,
                 state: try reader.flag() ? try ArchiveState(&reader) : nil)
         }
     }
@@ -41,7 +44,8 @@ extension ArchiveStatesCall.Response {
         for holding in holdings {
             holding.log.append(to: &bytes)
             bytes.append(holding.leads ? 1 : 0)
-            holding.localStart.append(to: &bytes)
+            holding.offsets.lowerBound.append(to: &bytes)
+            holding.offsets.upperBound.append(to: &bytes)
             bytes.append(holding.state == nil ? 0 : 1)
             bytes += holding.state?.payload ?? []
         }

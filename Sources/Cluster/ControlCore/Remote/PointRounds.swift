@@ -63,8 +63,12 @@ final class PointRounds {
         }
     }
 
+    /// Derives the effects of a new state.
+    func follow() { sweeper.follow() }
+
     /// Begins a round if one is due.
     func keepUp() {
+        follow()
         guard let settings = context.settings.remote, metadata.isControlling,
             let term = metadata.leadership?.term
         else {

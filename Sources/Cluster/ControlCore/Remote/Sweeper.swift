@@ -27,6 +27,8 @@ final class Sweeper {
     ///
     /// Only the next one removes them. Had a copy of this cluster made one, it would have a point by then.
     private var orphans: Set<LogID> = []
+    /// The number of the point whose round may have been under way when a log last had a recorded loss.
+    private var lastLosses: [LogID: UInt64] = [:]
 
     init(_ context: ControlContext, _ proposals: Proposals, _ watch: BucketWatch) {
         (self.context, self.proposals, self.watch) = (context, proposals, watch)
@@ -115,10 +117,7 @@ final class Sweeper {
                 return done(.failure(.disputed))
             }
             let isGone = !topics.contains(log.topic)
-            // Any object may be the last copy of some records, or the way to them.
-            guard isGone || context.state.remote.loss(of: log) == nil else {
-                return done(.success(()))
-            }
+            guard isGone || !isHeld(log, from: sweep) else { return done(.success(())) }
             context.inBucket { bucket throws(BucketError) -> Int? in
                 isGone ? try sweep.remove(log, in: bucket) : try sweep.clean(log, in: bucket)
             } then: { [self] result in
@@ -133,6 +132,20 @@ final class Sweeper {
                         if deleted != nil { cleaned[log] = sweep.bounds[log]?.lowest }
                     })
             }
+        }
+    }
+
+    /// Whether a log has lost objects, or had so lately that the points may not name their substitutes.
+    private func isHeld(_ log: LogID, from sweep: Sweep) -> Bool {
+        lastLosses[log].map { sweep.newestNumber <= $0 } ?? false
+    }
+
+    /// Notes the recorded losses; every server does so after each change of the state.
+    func follow() {
+        let remote = context.state.remote
+        for loss in remote.losses { lastLosses[loss.log] = remote.lastNumber + 1 }
+        if !isRunning {
+            lastLosses = lastLosses.filter { $0.value >= remote.points.last?.name.number ?? 0 }
         }
     }
 

@@ -46,17 +46,19 @@ package struct ArchiveHolding: Sendable, Equatable {
     package var log: LogID
     /// Whether the replica leads, so that its state is the current one.
     package var leads: Bool
-    package var localStart: Offset
+    /// The offsets that the replica could upload.
+    package var offsets: Range<Offset>
     /// The committed state from the log start on; `nil` if no archive is to be kept.
     package var state: ArchiveState?
 
-    package init(log: LogID, leads: Bool, localStart: Offset, state: ArchiveState?) {
-        (self.log, self.leads, self.localStart, self.state) = (log, leads, localStart, state)
+    package init(log: LogID, leads: Bool, offsets: Range<Offset>, state: ArchiveState?) {
+        (self.log, self.leads, self.offsets, self.state) = (log, leads, offsets, state)
     }
 
     init(_ replica: Replica) {
         self.init(
-            log: LogID(replica.group), leads: replica.isReady, localStart: replica.log.localStart,
+            log: LogID(replica.group), leads: replica.isReady,
+            offsets: replica.log.uploadableOffsets,
             state: replica.log.retainedArchive)
     }
 }

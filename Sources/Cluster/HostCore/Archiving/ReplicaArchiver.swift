@@ -29,6 +29,8 @@ package final class ReplicaArchiver {
 
     /// The most uploads of a server; its threads enforce that for all shards together.
     package static let uploadsMax = 4
+    /// The pause of a follower before it uploads the same kept records again, in retry pauses.
+    private static let rescuePauses: Int64 = 12
     /// The most failed uploads that a report names.
     private static let failuresMax = 3
 
@@ -39,6 +41,7 @@ package final class ReplicaArchiver {
     var permit = ArchivePermit() { didSet { evictor.bucket = ownsBucket ? bucket : nil } }
     var losses = KnownLosses() { didSet { noteLosses(after: oldValue) } }
     let goals: ArchiveGoals
+    let lastCopies: LastCopyGuard
 
     private let node: ReplicaNode
     private let repairs: ReplicaRepairs
@@ -50,6 +53,8 @@ package final class ReplicaArchiver {
     private var unsound: Set<GroupID> = []
     /// The term in which each recorded loss was mended as far as this disk allows.
     private var mended: [GroupID: Term] = [:]
+    /// When a follower here has last uploaded the kept records of each recorded loss.
+    private var rescued: [GroupID: Int64] = [:]
     private var suspects: [SuspectArchive] = []
     /// The groups that had an upload due at the last look, the most urgent one last.
     private var due: [GroupID] = []
@@ -62,12 +67,14 @@ package final class ReplicaArchiver {
         self.node = node
         self.repairs = repairs
         goals = ArchiveGoals(node)
+        lastCopies = LastCopyGuard(node)
         evictor = ReplicaEvictor(node, repairs: repairs)
     }
 
     /// Sets the bucket, and the seed of the objects' names, which is different for each start.
     package func configure(_ bucket: any Bucket, seed: UInt64) {
         (self.bucket, random) = (bucket, SplitMix64(seed: seed))
+        lastCopies.isActive = true
     }
 
     /// Whether the bucket has the cluster's identity, and no copy of the cluster uses it.
@@ -75,7 +82,9 @@ package final class ReplicaArchiver {
 
     /// The reasons why records are not being uploaded or evicted.
     package var troubles: [String] {
-        let own = failures.filter { node.replica(of: $0.key)?.isReady == true }
+        let own = failures.filter {
+            node.replica(of: $0.key)?.isReady == true || losses.byGroup[$0.key]?.keeper != nil
+        }
         let texts = Set(own.values.map(\.text) + evictor.troubles)
         return permit.failures + texts.sorted().prefix(Self.failuresMax)
     }
@@ -100,10 +109,11 @@ package final class ReplicaArchiver {
     }
 
     func remove(_ group: GroupID) {
-        (failures[group], mended[group]) = (nil, nil)
+        (failures[group], mended[group], rescued[group]) = (nil, nil, nil)
         unsound.remove(group)
         goals.remove(group)
         evictor.remove(group)
+        lastCopies.remove(group)
     }
 
     // MARK: Lost objects
@@ -115,14 +125,36 @@ package final class ReplicaArchiver {
         if node.replica(of: archive.group)?.isReady == true { unsound.insert(archive.group) }
     }
 
-    /// Takes the outcome of the check before an eviction.
-    package func end(_ check: EvictionCheck, _ error: BucketError?) {
-        if evictor.end(check, error) { suspect(SuspectArchive(check.group)) }
+    /// The checks to run now.
+    package func nextChecks() -> [ArchiveCheck] {
+        guard let bucket, let cluster = permit.cluster else { return [] }
+        return evictor.nextChecks() + lastCopies.nextChecks(in: bucket, of: cluster)
+    }
+
+    /// Takes the outcome of a check.
+    package func end(_ check: ArchiveCheck, _ error: BucketError?) {
+        switch check.subject {
+        case .eviction: evictor.end(check, error)
+        case .members: lastCopies.end(check, error)
+        }
+        if error?.isLoss == true { suspect(SuspectArchive(check.group)) }
     }
 
     private func noteLosses(after earlier: KnownLosses) {
-        evictor.losses = losses
+        (evictor.losses, lastCopies.losses) = (losses, losses)
         mended = mended.filter { losses.byGroup[$0.key] == earlier.byGroup[$0.key] }
+        rescued = rescued.filter { losses.byGroup[$0.key] == earlier.byGroup[$0.key] }
+    }
+
+    /// The offsets that a follower has to upload, since it keeps their last copy.
+    private func offsetsToRescue(of replica: Replica) -> Range<Offset>? {
+        guard !replica.isReady, let keeper = losses.byGroup[replica.group]?.keeper,
+            keeper.server == replica.id.server,
+            rescued[replica.group].map({
+                node.now.milliseconds - $0 >= Self.rescuePauses * retryPause
+            }) ?? true
+        else { return nil }
+        return Offset(keeper.offsets.lowerBound)..<Offset(keeper.offsets.upperBound)
     }
 
     private func needsMending(_ replica: Replica) -> Bool {
@@ -138,6 +170,7 @@ package final class ReplicaArchiver {
         guard permit.cluster != nil else { return }
         let replicas = node.sortedReplicas.filter {
             $0.log.settings.archive.mode != .off || $0.log.archive != nil || goals.has($0.group)
+                || losses.byGroup[$0.group] != nil
         }
         evictor.tend(replicas)
         let needs = replicas.compactMap { replica in
@@ -148,9 +181,12 @@ package final class ReplicaArchiver {
 
     /// The time since which a replica has entries to upload; `nil` if it has no upload due.
     private func need(of replica: Replica) -> Timestamp? {
-        guard replica.isReady, running[replica.group] == nil,
+        guard running[replica.group] == nil,
             failures[replica.group].map({ node.now.milliseconds - $0.time >= retryPause }) ?? true
         else { return nil }
+        guard replica.isReady else {
+            return offsetsToRescue(of: replica).map { _ in Timestamp.none }
+        }
         guard !needsMending(replica) else { return Timestamp.none }
         return replica.log.uploadNeed ?? goals.round(awaiting: replica).map { _ in node.now.wall }
     }
@@ -177,7 +213,9 @@ package final class ReplicaArchiver {
         let (round, now) = (goals.round(awaiting: replica), node.now.wall)
         let plan: UploadPlan?
         var purpose = Upload.Purpose.continuing
-        if needsMending(replica), let state = replica.log.retainedArchive {
+        if let offsets = offsetsToRescue(of: replica) {
+            (plan, purpose) = (replica.log.planRescue(of: offsets, now: now), .rescuing)
+        } else if needsMending(replica), let state = replica.log.retainedArchive {
             plan = replica.log.planMending(withTail: replica.isUploaded, now: now)
             purpose = .mending(losses.inspection(of: group, state, in: cluster, now: now))
         } else {
@@ -206,12 +244,12 @@ package final class ReplicaArchiver {
 
     private func advance(_ upload: Upload, _ ended: Running, in bucket: any Bucket) {
         let (group, replica) = (ended.replica.group, ended.replica)
-        guard replica.isReady else { return events.append((group, .fenced)) }
+        guard replica.isReady || upload.isRescue else { return events.append((group, .fenced)) }
         switch upload.progress {
         case .running:
             running[group] = ended
             steps.append(UploadStep(group: group, upload: upload, bucket: bucket))
-        case .needless: noteSuccess(of: upload, ended)
+        case .unchanged: noteSuccess(of: upload, ended)
         case .done(let state):
             guard node.commit(state, of: upload.plan, to: replica) else {
                 return events.append((group, .fenced))
@@ -229,6 +267,10 @@ package final class ReplicaArchiver {
             if let loss = ended.loss, loss == losses.byGroup[group] {
                 mended[group] = ended.replica.raft.term
             }
+        }
+        if upload.isRescue {
+            rescued[group] = node.now.milliseconds
+            suspect(SuspectArchive(group))
         }
         if failures.removeValue(forKey: group) != nil { events.append((group, .resumed)) }
         if !committing.contains(group) { committing.append(group) }

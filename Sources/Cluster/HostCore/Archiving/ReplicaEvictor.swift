@@ -34,12 +34,13 @@ package final class ReplicaEvictor {
         let replica: Replica
         let cause: Cause
         let began: Int64
+        let manifest: ObjectReference
+        /// The offset after the segments whose objects are read.
+        let end: Offset
     }
 
     /// Milliseconds from the beginning of a check for which its result counts.
     package static let validity: Int64 = 30_000
-    /// The most checks of a server; its threads enforce that for all shards together.
-    package static let checksMax = 4
     /// The most segments that are evicted in a second for lack of space.
     private static let evictionsMax = 4
 
@@ -125,42 +126,43 @@ package final class ReplicaEvictor {
     }
 
     /// The checks to run now.
-    package func nextChecks() -> [EvictionCheck] {
-        var checks: [EvictionCheck] = []
-        while running.count < Self.checksMax, let (group, cause) = due.popLast() {
+    func nextChecks() -> [ArchiveCheck] {
+        var checks: [ArchiveCheck] = []
+        while running.count < ArchiveCheck.runningMax, let (group, cause) = due.popLast() {
             guard let bucket, let replica = node.replica(of: group), mayCheck(replica),
                 let end = end(of: cause, in: replica), let state = replica.log.retainedArchive
             else { continue }
-            running[group] = Running(replica: replica, cause: cause, began: node.now.milliseconds)
+            running[group] = Running(
+                replica: replica, cause: cause, began: node.now.milliseconds,
+                manifest: state.manifest, end: end)
             let archive = LogArchive(of: LogID(group), state, from: UncachedSource(bucket))
             let offsets = min(replica.log.localStart, end)..<end
-            checks.append(EvictionCheck(group: group, archive: archive, offsets: offsets))
+            checks.append(ArchiveCheck(group: group, subject: .eviction(archive, offsets)))
         }
         return checks
     }
 
-    /// Takes the outcome of a check; returns whether it has found an object lost.
-    func end(_ check: EvictionCheck, _ error: BucketError?) -> Bool {
+    /// Takes the outcome of a check.
+    func end(_ check: ArchiveCheck, _ error: BucketError?) {
         guard let ended = running.removeValue(forKey: check.group) else {
             preconditionFailure("no check of this group is running")
         }
         let (group, replica) = (check.group, ended.replica)
-        guard node.replica(of: group) === replica, bucket != nil else { return false }
+        guard node.replica(of: group) === replica, bucket != nil else { return }
         failures[group] = error.map {
-            Failure(error: $0, time: node.now.milliseconds, manifest: check.archive.state.manifest)
+            Failure(error: $0, time: node.now.milliseconds, manifest: ended.manifest)
         }
         if let error {
             if error.isLoss, let path = damagedStores.removeValue(forKey: group) {
                 repairs.suspect(group, store: path)
             }
-            return error.isLoss
+            return
         }
         if node.now.milliseconds - ended.began <= Self.validity,
             let end = end(of: ended.cause, in: replica)
         {
-            node.evict(before: min(end, check.offsets.upperBound), from: replica)
+            node.evict(before: min(end, ended.end), from: replica)
             due.insert((group, ended.cause), at: 0)
         }
-        return false
     }
 }

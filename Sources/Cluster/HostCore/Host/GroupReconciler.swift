@@ -40,6 +40,7 @@ final class GroupReconciler {
 
     private let node: ReplicaNode
     private let permits: StopPermits
+    private let lastCopies: LastCopyGuard
     /// Milliseconds between two transfers of one group.
     private let leaderPause: Int64
     private var charges: [GroupID: Charge] = [:]
@@ -49,8 +50,6 @@ final class GroupReconciler {
     private var unconfirmed: [UnconfirmedGoal] = []
     /// `nil` until the control plane has set it.
     var policy: LeaderPolicy? { didSet { version &+= 1 } }
-    /// The servers with the last copies of records whose objects are lost; each leads and stays a member.
-    var keepers: [GroupID: UInt32] = [:] { didSet { version &+= 1 } }
     /// Incremented with each change of a goal or the policy.
     private var version: UInt64 = 0
 
@@ -58,9 +57,10 @@ final class GroupReconciler {
     /// Whether this server is to give all its groups away.
     private var isLeaving: Bool { policy.map { !$0.eligible.contains(own) } ?? false }
 
-    init(_ node: ReplicaNode, permits: StopPermits, leaderPause: Int64) {
+    init(_ node: ReplicaNode, permits: StopPermits, lastCopies: LastCopyGuard, leaderPause: Int64) {
         self.node = node
         self.permits = permits
+        self.lastCopies = lastCopies
         self.leaderPause = leaderPause
     }
 
@@ -151,7 +151,6 @@ final class GroupReconciler {
         let raft = replica.raft
         // A follower without its leader's entries lags once enough time has passed.
         guard raft.role == .leader else { return raft.commit < raft.announcedCommit }
-        guard keepers[replica.group] == nil else { return true }
         guard let goal = goals[replica.group] else { return false }
         return goal.members != nil || goal.leader.map { $0 != own } ?? false || isLeaving
     }
@@ -181,15 +180,11 @@ final class GroupReconciler {
                 current: (current.voters, current.learners),
                 wanted: (wanted.voters, wanted.learners), caughtUp: Set(current.learners))
         else { return }
-        if let keeper = keepers[replica.group],
-            current.members.contains(where: { $0.server == keeper }),
-            !(next.voters + next.learners).contains(where: { $0.server == keeper })
-        {
-            return
-        }
         // A quiet group does not notice that a learner has caught up.
         node.perform(.wake, of: replica.group)
         guard next.voters == current.voters || canCommit(next.voters, replica) else { return }
+        let leaving = current.members.filter { !(next.voters + next.learners).contains($0) }
+        guard lastCopies.permitsRemoval(of: leaving, by: replica) else { return }
         node.perform(
             .changeMembers(voters: next.voters, learners: next.learners), of: replica.group)
     }
@@ -232,26 +227,23 @@ final class GroupReconciler {
     /// Gives groups to the servers that should lead them, once nothing else moves.
     ///
     /// A server on which an operator works gives all away, and so does one whose disk is full, since
-    /// the other replicas can take records. An unsound replica gives its own group away. A group with a
-    /// keeper goes to that server, whatever else holds.
+    /// the other replicas can take records. An unsound replica gives its own group away.
     private func moveLeaders(of replicas: [Replica]) {
         guard let policy else { return }
         let now = node.now.milliseconds
         var room = (isLeaving ? Self.departuresMax : Self.transfersMax) / node.commons.shardCount
         for replica in replicas where room > 0 && replica.isReady {
             guard let charge = charges[replica.group] else { continue }
-            let keeper = charge.isUnsound ? nil : keepers[replica.group]
-            let departs = keeper == nil && (isLeaving || charge.isUnsound)
-            let isUrgent = departs || keeper != nil
-            let pause = isUrgent ? min(Self.departurePause, leaderPause) : leaderPause
-            let preferred = keeper ?? goals[replica.group]?.leader
-            guard departs || preferred != own && (isUrgent || !policy.isMoving),
+            let departs = isLeaving || charge.isUnsound
+            let pause = departs ? min(Self.departurePause, leaderPause) : leaderPause
+            let preferred = goals[replica.group]?.leader
+            guard departs || (!policy.isMoving && preferred != own),
                 charge.lastTransfer.map({ now - $0 >= pause }) ?? true
             else { continue }
             let raft = replica.raft
             let candidates = raft.followers.filter { follower in
                 follower.isVoter && follower.isActive
-                    && (keeper != nil || policy.eligible.contains(follower.id.server))
+                    && policy.eligible.contains(follower.id.server)
                     && (follower.closeTicks >= raft.settings.electionTicks
                         || follower.match == raft.lastIndex)
                     && (departs || follower.id.server == preferred)

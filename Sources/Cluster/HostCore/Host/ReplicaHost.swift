@@ -50,9 +50,10 @@ package final class ReplicaHost {
         self.node = node
         repairs = ReplicaRepairs(node)
         stopPermits = StopPermits(node)
-        reconciler = GroupReconciler(node, permits: stopPermits, leaderPause: leaderPause)
-        cleaner = ReplicaCleaner(node, repairs: repairs, reconciler: reconciler)
         archiver = ReplicaArchiver(node, repairs: repairs)
+        reconciler = GroupReconciler(
+            node, permits: stopPermits, lastCopies: archiver.lastCopies, leaderPause: leaderPause)
+        cleaner = ReplicaCleaner(node, repairs: repairs, reconciler: reconciler)
         mirrors = ReplicaMirrors(node)
     }
 
@@ -147,9 +148,7 @@ package final class ReplicaHost {
         case .rebuild(let groups): repairs.rebuild(groups)
         case .check(let group): repairs.suspect(group, store: nil)
         case .permitArchiving(let permit): archiver.permit = permit
-        case .noteLosses(let losses):
-            archiver.losses = losses
-            reconciler.keepers = losses.byGroup.compactMapValues(\.keeper)
+        case .noteLosses(let losses): archiver.losses = losses
         }
     }
 
@@ -248,6 +247,7 @@ package final class ReplicaHost {
     package func endTurn() -> [ReplicaNode.Output] {
         var outputs = node.endTurn()
         for output in outputs { note(output) }
+        archiver.lastCopies.withholdSnapshots(in: &outputs)
         guard !lost.isEmpty else { return outputs }
         outputs.removeAll { if case .send(let message) = $0 { isLost(message.to) } else { false } }
         return outputs

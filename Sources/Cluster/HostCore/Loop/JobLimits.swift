@@ -15,7 +15,7 @@ struct JobLimits {
             case .check, .segmentRemoval, .folderRemoval: 2
             case .reopening: 4
             case .upload: ReplicaArchiver.uploadsMax
-            case .confirmation: ReplicaEvictor.checksMax
+            case .confirmation: ArchiveCheck.runningMax
             }
         }
     }

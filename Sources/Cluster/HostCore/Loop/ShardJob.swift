@@ -17,7 +17,7 @@ package enum ShardJob: Sendable {
     /// Runs on threads of its own, since it may wait for the bucket.
     case upload(UploadStep)
     /// Runs on other threads again, so that it does not wait for uploads.
-    case confirm(EvictionCheck)
+    case confirm(ArchiveCheck)
     case removeSegments(GroupID, SegmentRemoval)
     /// Delete the earlier files of a replica that was rebuilt.
     case removeAside(ReplicaSpec)

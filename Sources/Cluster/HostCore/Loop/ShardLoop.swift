@@ -177,7 +177,7 @@ package final class ShardLoop<Open: ShardReplica> {
     private func advanceUploads() {
         guard cleans else { return }
         for step in host.archiver.nextSteps() { add(.upload(step)) }
-        for check in host.archiver.evictor.nextChecks() { add(.confirm(check)) }
+        for check in host.archiver.nextChecks() { add(.confirm(check)) }
         for (group, event) in host.archiver.takeEvents() { note(.archive(event), of: group) }
     }
 

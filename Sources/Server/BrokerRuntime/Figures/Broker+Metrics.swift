@@ -118,7 +118,9 @@ extension Broker {
 
     private func add(_ report: BucketReport, to page: inout MetricPage) {
         let state = view.read { $0.state.remote }
-        let count = report.failures.count + report.lostObjects.count + (state.isDisputed ? 1 : 0)
+        let count =
+            report.failures.count + max(report.lostObjects.count, state.losses.count)
+            + (state.isDisputed ? 1 : 0)
         page.add(.remoteProblems, Double(count))
         guard let remote = replicas.disk.remote else { return }
         let window = state.completePoint?.lossWindow(at: wallTime) ?? report.uptime

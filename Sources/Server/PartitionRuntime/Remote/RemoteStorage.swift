@@ -42,7 +42,7 @@ package final class RemoteStorage: Sendable {
     /// The threads for the tasks of the control plane: a round, a sweep, an audit, a restore, a request.
     package let controllers = JobPool(threadCount: 5)
     let uploaders = JobPool(threadCount: ReplicaArchiver.uploadsMax)
-    let confirmers = JobPool(threadCount: ReplicaEvictor.checksMax)
+    let confirmers = JobPool(threadCount: ArchiveCheck.runningMax)
     let readers = JobPool(threadCount: readerCount)
     let cache: ObjectCache
     let fetches: RemoteFetches

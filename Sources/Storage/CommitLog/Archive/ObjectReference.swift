@@ -15,6 +15,9 @@ package struct ObjectReference: Sendable, Hashable {
             self.sequence = sequence
         }
 
+        /// Whether a follower has written the object, for a manifest of its leader; uploads count from 1.
+        package var isRescue: Bool { sequence == 0 }
+
         package static func < (left: Self, right: Self) -> Bool {
             (left.term, left.sequence) < (right.term, right.sequence)
         }

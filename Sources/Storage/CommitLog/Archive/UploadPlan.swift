@@ -140,6 +140,32 @@ extension Log {
             tail: slices(end..<tailEnd, isTail: true, now: now), tailEnd: tailEnd, isWhole: false)
     }
 
+    /// The position after the committed entries whose transactions are all settled.
+    private var settledEnd: LogPosition {
+        let committed = LogPosition(index: commitIndex.next, offset: highWatermark)
+        guard let open = transactions.entries.first?.index, open < committed.index else {
+            return max(committed, segments[0].header.start)
+        }
+        return (segments.last { $0.header.baseIndex <= open } ?? segments[0]).header.start
+    }
+
+    /// The offsets that the files have, and that segment objects could be made of.
+    package var uploadableOffsets: Range<Offset> {
+        localStart..<max(localStart, settledEnd.offset, archive?.end.offset ?? .zero)
+    }
+
+    /// Plans the upload of the segments with some offsets, for a follower; `nil` while the log cannot.
+    package func planRescue(of offsets: Range<Offset>, now: Timestamp) -> UploadPlan? {
+        guard state == .open, regions.isEmpty else { return nil }
+        let end = max(settledEnd, untiered)
+        let wanted = slices(segments[0].header.start..<end, isTail: false, now: now).filter {
+            offsets.overlaps($0.first.offset..<$0.end.offset)
+        }
+        return UploadPlan(
+            base: nil, start: logStartOffset, segments: Array(wanted.prefix(Self.uploadCountMax)),
+            end: end, keepsTail: false, tail: [], tailEnd: end, isWhole: false)
+    }
+
     /// The time from which the age of a segment's object is measured for good.
     ///
     /// Records that seem to be from the future may only show that this clock is behind. Stores refuse

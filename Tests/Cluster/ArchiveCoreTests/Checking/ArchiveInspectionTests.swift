@@ -89,6 +89,22 @@ struct ArchiveInspectionTests {
         #expect(try follower.records() == follower.retained)
     }
 
+    @Test("are replaced by the objects of a follower with other segments") func rescued() throws {
+        let leader = try uploaded()
+        let follower = try ArchiveHarness(leader.bucket, segmentSize: 700)
+        try follower.follow(leader)
+        try leader.evict()
+        let row = try leader.segments()[2]
+        leader.bucket[key(row)] = nil
+        #expect(try mend(leader) == 0)
+        let offsets = row.first.offset..<row.end.offset
+        let plan = try #require(follower.log.planRescue(of: offsets, now: ArchiveHarness.now))
+        #expect(try follower.run(plan, for: .rescuing) == nil)
+        #expect(try mend(leader) == 1)
+        #expect(try inventory(of: leader).flaw == nil)
+        #expect(try leader.records() == leader.retained)
+    }
+
     @Test("cost no segment if they are manifests and pages") func manifests() throws {
         let harness = try ArchiveHarness.evicted()
         let rows = try harness.segments()

@@ -126,6 +126,27 @@ struct SweepTests {
         }
     }
 
+    @Test("deletes no object of a log that lacks a segment, or whose manifest has a hole")
+    mutating func lostSegment() throws {
+        let key = try #require(keys(of: archives[3]).sorted().last { $0.hasSuffix(".segment") })
+        for twin in bucket.keys
+        where twin.prefix(key.count - 25) == key.dropLast(25) && twin.hasSuffix(".segment") {
+            bucket[twin] = nil
+        }
+        try sweep()
+        #expect(!bucket.takeDeleted().contains { $0.hasPrefix(folder.keys.logs) })
+
+        try harness.evict()
+        bucket[ObjectKeys.key(of: archives[3].manifest, .manifest, in: id)] = nil
+        let plan = try #require(harness.log.planMending(withTail: true, now: ArchiveHarness.now))
+        let mended = try #require(try harness.run(plan, for: .mending(harness.inspection())))
+        try harness.commit(mended)
+        try #require(try !harness.inspection().run(bucket).segmentGaps.isEmpty)
+        for number in 5...6 as ClosedRange<UInt64> { try keep(mended, as: number) }
+        try sweep()
+        #expect(!bucket.takeDeleted().contains { $0.hasPrefix(folder.keys.logs) })
+    }
+
     @Test("stops at an heir, and at the mark of a copy", arguments: [7, 8] as [UInt128])
     func heirs(heir: UInt128) throws {
         try folder.add(heir: StoreID(rawValue: heir))

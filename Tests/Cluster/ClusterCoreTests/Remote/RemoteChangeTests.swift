@@ -117,7 +117,9 @@ struct RemoteChangeTests {
 
     @Test("remember lost objects until a check finds the log intact") mutating func findings() {
         var loss = ArchiveLoss(log: LogID(topic: topic, partition: 1), reason: "r")
-        (loss.keeper, loss.unreadable, loss.silentServers) = (2, 3..<4, [6])
+        (loss.keeper, loss.unreadable, loss.silentServers) = (
+            .init(server: 2, offsets: 1..<2), 3..<4, [6]
+        )
         loss.damaged = [.init(random: 7, block: 8)]
         let other = ArchiveLoss(log: LogID(topic: topic, partition: 0), reason: "s")
         accept(.findings([loss], intact: []), .findings([other], intact: []))
@@ -128,7 +130,8 @@ struct RemoteChangeTests {
         let id: [UInt8] = Array(repeating: 0, count: 15) + [5]
         let fields: [[UInt8]] = [
             [1, 120, 0, 0, 0, 1], id, [0, 0, 0, 1], [0, 1, 114], [0, 0, 0, 2],
-            [0, 0, 0, 0, 0, 0, 0, 3], [0, 0, 0, 0, 0, 0, 0, 4], [0, 0, 0, 1, 0, 0, 0, 6],
+            [0, 0, 0, 0, 0, 0, 0, 1], [0, 0, 0, 0, 0, 0, 0, 2], [0, 0, 0, 0, 0, 0, 0, 3],
+            [0, 0, 0, 0, 0, 0, 0, 4], [0, 0, 0, 1, 0, 0, 0, 6],
             [0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0, 8], [0, 0, 0, 1], id, [0, 0, 0, 0],
         ]
         #expect(

@@ -73,9 +73,11 @@ struct PeerBytesTests {
             ArchiveStatesCall.kind.rawValue == 34 && LogID.standaloneGroups.group == .consumerGroups
         )
         check(ArchiveStatesCall(logs: [log]), narrowGroup)
-        let holding = ArchiveHolding(log: log, leads: true, localStart: Offset(5), state: nil)
+        let holding = ArchiveHolding(
+            log: log, leads: true, offsets: Offset(5)..<Offset(6), state: nil)
         check(
-            ArchiveStatesCall.Response(holdings: [holding]), "\(narrowGroup) 01 0000000000000005 00"
+            ArchiveStatesCall.Response(holdings: [holding]),
+            "\(narrowGroup) 01 0000000000000005 0000000000000006 00"
         )
     }
 

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import Buckets
+internal import ClusterCore
+internal import CommitLog
+internal import RaftCore
+internal import Records
+internal import Replication
+
+/// Keeps a leader from removing or resetting a member that may have the last copy of archived records.
+///
+/// Each replica evicts on its own, so a member may have segments that all others lack. The leader lets it
+/// drop them after a recent check has found all objects, or if the recorded loss has no keeper.
+///
+/// Two things come first. A member that does not respond is replaced. And a follower gets its snapshot if
+/// the group cannot commit without it, or if the bucket does not respond.
+final class LastCopyGuard {
+    private enum State {
+        /// Since a time, a check is wanted or running.
+        case wanted(since: Int64)
+        /// A check that ended at a time has found all objects.
+        case intact(at: Int64)
+    }
+
+    /// Milliseconds for which a snapshot waits while no check of this host succeeds.
+    private static let snapshotPatience: Int64 = 15_000
+    /// Milliseconds for which a successful check permits.
+    private static let validity: Int64 = 5000
+
+    /// Whether the server has a bucket.
+    var isActive = false
+    var losses = KnownLosses()
+
+    private let node: ReplicaNode
+    private var states: [GroupID: State] = [:]
+    private var due: [GroupID] = []
+    private var running: Set<GroupID> = []
+    private var lastSuccess = Int64.min
+
+    init(_ node: ReplicaNode) { self.node = node }
+
+    func remove(_ group: GroupID) { states[group] = nil }
+
+    /// Whether some members may leave a group now; if not, the leader asks again later.
+    func permitsRemoval(of members: [ReplicaID], by leader: Replica) -> Bool {
+        let responding = leader.raft.followers.filter(\.isActive).map(\.id) + [leader.id]
+        return members.filter(responding.contains).allSatisfy { permitsDrop(at: $0, by: leader) }
+    }
+
+    /// Removes the snapshots that may not reset their followers yet; the leaders repeat them.
+    func withholdSnapshots(in outputs: inout [ReplicaNode.Output]) {
+        guard isActive else { return }
+        for place in outputs.indices.reversed() {
+            guard case .send(var bundle) = outputs[place],
+                bundle.messages.contains(where: { $0.isSnapshot })
+            else { continue }
+            bundle.messages.removeAll { $0.isSnapshot && !permitsSnapshot($0) }
+            outputs.replaceSubrange(
+                place...place, with: bundle.messages.isEmpty ? [] : [.send(bundle)])
+        }
+    }
+
+    private func permitsSnapshot(_ snapshot: PeerMessage) -> Bool {
+        guard let leader = node.replica(of: snapshot.group),
+            !permitsDrop(at: snapshot.message.to, by: leader)
+        else { return true }
+        let others = leader.raft.followers.filter {
+            $0.isVoter && $0.isActive && $0.id != snapshot.message.to
+                && $0.match >= leader.raft.startIndex
+        }
+        guard 2 * (others.count + 1) > leader.raft.configuration.voters.count else { return true }
+        guard case .wanted(let since) = states[leader.group] else { return false }
+        return node.now.milliseconds - max(since, lastSuccess) >= Self.snapshotPatience
+    }
+
+    private func permitsDrop(at member: ReplicaID, by leader: Replica) -> Bool {
+        let (group, now) = (leader.group, node.now.milliseconds)
+        guard isActive, leader.log.hasArchivedRecords, leader.log.retainedArchive != nil else {
+            return true
+        }
+        if let loss = losses.byGroup[group] {
+            states[group] = nil
+            return loss.keeper == nil && !loss.silentServers.contains(member.server)
+        }
+        switch states[group] {
+        case .intact(let time) where now - time <= Self.validity: return true
+        case .intact, nil: states[group] = .wanted(since: now)
+        case .wanted: break
+        }
+        if !running.contains(group), !due.contains(group) { due.append(group) }
+        return false
+    }
+
+    /// The checks to run now.
+    func nextChecks(in bucket: any Bucket, of cluster: StoreID) -> [ArchiveCheck] {
+        var checks: [ArchiveCheck] = []
+        while running.count < ArchiveCheck.runningMax, let group = due.popLast() {
+            guard let state = node.replica(of: group)?.log.retainedArchive else { continue }
+            running.insert(group)
+            let inspection = losses.inspection(of: group, state, in: cluster, now: node.now.wall)
+            checks.append(ArchiveCheck(group: group, subject: .members(inspection, bucket)))
+        }
+        return checks
+    }
+
+    func end(_ check: ArchiveCheck, _ error: BucketError?) {
+        running.remove(check.group)
+        guard error == nil else { return }
+        lastSuccess = node.now.milliseconds
+        if states[check.group] != nil { states[check.group] = .intact(at: lastSuccess) }
+    }
+}
+
+extension PeerMessage {
+    fileprivate var isSnapshot: Bool {
+        if case .snapshot = message.body { true } else { false }
+    }
+}
