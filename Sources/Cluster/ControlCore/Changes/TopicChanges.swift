@@ -12,11 +12,6 @@ internal import Replication
 /// Each operation continues once its event is applied here; ``Proposals/awaitEffect(then:)`` waits for
 /// the other servers.
 package final class TopicChanges {
-    /// The terms that the replicas of each partition have reported, by server.
-    private typealias StoredTerms = [GroupID: [UInt32: Term]]
-
-    /// Milliseconds for which a deletion waits for the terms of replicas.
-    private static let termPatience: Int64 = 1000
     /// The settings that only Cordwood has, which a replacement of all settings keeps.
     private static let keptSettings = [ClusterState.Topic.replicasSetting, "durability"]
 
@@ -238,93 +233,19 @@ package final class TopicChanges {
     package func delete(
         _ name: String, id: TopicID? = nil, then completion: @escaping Completion<Void>
     ) {
-        findStoredTerms(of: name) { [self] in delete(name, id: id, stored: $0, then: completion) }
-    }
-
-    /// Asks the replicas of a topic's partitions without a connected leader for their terms.
-    ///
-    /// A server that has restarted since their last election has heard of no term at all.
-    private func findStoredTerms(of name: String, then resume: @escaping (StoredTerms) -> Void) {
-        let view = context.view
-        guard view.state.featureLevel >= ClusterState.epochLevel, let topic = view.state.topic(name)
-        else { return resume([:]) }
-        let servers = topic.placements.enumerated()
-            .filter { !hasConnectedLeader(GroupID(topic: topic.id, partition: $0.0)) }
-            .flatMap { $0.1.replicas.map(\.server) }
-        context.gather(
-            RemainsCall(lost: [], isFinal: false),
-            from: Set(servers).filter(view.isConnected).sorted(), atMost: Self.termPatience
-        ) { responses in
-            var stored: StoredTerms = [:]
-            for (server, response) in responses {
-                for replica in response.replicas where replica.group.topic == topic.id {
-                    stored[replica.group, default: [:]][server] = replica.survivor.term
+        let terms = DeletionTerms(context, gate)
+        terms.ask(about: context.state.topic(name).map { [$0] } ?? []) { [self] stored in
+            let decide: Proposals.Decision = { [self] _ throws(Fault) in
+                let topic = try changeable(name)
+                if let id, topic.id != id {
+                    throw Fault(.topicNotFound, "topic \(name) with id \(id.text) does not exist")
                 }
+                guard let lastTerm = try terms.prepareDeletion(of: [topic], stored) else {
+                    return [.topicDeleted(id: topic.id)]
+                }
+                return [.topic(.delete(id: topic.id, lastTerm: lastTerm))]
             }
-            resume(stored)
-        }
-    }
-
-    /// The highest term that a topic's partitions may have had, besides those of known leaders.
-    ///
-    /// A majority of the voters knows the term of each leader. Without their reports, a recovery may have
-    /// raised it unnoticed.
-    private func highestTerm(of topic: ClusterState.Topic, _ stored: StoredTerms) -> Term {
-        topic.placements.enumerated().flatMap { number, placement -> [Term] in
-            let group = GroupID(topic: topic.id, partition: number)
-            let reported = stored[group] ?? [:]
-            let voters = placement.wanted.voters
-            let isKnown =
-                hasConnectedLeader(group)
-                || placement.replicas.allSatisfy { reported[$0.server] != nil }
-                || placement.isSettled && voters.count { reported[$0] != nil } > voters.count / 2
-            return reported.values + (isKnown ? [] : [TermBound.after(placement, of: topic)])
-        }.max() ?? .zero
-    }
-
-    /// A server without a replica of a group names its last leader even if that is lost.
-    private func hasConnectedLeader(_ group: GroupID) -> Bool {
-        context.view.leader(of: group)?.server.map(context.view.isConnected) == true
-    }
-
-    private func delete(
-        _ name: String, id: TopicID?, stored: StoredTerms,
-        then completion: @escaping Completion<Void>
-    ) {
-        let decide: Proposals.Decision = { [self] state throws(Fault) in
-            let topic = try changeable(name)
-            if let id, topic.id != id {
-                throw Fault(.topicNotFound, "topic \(name) with id \(id.text) does not exist")
-            }
-            let terms = topic.placements.indices.compactMap { number in
-                context.view.leader(of: GroupID(topic: topic.id, partition: number))?.term
-            }
-            guard state.featureLevel >= ClusterState.epochLevel else {
-                if !context.settings.layout.hasPeers { countDeletion(of: terms) }
-                return [.topicDeleted(id: topic.id)]
-            }
-            try gate.mark(ClusterState.epochLevel)
-            let highest = terms.reduce(highestTerm(of: topic, stored), max)
-            let lastTerm = max(topic.initialTerm, highest.rawValue)
-            // `cluster recover` may raise a term before the event is committed.
-            return [.topic(.delete(id: topic.id, lastTerm: lastTerm + Survivors.termGap))]
-        }
-        proposals.submit(decide, then: finishing(completion))
-    }
-
-    /// A failure does not stop the deletion, which may be the way to get room on the disk.
-    private func countDeletion(of terms: [Term]) {
-        // The deletion will be refused, and the path may lead into another directory by now.
-        guard context.failure == nil else { return }
-        for term in terms { context.deletedTerms.noteDeletion(inTerm: term) }
-        do throws(Fault) {
-            let term = context.metadataTerm
-            try context.deletedTerms.countDeletion(metadataTerm: term)
-        } catch {
-            context.log(
-                .warning,
-                "cannot record a topic deletion; restart its Kafka clients if the topic is recreated",
-                ["error": "\(error)"])
+            proposals.submit(decide, then: finishing(completion))
         }
     }
 
