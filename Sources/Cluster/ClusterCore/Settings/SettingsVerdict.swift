@@ -45,11 +45,12 @@ package struct SettingsVerdict: Sendable, Equatable {
         name == TopicSettingDefinition.policyName || name.hasPrefix("remote.")
     }
 
-    /// Whether retention deletes records sooner than before, by time or by size.
+    /// Whether retention deletes records sooner than before: by time, by size, or with a mirror's source.
     package var shortensRetention: Bool {
         let (old, new) = (before.actingRetention, settings.actingRetention)
         return new.milliseconds ?? .max < old.milliseconds ?? .max
             || new.bytes ?? .max < old.bytes ?? .max
+            || settings.mirror?.followsSource == true && before.mirror?.followsSource == false
     }
 
     /// Whether compaction begins to remove the older records of each key.
