@@ -133,13 +133,32 @@ struct TopicDeleteCommand: Verb {
         try await connection.withClient(in: session) { client in
             if !yes {
                 let description = try await client.describeTopic(topic)
-                let count = description.partitions.reduce(0) { $0 + $1.recordCount }
                 try await Confirmation.ask(
-                    "This deletes \(topic) and its \(HumanText.noun(count, "record")).",
-                    name: topic, repeated: "cordwood topic delete \(topic) --yes", session)
+                    "This deletes \(topic) and \(Self.records(of: description)).", name: topic,
+                    repeated: "cordwood topic delete \(topic) --yes", session)
+                try await client.requireUnchanged(description.topic)
             }
             try await client.deleteTopic(topic)
         }
         session.console.say("deleted \(topic)")
+    }
+
+    private static func records(of description: TopicDescription) -> String {
+        let count = HumanText.noun(
+            description.partitions.reduce(0) { $0 + $1.recordCount }, "record")
+        let unknown = description.partitions.count { ["elsewhere", "failed"].contains($0.state) }
+        guard unknown > 0 else { return "its \(count)" }
+        return
+            "all its records: \(count), and those of \(HumanText.noun(unknown, "partition")) that "
+            + "cannot be counted now"
+    }
+}
+
+extension CordwoodClient {
+    /// Throws if a topic was deleted and created again while a prompt about it was waiting.
+    func requireUnchanged(_ topic: Topic) async throws {
+        guard try await describeTopic(topic.name).topic.id != topic.id else { return }
+        throw Fault(
+            .invalidArgument, "\(topic.name) was created again meanwhile; nothing was deleted")
     }
 }

@@ -187,9 +187,11 @@ struct TopicTrimCommand: Verb {
                 at: before.position(now: session.now()))
             let count = found.reduce(0) { $0 + max(0, $1.offset.distance(from: $1.logStartOffset)) }
             if !yes, count > 0 {
+                let asked = try await client.describeTopic(topic).topic
                 try await Confirmation.ask(
                     "This deletes \(HumanText.noun(count, "record")) of \(topic).", name: topic,
                     repeated: "Repeat the command with --yes.", session)
+                try await client.requireUnchanged(asked)
             }
             var rows: [[Listing.Field]] = []
             for place in found {
