@@ -3,6 +3,7 @@
 
 import json
 import re
+import shutil
 import time
 
 from cluster import SECONDS
@@ -252,5 +253,26 @@ def test_a_restore_halts_at_a_damaged_object_and_can_be_aborted(make_site):
     new.run("cluster", "status", "--wait")
     assert new.json("cluster", "restore", "--abort") == {"aborted": False}
 
+    assert tail in new.refusal("cluster", "restore", site.id, "--yes")
     site.bucket.put(tail, intact)
     assert new.restore(site).read("harmed") == ["harmed"]
+
+
+def test_a_recovery_names_the_records_that_the_bucket_lacks(make_site):
+    site = make_site(3, NO_SWEEP)
+    site.run("cluster", "status", "--wait")
+    site.run("topic", "create", "orders", "--replicas", 1)
+    site.run("cluster", "move", "orders", 0, "--to", 2, "--wait")
+    for value in "abc":
+        site.write("orders", [value])
+        site.save()
+    tail = objects(site, "orders", ".tail")[-2]
+    for number in (2, 3):
+        site.servers[number].kill()
+        shutil.rmtree(site.servers[number].data)
+    site.bucket.delete(tail)
+
+    eventually(lambda: "recover 2 3 --yes" in site.attempt("cluster", "recover").stdout, SECONDS)
+    assert "orders-0 lacks offsets from 1 and before 2" in site.run("cluster", "recover")
+    site.run("cluster", "recover", 2, 3, "--yes")
+    assert site.read("orders") == ["a", "c"]

@@ -180,29 +180,6 @@ def test_a_restore_is_repeated_without_a_server_that_is_lost_meanwhile(make_site
     assert sorted(new.read("orders")) == values
 
 
-def test_a_damaged_tail_stops_the_restore_until_it_is_put_back(make_site):
-    old = make_site()
-    values = old.write("orders", ["one", "two"])
-    folder = old.folder("orders")
-    old.save()
-    old.vanish()
-    tails = {key: old.bucket.get(key) for key in old.keys(folder) if key.endswith(".tail")}
-    for key, data in tails.items():
-        old.bucket.put(key, data.replace(b"two", b"owt"))
-
-    new = make_site()
-    with new.launch("cluster", "restore", old.id, "--yes") as command:
-        try:
-            warning = next(line for line in command.stdout if line.startswith("warning: "))
-            assert any(key in warning for key in tails), warning
-            for key, data in tails.items():
-                old.bucket.put(key, data)
-            assert command.wait(SECONDS) == 0
-        finally:
-            command.kill()
-    assert new.read("orders") == values
-
-
 def test_a_key_that_is_deleted_during_an_outage_stays_deleted(make_site):
     old = make_site(settings={"compaction.interval": "100ms"})
     old.run("topic", "create", "table", *COMPACTED)

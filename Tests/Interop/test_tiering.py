@@ -242,7 +242,7 @@ def test_a_damaged_segment_that_is_archived_is_read_from_the_bucket(server):
     topic.wait_for_eviction()
 
 
-def test_an_idle_partition_causes_no_request(own_server):
+def test_an_idle_partition_is_only_checked(own_server):
     with own_server({"remote.point.interval": "1s", "remote.points": 2}) as server:
         def wait_for_point(number):
             def is_kept():
@@ -257,7 +257,11 @@ def test_an_idle_partition_causes_no_request(own_server):
         wait_for_point(sweep + 1)
         before = len(topic.requests(server.bucket))
         wait_for_point(sweep + 13)
-        assert topic.requests(server.bucket)[before:] == []
+        # The check for lost objects reads the manifest and lists the folder, once for each sweep.
+        requests = topic.requests(server.bucket)[before:]
+        assert len(requests) <= 4
+        assert all(method == "GET" and (target.endswith(".manifest") or "list-type" in target)
+                   for method, target in requests)
         topic.check()
 
 

@@ -56,6 +56,7 @@ enum RecoveryText {
                 "topics and servers: resume from server \(controller), and may lack the "
                     + "latest changes")
         }
+        lines += losses.missingInBucket.map { "missing in the bucket: \(Listing.printable($0))" }
         if !losses.topicsOnlyInBucket.isEmpty {
             lines.append(
                 "topics that only the bucket has: \(HumanText.list(losses.topicsOnlyInBucket)); to "

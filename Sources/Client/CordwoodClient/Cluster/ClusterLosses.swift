@@ -32,4 +32,6 @@ public struct ClusterLosses: Sendable, Hashable {
     public let partitions: [Partition]
     /// The topics of the newest restore point that the remaining servers have never heard of.
     package var topicsOnlyInBucket: [String] = []
+    /// The records that the bucket lacks of partitions that would continue from it, as text for people.
+    package var missingInBucket: [String] = []
 }

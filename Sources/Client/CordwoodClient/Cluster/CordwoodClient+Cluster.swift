@@ -148,7 +148,8 @@ extension CordwoodClient {
                     remainingServers: loss.remainingServers.map(Int.init),
                     source: loss.source == 0 ? nil : Int(loss.source), endOffset: loss.endOffset,
                     isDamaged: loss.damaged, isFromBucket: loss.fromBucket)
-            }, topicsOnlyInBucket: answer.topicsOnlyInBucket)
+            }, topicsOnlyInBucket: answer.topicsOnlyInBucket,
+            missingInBucket: answer.missingInBucket)
     }
 
     /// Moves replicas so that the servers have even numbers of replicas and bytes.

@@ -48,6 +48,8 @@ public struct ClusterLosses: Sendable, Equatable {
     public var partitions: [Partition]
     /// The topics of the newest restore point that the remaining servers have never heard of.
     package var topicsOnlyInBucket: [String] = []
+    /// The records that the bucket lacks of partitions that would continue from it, as text for people.
+    package var missingInBucket: [String] = []
 
     /// Losses with these values.
     public init(servers: [UInt32], controller: UInt32?, partitions: [Partition]) {

@@ -46,6 +46,25 @@ struct BucketRecovery {
         }
     }
 
+    /// Checks the objects of the groups that would continue from a point, and notes their losses in it.
+    func check(
+        _ source: RestoreSource?, for groups: [GroupID], _ remains: MajorityRecovery.Remains,
+        then completion: @escaping Completion<RestoreSource?>
+    ) {
+        let rows = groups.compactMap { row(of: $0, in: source, besides: remains[$0] ?? []) }
+        guard let source, !rows.isEmpty else { return completion(.success(source)) }
+        let now = context.now.wall
+        context.inBucket(
+            { bucket throws(BucketError) -> RestoreSource? in
+                var checked = source
+                for row in rows {
+                    let inventory = try source.inspection(of: row, now: now)?.run(bucket)
+                    checked.losses[row.log] = inventory.flatMap(source.loss)
+                }
+                return checked
+            }, then: completion)
+    }
+
     /// The topics that were created after the last change that the remaining servers know.
     func unknownTopics(in source: RestoreSource?) -> [String] {
         let state = context.state
@@ -60,6 +79,12 @@ struct BucketRecovery {
         -> PointRow?
     {
         guard let source, let row = source.rows[LogID(group)], let end = row.state?.tailEnd else {
+            return nil
+        }
+        // A replica may have the last copy of records that the bucket has lost.
+        if let lost = source.losses[row.log]?.offsets,
+            replicas.contains(where: { $0.end.rawValue > lost.lowerBound })
+        {
             return nil
         }
         let survivors = replicas.map(\.survivor)
@@ -88,8 +113,12 @@ struct BucketRecovery {
         guard let source, !taken.isEmpty else { return completion(.success(groups)) }
         let begun = step(of: completion) { [context] (_: [ClusterOutcome]) in
             context.wait(atMost: Self.patience) {
-                context.state.remote.restoration == nil
+                context.state.remote.restoration.map { $0.obstacle != nil } ?? true
             } then: { isDone in
+                if let obstacle = context.state.remote.restoration?.obstacle {
+                    let hint = "Repeat the command to go on without the records of damaged objects."
+                    return completion(.failure(Fault(.dataLoss, obstacle, hint: hint)))
+                }
                 let fault = Fault(
                     .deadlineExceeded,
                     "\(taken.count) partitions are still being read from the bucket")
@@ -100,7 +129,9 @@ struct BucketRecovery {
         proposals.submit(
             { state in
                 let servers = state.remote.restoration?.seeds.map(\.server) ?? []
-                if pending == Set(taken), servers.allSatisfy({ state.server($0) != nil }) {
+                if pending == Set(taken), servers.allSatisfy({ state.server($0) != nil }),
+                    state.remote.restoration?.obstacle == nil
+                {
                     return []
                 }
                 let attempt = state.remote.attemptCount + 1
@@ -115,9 +146,14 @@ struct BucketRecovery {
                         after: placement.assignment,
                         known: terms.max() ?? .zero, attempt: attempt)
                 }
-                let restoration = Restoration(
+                var restoration = Restoration(
                     source: source.point.cluster, point: source.point.name, importsState: false,
                     seeds: seeds)
+                // The recovery has named these losses; damage that only a build shows halts it once.
+                restoration.skipsMissing =
+                    state.featureLevel >= ClusterState.lastCopyLevel
+                    && (state.remote.restoration?.obstacle != nil
+                        || taken.contains { source.losses[LogID($0)] != nil })
                 return [ClusterEvent(.begin(attempt: attempt, restoration))]
             }, then: begun)
     }

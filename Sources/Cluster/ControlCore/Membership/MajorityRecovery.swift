@@ -182,9 +182,14 @@ package final class MajorityRecovery {
         let listed = step(of: completion) { [self] (found: Remains) in
             let groups = [GroupID.metadata] + partitions(without: lost, found)
             let searched = step(of: completion) { [bucket] (findings: [UnopenedSearch.Finding]) in
-                bucket.newestPoint { result in
-                    completion(result.map { Survey(remains: found, findings: findings, point: $0) })
-                }
+                bucket.newestPoint(
+                    then: step(of: completion) { point in
+                        bucket.check(point, for: groups, found) { result in
+                            completion(
+                                result.map { Survey(remains: found, findings: findings, point: $0) }
+                            )
+                        }
+                    })
             }
             unopened.search(groups, on: remaining(without: lost), besides: found, then: searched)
         }
@@ -406,6 +411,9 @@ package final class MajorityRecovery {
                         remaining: left.map(\.survivor.id.server).sorted(), source: source,
                         end: left.first { $0.survivor.id.server == source }?.end.rawValue ?? 0,
                         isDamaged: isDamaged))
+                if let loss = survey.point?.losses[LogID(group)] {
+                    losses.missingInBucket.append(loss.text)
+                }
                 guard !isDamaged,
                     let row = bucket.row(of: group, in: survey.point, besides: left)
                 else { continue }

@@ -20,6 +20,8 @@ struct RestoreSource: Sendable {
 
     /// The manifests of the point before it, if that was read.
     var earlierManifests: [LogID: ObjectReference.Serial] = [:]
+    /// The missing records of the logs that a recovery has checked.
+    var losses: [LogID: RestorePlan.Loss] = [:]
 
     init(_ point: RestorePoint) {
         self.point = point

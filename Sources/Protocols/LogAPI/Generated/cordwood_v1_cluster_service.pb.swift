@@ -327,6 +327,9 @@ public nonisolated struct Cordwood_V1_RecoverClusterResponse: Sendable {
   /// restore into a new cluster brings them back.
   public var topicsOnlyInBucket: [String] = []
 
+  /// The records that the bucket lacks of partitions that would continue from it, as text for people.
+  public var missingInBucket: [String] = []
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -1153,7 +1156,7 @@ nonisolated extension Cordwood_V1_RecoverClusterRequest: SwiftProtobuf.Message, 
 
 nonisolated extension Cordwood_V1_RecoverClusterResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".RecoverClusterResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}lost_servers\0\u{1}controller\0\u{1}partitions\0\u{3}topics_only_in_bucket\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}lost_servers\0\u{1}controller\0\u{1}partitions\0\u{3}topics_only_in_bucket\0\u{3}missing_in_bucket\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1165,6 +1168,7 @@ nonisolated extension Cordwood_V1_RecoverClusterResponse: SwiftProtobuf.Message,
       case 2: try { try decoder.decodeSingularInt32Field(value: &self.controller) }()
       case 3: try { try decoder.decodeRepeatedMessageField(value: &self.partitions) }()
       case 4: try { try decoder.decodeRepeatedStringField(value: &self.topicsOnlyInBucket) }()
+      case 5: try { try decoder.decodeRepeatedStringField(value: &self.missingInBucket) }()
       default: break
       }
     }
@@ -1183,6 +1187,9 @@ nonisolated extension Cordwood_V1_RecoverClusterResponse: SwiftProtobuf.Message,
     if !self.topicsOnlyInBucket.isEmpty {
       try visitor.visitRepeatedStringField(value: self.topicsOnlyInBucket, fieldNumber: 4)
     }
+    if !self.missingInBucket.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.missingInBucket, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1191,6 +1198,7 @@ nonisolated extension Cordwood_V1_RecoverClusterResponse: SwiftProtobuf.Message,
     if lhs.controller != rhs.controller {return false}
     if lhs.partitions != rhs.partitions {return false}
     if lhs.topicsOnlyInBucket != rhs.topicsOnlyInBucket {return false}
+    if lhs.missingInBucket != rhs.missingInBucket {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

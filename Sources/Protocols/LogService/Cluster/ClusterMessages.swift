@@ -73,6 +73,7 @@ extension Cordwood_V1_RecoverClusterResponse {
         lostServers = losses.servers.map { Int32(clamping: $0) }
         controller = Int32(clamping: losses.controller ?? 0)
         topicsOnlyInBucket = losses.topicsOnlyInBucket
+        missingInBucket = losses.missingInBucket
         partitions = losses.partitions.map { loss in
             .with {
                 $0.topic = loss.topic
