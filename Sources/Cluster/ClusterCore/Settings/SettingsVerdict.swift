@@ -50,7 +50,12 @@ package struct SettingsVerdict: Sendable, Equatable {
         let (old, new) = (before.actingRetention, settings.actingRetention)
         return new.milliseconds ?? .max < old.milliseconds ?? .max
             || new.bytes ?? .max < old.bytes ?? .max
-            || settings.mirror?.followsSource == true && before.mirror?.followsSource == false
+            || startsFollowingSource
+    }
+
+    /// Whether a mirror deletes from now on what its source has deleted.
+    package var startsFollowingSource: Bool {
+        settings.mirror?.followsSource == true && before.mirror?.followsSource == false
     }
 
     /// Whether compaction begins to remove the older records of each key.

@@ -50,7 +50,8 @@ extension PartitionQueries {
     private func questions(about entries: [SettingsPlan.Entry]) -> [UInt32: [ForecastCall.Question]]
     {
         var questions: [UInt32: [ForecastCall.Question]] = [:]
-        for entry in entries {
+        // The log starts of a mirror's source are not known here.
+        for entry in entries where !entry.verdict.startsFollowingSource {
             let retention = entry.verdict.settings.actingRetention
             let limits = RetentionForecast.Limits(
                 milliseconds: retention.milliseconds, bytes: retention.bytes,
