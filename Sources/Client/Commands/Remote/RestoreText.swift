@@ -47,6 +47,9 @@ struct RestoreText {
                     ? nil
                     : "empty topics of this cluster that are deleted: "
                         + HumanText.list(plan.deletedTopics),
+                plan.lacksDefaults
+                    ? "unknown: the topic defaults; topics keep all records until you set their "
+                        + "cleanup.policy and retention" : nil,
                 "lost: records and other changes after the point; their offsets are given again",
                 "replaced: the users, access rules and schemas of this cluster",
             ])

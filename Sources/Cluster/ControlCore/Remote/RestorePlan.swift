@@ -39,6 +39,8 @@ package struct RestorePlan: Sendable, Equatable {
     package var topics: [Topic]
     /// The empty topics of the new cluster, which the restore deletes.
     package var deletedTopics: [String]
+    /// Whether the point lacks the topic defaults, as those of standalone servers of earlier releases do.
+    package var lacksDefaults: Bool
     /// The losses of the logs that were checked.
     package var losses: [Loss] = []
     /// The place from which a further request checks logs; `nil` after the last one.
@@ -46,6 +48,7 @@ package struct RestorePlan: Sendable, Equatable {
 
     init(_ source: RestoreSource, replacing state: ClusterState) {
         (cluster, point) = (source.point.cluster, source.point.summary)
+        lacksDefaults = source.point.state.topicDefaults.isEmpty
         deletedTopics = state.topics.map(\.name).filter { !TopicName.isInternal($0) }
         topics = source.point.state.topics.filter { !TopicName.isInternal($0.name) }.map { stored in
             let rows = (0..<UInt32(stored.partitionCount)).compactMap {

@@ -322,6 +322,10 @@ public nonisolated struct Cordwood_V1_RestoreClusterResponse: Sendable {
   /// Clears the value of `nextCheck`. Subsequent reads from it will return its default value.
   public mutating func clearNextCheck() {self._nextCheck = nil}
 
+  /// Whether the point lacks its topic defaults. Topics without a `cleanup.policy` and retention of
+  /// their own then keep all records.
+  public var lacksDefaults: Bool = false
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -1241,7 +1245,7 @@ nonisolated extension Cordwood_V1_RestoreClusterRequest: SwiftProtobuf.Message, 
 
 nonisolated extension Cordwood_V1_RestoreClusterResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".RestoreClusterResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}point\0\u{1}topics\0\u{3}deleted_topics\0\u{1}missing\0\u{3}next_check\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}point\0\u{1}topics\0\u{3}deleted_topics\0\u{1}missing\0\u{3}next_check\0\u{3}lacks_defaults\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1254,6 +1258,7 @@ nonisolated extension Cordwood_V1_RestoreClusterResponse: SwiftProtobuf.Message,
       case 3: try { try decoder.decodeRepeatedStringField(value: &self.deletedTopics) }()
       case 4: try { try decoder.decodeRepeatedMessageField(value: &self.missing) }()
       case 5: try { try decoder.decodeSingularInt32Field(value: &self._nextCheck) }()
+      case 6: try { try decoder.decodeSingularBoolField(value: &self.lacksDefaults) }()
       default: break
       }
     }
@@ -1279,6 +1284,9 @@ nonisolated extension Cordwood_V1_RestoreClusterResponse: SwiftProtobuf.Message,
     try { if let v = self._nextCheck {
       try visitor.visitSingularInt32Field(value: v, fieldNumber: 5)
     } }()
+    if self.lacksDefaults != false {
+      try visitor.visitSingularBoolField(value: self.lacksDefaults, fieldNumber: 6)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1288,6 +1296,7 @@ nonisolated extension Cordwood_V1_RestoreClusterResponse: SwiftProtobuf.Message,
     if lhs.deletedTopics != rhs.deletedTopics {return false}
     if lhs.missing != rhs.missing {return false}
     if lhs._nextCheck != rhs._nextCheck {return false}
+    if lhs.lacksDefaults != rhs.lacksDefaults {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

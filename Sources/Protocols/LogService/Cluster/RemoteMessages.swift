@@ -61,7 +61,7 @@ extension Cordwood_V1_RestoreClusterResponse {
     init(_ plan: RestorePlan, at now: Int64) {
         self.init()
         point = .init(plan.point, at: now)
-        deletedTopics = plan.deletedTopics
+        (deletedTopics, lacksDefaults) = (plan.deletedTopics, plan.lacksDefaults)
         if let next = plan.nextCheck { nextCheck = Int32(clamping: next) }
         missing = plan.losses.map { loss in
             .with {
