@@ -132,7 +132,10 @@ package final class ControlNode {
         checks.register(in: &handlers)
         buckets.register(in: &handlers)
         Admission(context, proposals).register(in: &handlers)
+        try start(from: snapshot)
+    }
 
+    private func start(from snapshot: LogSnapshot) throws(Fault) {
         if let failure = metadata.apply(snapshot).failure { throw failure }
         if snapshot.highWatermark > snapshot.logStartOffset {
             do throws(LogError) {
