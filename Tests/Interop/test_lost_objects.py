@@ -123,6 +123,18 @@ def test_unreadable_records_are_remembered_until_the_advice_is_followed(make_sit
     assert site.read("orders") == values[20:]
 
 
+def test_a_cluster_below_the_feature_level_is_not_healthy_with_a_lost_object(make_site):
+    site = make_site(settings={**EVERY_POINT, "cluster.feature_level_max": "14"})
+    write_segments(site, "orders")
+    evict(site, "orders", 30)
+    key = objects(site, "orders", ".segment")[0]
+    content = site.bucket.get(key)
+    site.bucket.delete(key)
+    site.wait_for_problem(LOST, key)
+    site.bucket.put(key, content)
+    site.wait_until_untroubled(LOST)
+
+
 def test_a_deep_verification_finds_a_flipped_bit_and_a_lost_manifest_costs_nothing(make_site):
     site = make_site(settings=NO_SWEEP, is_standalone=True)
     values = write_segments(site, "orders")

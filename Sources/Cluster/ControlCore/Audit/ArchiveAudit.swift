@@ -40,6 +40,8 @@ final class ArchiveAudit {
     private var landmarks: Landmarks?
     private var told = KnownLosses()
     private var toldLosses: [ArchiveLoss] = []
+    /// The findings that the cluster's feature level cannot record.
+    private var unrecorded: [LogID: String] = [:]
     /// The logs to check by their listings, the next one last.
     private var queue: [LogID] = []
     /// The logs that had no leader, or whose check has failed; they join the next repetition.
@@ -73,9 +75,9 @@ final class ArchiveAudit {
             ]
             context.log(.error, "an object in the bucket is missing or damaged", fields)
         }
-        (told, toldLosses) = (KnownLosses(remote), remote.losses)
+        toldLosses = remote.losses
         (pause, nextRepetition) = (Self.pauses.lowerBound, now + Self.pauses.lowerBound)
-        context.command(.noteLosses(told))
+        tellReplicas()
     }
 
     func submit(_ archives: [SuspectArchive]) {
@@ -134,21 +136,26 @@ final class ArchiveAudit {
     }
 
     private func note(_ verdicts: [ArchiveChecks.Verdict]) {
-        var unrecorded: String?
         for verdict in verdicts {
             switch verdict.finding {
-            case .intact: break
             case .noLeader: postponed.insert(verdict.log)
             case .lost(let loss) where !checks.records:
                 postponed.insert(verdict.log)
-                unrecorded =
-                    "\(loss.reason); losses are recorded and mended from feature level "
+                unrecorded[verdict.log] =
+                    "\(loss.reason); the servers upload it again from feature level "
                     + "\(ClusterState.lastCopyLevel) on"
-            case .lost: break
+            case .intact, .lost: unrecorded[verdict.log] = nil
             }
         }
-        if unrecorded != nil || postponed.isEmpty || checks.records {
-            watch.note(unrecorded, of: .audit)
+        watch.note(nil, of: .audit)
+        tellReplicas()
+    }
+
+    private func tellReplicas() {
+        var known = KnownLosses(context.state.remote)
+        known.unrecorded = unrecorded.sorted { $0.key < $1.key }.map { log, reason in
+            ServerReport.Failure(topic: log.topic, partition: log.partition, reason: reason)
         }
+        if exchange(&told, with: known) != known { context.command(.noteLosses(known)) }
     }
 }

@@ -11,6 +11,8 @@ package struct KnownLosses: Sendable, Equatable {
     package private(set) var byGroup: [GroupID: ArchiveLoss] = [:]
     /// The clusters from which this one was restored, whose folders have some of its objects.
     package private(set) var ancestors: [StoreID] = []
+    /// This server's findings that the cluster's feature level cannot record, for its report.
+    package var unrecorded: [ServerReport.Failure] = []
 
     package init() {}
 

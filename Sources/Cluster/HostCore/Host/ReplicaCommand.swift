@@ -106,6 +106,7 @@ package struct HostResponse: Sendable {
     package var mirrored: [MirrorPosition] = []
     /// The server's troubles with the bucket, and the bytes that wait for it; with the leaderships.
     package var archiveFailures: [String] = []
+    package var unrecordedLosses: [ServerReport.Failure] = []
     package var uploadBacklog: UInt64 = 0
     /// An offset of the metadata log up to which a start after a crash applies all events.
     package var durableEventsEnd = Offset.zero
@@ -123,6 +124,7 @@ package struct HostResponse: Sendable {
         archives += other.archives
         mirrored += other.mirrored
         archiveFailures += other.archiveFailures.filter { !archiveFailures.contains($0) }
+        if unrecordedLosses.isEmpty { unrecordedLosses = other.unrecordedLosses }
         uploadBacklog += other.uploadBacklog
         durableEventsEnd = max(durableEventsEnd, other.durableEventsEnd)
     }

@@ -162,6 +162,7 @@ package final class ReplicaHost {
                 .map { ServerReport.Leadership($0, stopPermits) }
             response.failures = repairs.failures
             response.cleanings = cleaner.facts
+            response.unrecordedLosses = archiver.losses.unrecorded
             (response.archiveFailures, response.uploadBacklog) = (
                 archiver.troubles, archiver.backlog
             )

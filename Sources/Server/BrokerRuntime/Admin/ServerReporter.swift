@@ -174,7 +174,7 @@ final class ServerReporter: Sendable {
                         + "\(damage.offsets.upperBound) cannot be read: \(damage.reason)")
             }
         }
-        report.lostObjects = Array(lost.prefix(Self.objectsMax))
+        report.lostObjects = Array((lost + replicas.unrecordedLosses).prefix(Self.objectsMax))
         return report
     }
 
