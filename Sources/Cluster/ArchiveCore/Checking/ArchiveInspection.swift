@@ -69,6 +69,11 @@ package struct ArchiveInspection: Sendable {
             for row in try salvage.substitutes(for: lost.map(\.row), among: manifest.rows) {
                 inventory.manifest.rows.place(row)
             }
+            // No reader needs an object without records, and perhaps no disk has its entries.
+            let objects = Set(lost.map(\.row.object))
+            inventory.manifest.rows.removeAll {
+                $0.first.offset == $0.end.offset && objects.contains($0.object)
+            }
         }
         if inventory.manifest != stored, inventory.manifestFlaw == nil {
             inventory.manifestFlaw = lost.first?.reason ?? "the manifest lacks objects that exist"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Buckets
+import Bytes
 import ClusterCore
 import Records
 import SimulatedDisk
@@ -139,6 +140,27 @@ struct ArchiveInspectionTests {
             in: [ArchiveHarness.cluster], now: Timestamp(milliseconds: 0))
         let rows = try inspection.run(harness.bucket).manifest.rows
         #expect(rows.count > 2 && rows.allSatisfy { $0.newestTime >= $0.maxTimestamp })
+    }
+
+    @Test("leave the manifest if they have no records") func withoutRecords() throws {
+        let harness = try ArchiveHarness.evicted()
+        // A leader whose segment ends one control entry after its predecessor's uploads such an object.
+        var rows = try harness.segments()
+        var empty = rows[2]
+        empty.object.random += 1
+        empty.end = LogPosition(index: empty.first.index.next, offset: empty.first.offset)
+        rows.place(empty)
+        var state = try #require(harness.log.archive)
+        state.manifest.serial.sequence += 1
+        var writer = ObjectWriter(
+            log: ArchiveHarness.id, cluster: ArchiveHarness.cluster, serial: state.manifest.serial,
+            random: SplitMix64(seed: 1))
+        state.manifest = try writer.put(Manifest(rows: rows), .manifest, in: harness.bucket)
+        try harness.commit(state)
+        #expect(try inventory(of: harness).flaw != nil)
+        #expect(try mend(harness) == 1)
+        #expect(try inventory(of: harness).flaw == nil)
+        #expect(try harness.records() == harness.retained)
     }
 
     @Test("are not missed before the log start") func deleted() throws {
