@@ -104,6 +104,7 @@ final class BucketIdentity {
     private func found(then completion: @escaping Completion<Void>) {
         let token = context.random.next()
         let committed = step(of: completion) { [self] (_: [ClusterOutcome]) in
+            if self.token == token { sighting = sighting(of: token) }
             verify(then: completion)
         }
         write(
