@@ -18,7 +18,9 @@ extension ClusterState {
             guard number > remote.lastNumber, !remote.isDisputed else { throw Self.outdated }
             remote.lastNumber = number
         case .keep(let point, let countMax):
-            guard point.name.number == remote.lastNumber, remote.points.last?.name != point.name
+            guard point.name.number == remote.lastNumber, remote.points.last?.name != point.name,
+                // A restore that has begun since the announcement deletes this point.
+                point.name.number > remote.ownership.origin?.lastEmptyNumber ?? 0
             else { throw Self.outdated }
             let count = min(max(1, Int(countMax)), RemoteState.pointsMax)
             remote.points = Array((remote.points + [point]).suffix(count))

@@ -87,6 +87,16 @@ struct OwnershipTests {
         apply(.settle(lastNumber: .max, hold: .max))
     }
 
+    @Test("keeps no point that was announced before a restore began") mutating func emptyPoint() {
+        let name = PointName(number: 1, random: 9)
+        state.apply(ClusterEvent(.announce(number: name.number)))
+        state.remote.noteOrigin(PointName(number: 7, random: 7))
+        state.apply(ClusterEvent(.keep(.init(name: name, time: 2, oldestTime: 1), countMax: 9)))
+        #expect(state.remote.points.isEmpty)
+        makePoints(1)
+        #expect(state.remote.points.map(\.name.number) == [2])
+    }
+
     @Test("finds a cluster only by a unique name") func names() throws {
         #expect(try StoreID(named: "a", among: [Self.other]) == Self.other)
         for namesakes in [[], [Self.other, StoreID(rawValue: 9)]] {
