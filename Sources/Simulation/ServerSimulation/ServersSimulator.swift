@@ -26,6 +26,8 @@ public struct ServersOptions: RunOptions {
     package var waitsForKeepalive = false
     /// Whether the servers have a bucket, for tiering and restore points.
     package var hasBucket = false
+    /// Whether that bucket loses objects; drawn from the seed if `nil`.
+    package var losesObjects: Bool?
     /// Whether the cluster mirrors a faulty source, and promotes its topics.
     package var hasMirror = false
     public var profileName: String? { nil }
@@ -66,6 +68,10 @@ public enum ServersMark: UInt8, CaseIterable, Sendable {
     case restoreBegun, restoreInterrupted, clusterRestored, restoredOutputChecked, heirRestored
     case offsetImported, mirrorMissed, mirrorDiverged, mirrorStale, mirrorOvertaken
     case mirrorPromoted, promotionForced
+    case segmentLost, tailLost, pageLost, manifestLost, pointLost, identityLost
+    case bucketEmptied, writeDropped, lastCopyDestroyed, lossReported, lostRecordsGivenUp
+    case restoreRefused, restoreHalted, restoreSkipped, recoveredWithoutBucket
+    case identityPutBack
 }
 
 /// The result of a run.

@@ -52,6 +52,9 @@ struct Servers: ParsableCommand {
     @Flag(help: "Give the servers a faulty bucket, and restore the cluster from it.")
     var remote = false
 
+    @Flag(inversion: .prefixedNo, help: "Let that bucket lose objects in every run, or in none.")
+    var losses: Bool?
+
     @Flag(help: "Mirror a faulty source, import its offsets, and promote its topics.")
     var mirror = false
 
@@ -61,6 +64,9 @@ struct Servers: ParsableCommand {
         }
         if damage, let servers, servers < 3 {
             throw ValidationError("--damage needs at least 3 servers")
+        }
+        if losses != nil, !remote {
+            throw ValidationError("--losses and --no-losses need --remote")
         }
         guard shards.map((1...8).contains) ?? true else {
             throw ValidationError("--shards must be 1 to 8")
@@ -83,7 +89,8 @@ extension Servers: SeededCommand {
             ("--wal", wal == true), ("--no-wal", wal == false), ("--damage", damage),
             ("--compact", compact), ("--transactions", transactions), ("--groups", groups),
             ("--shares", shares), ("--shortages", shortages), ("--keepalive", keepalive),
-            ("--remote", remote), ("--mirror", mirror),
+            ("--remote", remote), ("--losses", losses == true), ("--no-losses", losses == false),
+            ("--mirror", mirror),
         ]
         return arguments + flags.filter(\.1).map(\.0)
     }
@@ -101,6 +108,7 @@ extension Servers: SeededCommand {
         options.hasShortages = shortages
         options.waitsForKeepalive = keepalive
         options.hasBucket = remote
+        options.losesObjects = losses
         options.hasMirror = mirror
         options.leftOut = seeds.leaveOut.numbers
         return [options]

@@ -7,7 +7,7 @@ internal import Synchronization
 /// A bucket in memory with seeded faults.
 ///
 /// A write that fails has taken effect, does so at the next ``landLateWrites()``, or never does.
-/// Listings come in short pages, in any order.
+/// Listings come in short pages, in any order. Objects can be lost, and writes be dropped.
 package final class SimulatedBucket: Bucket {
     private struct State {
         var objects: [String: [UInt8]] = [:]
@@ -16,12 +16,25 @@ package final class SimulatedBucket: Bucket {
         /// A deletion has no bytes.
         var late: [(key: String, bytes: [UInt8]?)] = []
         var deleted: [String] = []
+        var dropPercent = 0
+        /// A generator of its own, so that dropped writes change no other fault.
+        var drops: SplitMix64
+        var lost: [String] = []
+        /// The number of each stored object in the order of the writes.
+        var ages: [String: Int] = [:]
+        var writeCount = 0
+        let intact: SimulatedBucket?
 
         mutating func fails() -> Bool { failurePercent > 0 && random.next() % 100 < failurePercent }
 
         mutating func write(_ bytes: [UInt8]?, to key: String) {
+            intact?[key] = bytes
+            if bytes != nil, dropPercent > 0, drops.next() % 100 < dropPercent {
+                return lost.append(key)
+            }
             if bytes == nil, objects[key] != nil { deleted.append(key) }
-            objects[key] = bytes
+            writeCount += 1
+            (objects[key], ages[key]) = (bytes, bytes == nil ? nil : writeCount)
         }
     }
 
@@ -29,7 +42,11 @@ package final class SimulatedBucket: Bucket {
 
     private let state: Mutex<State>
 
-    package init(seed: UInt64 = 0) { state = Mutex(State(random: SplitMix64(seed: seed))) }
+    /// - Parameter intact: A bucket that gets all writes and deletions too, and loses nothing.
+    package init(seed: UInt64 = 0, intact: SimulatedBucket? = nil) {
+        state = Mutex(
+            State(random: SplitMix64(seed: seed), drops: SplitMix64(seed: ~seed), intact: intact))
+    }
 
     /// The share of calls that fail.
     package var failurePercent: Int {
@@ -37,8 +54,20 @@ package final class SimulatedBucket: Bucket {
         set { state.withLock { $0.failurePercent = newValue } }
     }
 
+    /// The share of objects whose write succeeds without storing them.
+    package var dropPercent: Int {
+        get { state.withLock { $0.dropPercent } }
+        set { state.withLock { $0.dropPercent = newValue } }
+    }
+
     /// The keys of all objects, ascending.
     package var keys: [String] { state.withLock { $0.objects.keys.sorted() } }
+
+    /// The keys of all objects, the oldest first.
+    package var keysByAge: [String] {
+        let ages = state.withLock { $0.ages }
+        return keys.sorted { ages[$0] ?? 0 < ages[$1] ?? 0 }
+    }
 
     /// The bytes of an object, without a call that could fail.
     package subscript(key: String) -> [UInt8]? {
@@ -58,6 +87,14 @@ package final class SimulatedBucket: Bucket {
 
     /// Removes and returns the keys that were deleted since the last call.
     package func takeDeleted() -> [String] { state.withLock { exchange(&$0.deleted, with: []) } }
+
+    /// Removes an object behind the back of its users.
+    package func lose(_ key: String) {
+        state.withLock { if $0.objects.removeValue(forKey: key) != nil { $0.lost.append(key) } }
+    }
+
+    /// Removes and returns the keys that were lost or dropped since the last call.
+    package func takeLost() -> [String] { state.withLock { exchange(&$0.lost, with: []) } }
 
     package func put(_ key: String, _ content: ObjectContent) throws(BucketError) {
         var bytes: [UInt8] = []

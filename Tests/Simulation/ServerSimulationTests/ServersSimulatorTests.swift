@@ -33,6 +33,7 @@ struct ServersSimulatorTests {
     func bucket() throws {
         var options = ServersOptions()
         (options.hasBucket, options.serverCount) = (true, 3)
+        options.losesObjects = false
         var total = ServersReport()
         for seed: UInt64 in 1...4 { total.add(try ServersSimulator.run(seed: seed, options)) }
         for mark in [ServersMark.segmentEvicted, .objectSwept, .clusterRestored] {

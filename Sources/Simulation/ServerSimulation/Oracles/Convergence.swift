@@ -80,6 +80,7 @@ struct Convergence {
                 "partition \(log.partition) of the groups has no coordinator")
         }
         try checkTransactions()
+        try world.lossWatch?.checkIsMended()
     }
 
     /// Throws while any transaction is open, at its coordinator or at a participant.

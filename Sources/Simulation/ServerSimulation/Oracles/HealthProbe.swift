@@ -23,7 +23,7 @@ struct HealthProbe {
         let deadline = timeline.now + Self.healingMax
         while timeline.failure == nil {
             // A mirror that has stopped waits for its operator.
-            let problems = survey()?.health.problems.filter {
+            let problems = world.survey()?.health.problems.filter {
                 !$0.isWarning && !$0.name.hasPrefix("mirror-")
             }
             // Damage that no server has found yet is beyond the status.
@@ -62,21 +62,6 @@ struct HealthProbe {
 
     private func hasLatentDamage(_ machine: Machine) -> Bool {
         machine.isDamaged && !world.isHealed(machine)
-    }
-
-    /// The survey of the first server, with the present reports of those that it is connected to.
-    private func survey() -> ClusterSurvey? {
-        guard let asker = world.running.first, let view = asker.control.node?.view else {
-            return nil
-        }
-        var survey = ClusterSurvey(
-            asker: asker.number, cluster: view.state, connected: Set(view.reachable + [view.own]),
-            answers: [:])
-        for process in world.running where survey.connected.contains(process.number) {
-            survey.answers[process.number] = .init(process.report(process.shards.leaderships))
-        }
-        // A server that has not got the latest changes yet cannot judge them.
-        return view.state == world.history.state ? survey : nil
     }
 
     /// The groups that have three voters, or are to get them.

@@ -23,6 +23,7 @@ struct ShardProbe {
     func check(_ loop: ShardLoop<ReplicaCallers>) {
         loop.checkInvariants()
         for replica in loop.node.sortedReplicas {
+            replica.callers?.confirmation = nil
             guard let callers = replica.callers, callers.checkedInputs != replica.inputCount else {
                 continue
             }
@@ -47,8 +48,7 @@ struct ShardProbe {
         }
         guard replica.group != .metadata, !machine.isLost else { return }
         guard !MirrorWorkload.owns(callers.spec.name) else {
-            if !machine.isDamaged || replica.isReady { world.archives?.check(replica) }
-            return
+            return checkArchive(of: callers)
         }
         // A follower whose state entries are lost takes its local start for the log start, until it is repaired.
         let mayLackState = world.store != nil && machine.isDamaged && !replica.isReady
@@ -57,7 +57,7 @@ struct ShardProbe {
         }
         callers.start = replica.log.logStartOffset
         world.records.noteStart(of: replica)
-        if !machine.isDamaged || replica.isReady { world.archives?.check(replica) }
+        checkArchive(of: callers)
         let isOfTopic = replica.group.topic != GroupsTopic.id
         if world.plan.compaction != nil || world.store != nil, callers.spec.topicSettings != nil,
             isOfTopic
@@ -78,6 +78,11 @@ struct ShardProbe {
             world.records.checkLeader(replica)
             world.replicas.checkEpoch(of: replica)
         }
+    }
+
+    private func checkArchive(of callers: ReplicaCallers) {
+        if !machine.isDamaged || callers.replica.isReady { world.archives?.check(callers.replica) }
+        world.copies?.check(callers.replica, at: process, confirmation: callers.confirmation)
     }
 
     /// Runs the processing of a message, from which a stopping shard must take no records.

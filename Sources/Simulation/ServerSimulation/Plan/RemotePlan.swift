@@ -17,9 +17,13 @@ struct RemotePlan {
     let deposePercent: Int
     /// When a second cluster begins to restore this one; `nil` for never.
     let drillTime: Int64?
+    /// `nil` for a bucket that loses nothing.
+    let losses: LossPlan?
 
-    /// - Parameter isCopied: Whether a copy of the cluster will run, which takes some points to notice.
-    init(_ random: inout SplitMix64, duration: Int64, isCopied: Bool) {
+    /// - Parameters:
+    ///   - isCopied: Whether a copy of the cluster will run, which takes some points to notice.
+    ///   - losesObjects: `nil` to draw it.
+    init(_ random: inout SplitMix64, duration: Int64, isCopied: Bool, losesObjects: Bool?) {
         points.interval = random.pick([700, 700, 1900])
         points.count = isCopied ? 4 : random.pick([1, 2, 4])
         points.sweepCount = random.pick([1, 1, 2])
@@ -29,6 +33,10 @@ struct RemotePlan {
         (failurePercent, pausePercent) = (random.pick([0, 1, 5]), random.pick([0, 2, 10]))
         drillTime = random.happens(percent: 50) ? random.time(duration / 3...duration + 2000) : nil
         deposePercent = random.pick([0, 0, 3])
+        // A generator of its own leaves the runs without losses as they are.
+        var aside = random.fork()
+        let isDrawn = aside.happens(percent: 50)
+        losses = losesObjects ?? isDrawn ? LossPlan(&aside, duration: duration) : nil
     }
 
     /// Draws the settings of a new topic.

@@ -120,7 +120,10 @@ struct ServersPlan {
         )
         trims = aside.happens(percent: repairs.damagesFiles ? 50 : 10)
         remote =
-            options.hasBucket ? RemotePlan(&aside, duration: duration, isCopied: probesCopies) : nil
+            options.hasBucket
+            ? RemotePlan(
+                &aside, duration: duration, isCopied: probesCopies,
+                losesObjects: options.losesObjects) : nil
     }
 
     var hasMembers: Bool { hasGroups || hasShares }

@@ -26,9 +26,12 @@ final class ArchiveLedger {
 
     /// The point of the last restore that has begun.
     private(set) var restoredPoint: RestorePoint?
+    /// Whether that restore leaves out the records of missing objects.
+    private(set) var skipsMissing = false
 
     private let timeline: Timeline
-    private let bucket: SimulatedBucket
+    /// The bucket without its losses, and as it is.
+    private let (bucket, stored): (SimulatedBucket, SimulatedBucket)
     private var cluster = ClusterState()
     private var logs: [LogID: Current] = [:]
     private var points: [PointName: Set<String>] = [:]
@@ -37,8 +40,8 @@ final class ArchiveLedger {
     /// The highest log start that any replica has had.
     private(set) var starts: [LogID: Offset] = [:]
 
-    init(_ timeline: Timeline, _ bucket: SimulatedBucket) {
-        (self.timeline, self.bucket) = (timeline, bucket)
+    init(_ timeline: Timeline, _ store: BucketService) {
+        (self.timeline, bucket, stored) = (timeline, store.intact, store.bucket)
     }
 
     /// The keys that a state needs; fails the run unless all exist.
@@ -100,6 +103,7 @@ final class ArchiveLedger {
             timeline.mark(.bucketDisputed)
             if !isCopied, !mayHaveLost { timeline.fail("the bucket is disputed without a cause") }
         }
+        skipsMissing = state.remote.restoration?.skipsMissing ?? skipsMissing
         if let restoration = state.remote.restoration, restoration.point != restoredPoint?.name {
             timeline.mark(restoration.importsState ? .restoreBegun : .recoveredFromBucket)
             // The error can only be that of a missing object.
@@ -128,8 +132,11 @@ final class ArchiveLedger {
 
     // MARK: Garbage
 
+    /// Whether a committed manifest names an object.
+    func needs(_ key: String) -> Bool { logs.contains { isAlive($0) && $1.keys.contains(key) } }
+
     func checkDeletion(of key: String) {
-        if logs.contains(where: { isAlive($0) && $1.keys.contains(key) }) {
+        if needs(key) {
             timeline.fail("an object of a committed manifest is deleted: \(key)")
         }
         for point in cluster.remote.points.suffix(isCopied ? 1 : .max)
@@ -143,7 +150,7 @@ final class ArchiveLedger {
         let needed = logs.filter { isAlive($0.key) }.values.reduce(into: Set<String>()) {
             $0.formUnion($1.keys)
         }
-        if let key = bucket.keys.first(where: { committed.contains($0) && !needed.contains($0) }) {
+        if let key = stored.keys.first(where: { committed.contains($0) && !needed.contains($0) }) {
             throw Convergence.Difference(text: "\(key) is not deleted")
         }
     }

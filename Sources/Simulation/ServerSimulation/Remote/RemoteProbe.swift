@@ -13,11 +13,18 @@ final class RemoteProbe {
     private unowned let world: World
     private var random: SplitMix64
     private var drills: [RestoreDrill] = []
+    private var damage: BucketDamage?
 
     init(in world: World, _ plan: RemotePlan) {
         self.world = world
         random = world.random.fork()
-        guard let time = plan.drillTime else { return }
+        if let losses = plan.losses, let store = world.store {
+            var random = SplitMix64(seed: losses.seed)
+            damage = BucketDamage(losses, of: store, world.timeline, random: random.fork())
+            world.expectLosses(random: random.fork())
+        }
+        // A bucket that has lost an heir's marker cannot keep its objects, so such a restore comes later.
+        guard let time = plan.drillTime, plan.losses == nil else { return }
         world.timeline.after(time) { [self] in
             if drills.isEmpty { drills = [RestoreDrill(of: world, random: random.fork())] }
         }
@@ -27,7 +34,9 @@ final class RemoteProbe {
     func finish(waiting wait: Wait) {
         awaitPoint(of: world, wait)
         if world.plan.remote?.drillTime != nil {
-            if drills.isEmpty { drills = [RestoreDrill(of: world, random: random.fork())] }
+            if drills.isEmpty {
+                drills = [RestoreDrill(of: world, damage: damage, random: random.fork())]
+            }
             check(drills[0], wait)
         }
         if let first = drills.first, random.happens(percent: 25), world.timeline.failure == nil {
@@ -37,6 +46,7 @@ final class RemoteProbe {
             world.timeline.mark(.heirRestored)
         }
         for drill in drills { drill.end() }
+        probeLoss(wait)
         guard world.archives?.mayHaveLost == false else { return }
         wait("after the last point") { [self] () throws(Convergence.Difference) in
             for heir in drills.compactMap(\.world.clusterID) {
@@ -46,6 +56,22 @@ final class RemoteProbe {
             }
             try world.archives?.checkIsSwept()
         }
+    }
+
+    /// Loses objects at rest, while any heirs still hold the sweeps up.
+    private func probeLoss(_ wait: Wait) {
+        guard let kind = world.plan.remote?.losses?.last, world.timeline.failure == nil else {
+            return
+        }
+        damage?.cause(kind)
+        if kind == .droppedWrites {
+            world.timeline.run(until: world.timeline.now + BucketDamage.dropTimeMax)
+        }
+        wait("after a loss of objects") { () throws(Convergence.Difference) in
+            try Convergence(world).checkRest()
+        }
+        awaitPoint(of: world, wait)
+        if world.timeline.failure == nil { Convergence(world).checkContent() }
     }
 
     /// Waits for a point that has all records so far.

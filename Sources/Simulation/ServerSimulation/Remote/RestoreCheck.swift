@@ -10,6 +10,7 @@ internal import HostCore
 internal import RaftCore
 internal import Records
 internal import Replication
+internal import SimulatedDisk
 
 /// Compares a restored cluster with what its source had committed before the point's round began.
 struct RestoreCheck {
@@ -24,6 +25,23 @@ struct RestoreCheck {
     /// Whether the source has lost committed records, so that its offsets have had several.
     private var isAmbiguous: Bool {
         source.archives?.mayHaveLost == true || source.plan.relaxesDurability
+    }
+
+    private var skipsMissing: Bool { heirs.contains { $0.archives?.skipsMissing == true } }
+
+    /// The offsets that the restore was allowed to leave out, since no object of the point has them.
+    private func skipped(in row: PointRow) -> [Range<Offset>] {
+        guard skipsMissing, let store = source.store, let state = row.state else { return [] }
+        let archive = LogArchive(of: row.log, state, from: UncachedSource(store.intact))
+        // The archive's ledger has read all objects of each point.
+        let (segments, tail) = (try? archive.segments(), try? archive.manifest().tail)
+        let stored = [(ObjectKeys.Kind.segment, segments), (.tail, tail)].flatMap { kind, rows in
+            (rows ?? []).filter {
+                store.bucket[ObjectKeys.key(of: $0.object, kind, in: row.log)] != nil
+            }
+            .map { kind == .tail ? $0.offsets.clamped(to: state.end.offset..<row.end) : $0.offsets }
+        }
+        return (row.start..<row.end).uncovered(by: stored)
     }
 
     /// The time on the timeline before which a row has everything; `nil` if it promises nothing.
@@ -53,16 +71,27 @@ struct RestoreCheck {
         where !MirrorWorkload.owns(point.state.topic(id: row.log.topic)?.name ?? "") {
             for replica in heir.running.compactMap({ $0.shards.replica(of: row.log.group) }) {
                 let log = RestoredLog(read(replica), of: row, from: source, through: heirs)
-                logs[replica.group] = log
                 // The points of the first heir need not have a log that is no longer uploaded.
-                guard row.time != .none || restored.remote.ancestors.last == point.cluster else {
+                guard isUploaded(row) || restored.remote.ancestors.last == point.cluster else {
                     continue
                 }
+                logs[replica.group] = log
                 check(replica, log, against: row)
             }
         }
-        if !isAmbiguous { checkOffsets(besides: logs) }
+        if skipsMissing { timeline.mark(.restoreSkipped) }
+        if !isAmbiguous, point.rows.allSatisfy({ skipped(in: $0).isEmpty }) {
+            checkOffsets(besides: logs)
+        }
         timeline.mark(.clusterRestored)
+    }
+
+    /// Whether a log is uploaded in the point's row, and in its state, which is a little later.
+    private func isUploaded(_ row: PointRow) -> Bool {
+        guard row.time != .none, let topic = point.state.topic(id: row.log.topic) else {
+            return false
+        }
+        return TopicDefaults().settings(of: topic).values.isUploading
     }
 
     private func read(_ replica: Replica) -> [Offset: Record] {
@@ -83,7 +112,9 @@ struct RestoreCheck {
             timeline.fail("\(name) has an earlier end or term than its point")
         }
         if start < row.start { timeline.fail("\(name) has deleted records again") }
-        if !deletesRecords(replica), start > source.archives?.starts[row.log] ?? .zero {
+        let givenUp = heirs.compactMap { $0.records.trims[replica.group] }.max() ?? .zero
+        if !deletesRecords(replica), start > max(givenUp, source.archives?.starts[row.log] ?? .zero)
+        {
             timeline.fail("\(name) begins at offset \(start), which its source has retained")
         }
         guard !isAmbiguous else { return }
@@ -93,8 +124,14 @@ struct RestoreCheck {
                 timeline.fail("offset \(offset) of \(name) has changed")
             }
         }
+        let skipped = skipped(in: row)
         for offset in log.required(promisedBefore: promise(of: row) ?? .min)
         where offset >= start && !log.accounts(for: offset) {
+            // A transaction whose marker was left out is aborted.
+            let isSkipped = skipped.contains {
+                log.isPlain(offset) ? $0.contains(offset) : offset < $0.upperBound
+            }
+            guard !isSkipped else { continue }
             timeline.fail("\(name) lacks offset \(offset)")
         }
     }

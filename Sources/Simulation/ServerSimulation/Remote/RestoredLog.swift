@@ -48,6 +48,9 @@ struct RestoredLog {
         return Set(promised + committed.map(\.offset)).sorted()
     }
 
+    /// Whether a record belongs to no transaction.
+    func isPlain(_ offset: Offset) -> Bool { plain[offset] != nil }
+
     /// Whether the replica has a record, or compaction was allowed to remove it.
     func accounts(for offset: Offset) -> Bool {
         if records[offset] != nil { return true }

@@ -25,7 +25,7 @@ final class ReplicaCallers: ShardReplica {
         let bucket: SimulatedBucket?
 
         init(of spec: ReplicaSpec, in world: World) {
-            (name, group, bucket) = (spec.name, spec.group, world.store?.bucket)
+            (name, group, bucket) = (spec.name, spec.group, world.store?.intact)
         }
 
         func takeQueued() -> [Append] {
@@ -68,6 +68,8 @@ final class ReplicaCallers: ShardReplica {
     var readEnd = Offset.zero
     /// The same for the ``TransactionLedger``.
     var stableEnd = Offset.zero
+    /// The number of objects that the bucket had lost at a confirmation whose result came in this turn.
+    var confirmation: Int?
     /// The number of the core's inputs at the last check of the invariants.
     var checkedInputs: UInt64?
     var admissions = ReplicaAdmissions<Append>()

@@ -39,6 +39,7 @@ final class ServerProcess {
     private let shardCount: Int
     /// The difference between the monotonic clock and the timeline.
     private let uptime: Int64
+    private let startTime: Int64
 
     init(
         on machine: Machine, in world: World, _ directory: DataDirectory,
@@ -49,6 +50,7 @@ final class ServerProcess {
         self.directory = directory
         self.membership = membership
         timeline = world.timeline
+        startTime = timeline.now
         address = machine.address
         policy = LinkPolicy(membership, clusterName: machine.clusterName)
         identity = NodeIdentity(store: directory.storeID, membership: membership)
@@ -66,7 +68,7 @@ final class ServerProcess {
             world.history.state.remote.token != nil && world.timeline.now < world.plan.duration
             && !world.isHeir
         let isWrong = mayBeWrong ? random.happens(percent: 5) : false
-        bucket = isWrong ? SimulatedBucket() : world.store?.bucket
+        bucket = !machine.usesBucket ? nil : isWrong ? SimulatedBucket() : world.store?.bucket
         guard isWrong else { return }
         timeline.mark(.wrongBucketNamed)
         after(random.time(500...3000)) { world.crash(machine, .kill, downFor: 10) }
@@ -112,6 +114,11 @@ final class ServerProcess {
             time: machineTime.wall.rawValue, disk: machine.isDiskFull ? .full : .hasRoom,
             leaderships: replicas.leaderships, failures: replicas.failures)
         report.topicDefaults = machine.topicDefaults.entries
+        if let points = world.plan.remote?.points {
+            report.bucket = BucketReport(
+                pointInterval: points.interval, uptime: timeline.now - startTime)
+            report.bucket?.failures = replicas.archiveFailures
+        }
         return report
     }
 
@@ -136,7 +143,8 @@ final class ServerProcess {
         settings.metadataSnapshotBytes = plan.metadataSnapshotBytes
         settings.featureLevelMax = machine.featureLevelMax
         settings.holdsGroupLog = coordinators.isMoving
-        settings.remote = plan.remote?.points
+        settings.remote = bucket == nil ? nil : plan.remote?.points
+        if bucket !== world.store?.bucket { settings.remote?.location = "another bucket" }
         let metadata = try shards.thread(of: .metadata).openInternal(
             .metadata(of: identity, segmentSize: plan.metadataSnapshotBytes * 2, hasPeers: hasPeers)
         )

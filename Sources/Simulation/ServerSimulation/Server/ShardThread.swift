@@ -291,29 +291,33 @@ final class ShardThread {
                 process.shards.thread(of: .metadata).submit { [self] in
                     $0.issuePermit { [self] permit in submit { $0.receive(permit) } }
                 }
-            case .run(let job, _):
-                if case .confirm = job, let store = world.store {
-                    store.perform(at: process) { [self] in
-                        run(job)
-                    } then: { [self] ended in
-                        submit { $0.end(ended) }
-                    }
-                    continue
-                }
-                guard case .upload(let step) = job, let store = world.store else {
-                    inBackground({ [self] in run(job) }, then: { $0.end($1) })
-                    continue
-                }
-                store.perform(at: process) { [self] in
-                    run(job)
-                } then: { [self] ended in
-                    store.hold(step, at: process) { [self] in submit { $0.end(ended) } }
-                }
+            case .run(let job, _): begin(job)
             // A real server only logs the failure too.
             case .mark(let callers): try? callers.spec.markIncomplete(in: process.directory)
             case .reply(let reply): reply()
             case .event(let readers, let event): probe.check(event, of: readers)
             }
+        }
+    }
+
+    private func begin(_ job: ShardJob) {
+        switch (job, world.store) {
+        case (.upload(let step), let store?):
+            store.perform(at: process) { [self] in
+                run(job)
+            } then: { [self] ended in
+                store.hold(step, at: process) { [self] in submit { $0.end(ended) } }
+            }
+        case (.confirm(let check), let store?):
+            store.perform(at: process) { [self] in
+                (run(job), store.lostKeys.count)
+            } then: { [self] ended, lossCount in
+                submit { loop in
+                    loop.replica(of: check.group)?.confirmation = lossCount
+                    loop.end(ended)
+                }
+            }
+        default: inBackground({ [self] in run(job) }, then: { $0.end($1) })
         }
     }
 

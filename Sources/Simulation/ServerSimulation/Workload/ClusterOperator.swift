@@ -290,6 +290,7 @@ final class ClusterOperator {
     private func recover(without servers: Set<UInt32>) {
         guard isDue("recover", every: 3000) else { return }
         lost = servers
+        if state.remote.restoration?.obstacle != nil { return abortRestore() }
         // The preview also names a server whose admission the loss has interrupted: it cannot start.
         let waiting = state.servers.filter {
             ($0.start?.incarnation ?? 0) == 0 && world.process(of: $0.number) == nil
@@ -299,13 +300,38 @@ final class ClusterOperator {
         world.request("recover without \(named.sorted())", &random) { node, done throws(Fault) in
             try node.recovery.recover(without: named, then: done)
         } reply: { [self] (result: Result<ClusterLosses, Fault>) in
+            if case .failure(let fault) = result,
+                fault.hint?.contains("without remote.bucket") == true
+            {
+                // Only a lost identity or point lasts until the faults have ended.
+                if world.isCalm, world.copies != nil { setUsesBucket(false) }
+            }
             // The result names partitions whose last copy has failed; they need another run.
             guard case .success(let losses) = result, lost == servers,
                 !losses.partitions.contains(where: \.isDamaged)
             else { return }
             timeline.mark(.recovered)
             lost = []
+            setUsesBucket(true)
             timeline.after(0) { [self] in bringBackLostMachines() }
+        }
+    }
+
+    /// Ends the restore of a recovery whose point has lost objects, and goes on without the bucket.
+    private func abortRestore() {
+        world.request("abort the restore", &random) { node, done throws(Fault) in
+            try node.remote.abortRestore(then: done)
+        } reply: { [self] (result: Result<Bool, Fault>) in
+            if case .success = result { setUsesBucket(false) }
+        }
+    }
+
+    /// Restarts the servers with or without `remote.bucket`.
+    private func setUsesBucket(_ usesBucket: Bool) {
+        for machine in world.machines where machine.usesBucket != usesBucket {
+            timeline.mark(.recoveredWithoutBucket)
+            machine.usesBucket = usesBucket
+            machine.process?.stop(downFor: 10)
         }
     }
 

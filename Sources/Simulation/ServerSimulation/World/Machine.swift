@@ -30,6 +30,8 @@ final class Machine {
     var founds = false
     /// Whether the disk counts as lost or is a copy: no client reaches its server, and it is not checked.
     var isLost = false
+    /// Whether the server's settings name the run's bucket, if that has one.
+    var usesBucket = true
     var clusterName = "main"
     /// Changes when the machine gets another address.
     var port = 1

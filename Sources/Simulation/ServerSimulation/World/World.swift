@@ -26,6 +26,9 @@ final class World {
     /// The object store, which other clusters may share; `nil` without a bucket.
     let store: BucketService?
     let archives: ArchiveLedger?
+    /// The checks of a run whose bucket loses objects; `nil` in others.
+    private(set) var copies: CopyLedger?
+    private(set) var lossWatch: LossWatch?
     /// The source that the cluster mirrors; `nil` for none.
     var mirror: MirrorWorkload?
     /// Whether the cluster is a new one, which restores another.
@@ -67,7 +70,7 @@ final class World {
             ?? plan.remote.map {
                 BucketService($0, timeline, duration: plan.duration, random: random.fork())
             }
-        archives = self.store.map { ArchiveLedger(timeline, $0.bucket) }
+        archives = self.store.map { ArchiveLedger(timeline, $0) }
         self.random = random
         if let archives { self.store?.ledgers.append(archives) }
         history.observer = {
@@ -100,6 +103,22 @@ final class World {
         machine.skew = random.time(-plan.skewMax...plan.skewMax)
         machine.founds = machine.index == 0
         machine.isStandalone = machine.index == 0 && plan.isStandalone
+    }
+
+    /// Begins the checks for lost objects, and the work of an operator who follows the status.
+    func expectLosses(random: SplitMix64) {
+        guard let store, let remote = plan.remote, let losses = remote.losses else { return }
+        let copies = CopyLedger(in: self, store)
+        store.copyLedgers.append(copies)
+        (self.copies, lossWatch) = (copies, LossWatch(in: self, store, remote.points))
+        // The timeline keeps the operator.
+        _ = BucketOperator(in: self, losses, random: random)
+    }
+
+    /// Ends those checks, for a cluster that has stopped for good.
+    func endLossChecks() {
+        store?.copyLedgers.removeAll { $0 === copies }
+        (copies, lossWatch) = (nil, nil)
     }
 
     /// The id of the cluster's folder in the bucket.
