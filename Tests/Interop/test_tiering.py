@@ -340,17 +340,17 @@ def test_disabling_and_compacting_are_refused(cold):
     cold.check()
 
 
-def test_disabling_deletes_the_records_of_uploaded_segments(server):
+def test_disabling_deletes_evicted_records_and_enabling_uploads_the_rest(server):
     topic = Topic(server, {"local.retention.bytes": 1_000_000}).write(4)
     topic.wait_for_upload().wait_for_eviction(start=12)
     topic.configure({"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"})
-    topic.wait_for_start(18)
-    topic.write(2).wait_for_eviction(start=18)
+    topic.wait_for_start(12)
+    topic.write(2).wait_for_eviction(start=12)
     eventually(lambda: topic.describe().tiers.remote_bytes == 0, SECONDS, "an empty manifest")
-    topic.check(18)
-    assert topic.stores() == [18, 24, 30]
+    topic.check(12)
+    assert topic.stores() == [12, 18, 24, 30]
     topic.configure({"remote.storage.enable": "true", "local.retention.bytes": 0})
-    topic.wait_for_eviction().check(18)
+    topic.wait_for_eviction().check(12)
 
 
 def test_a_compacted_topic_evicts_nothing(server):

@@ -55,7 +55,8 @@ struct DebugDumpCommand: Verb {
                 offset: header.baseOffset.rawValue,
                 note: "group \(Hexadecimal.text(header.group, digits: 16)), "
                     + "salt \(Hexadecimal.text(header.salt, digits: 16)), "
-                    + "made \(header.created.text)" + (header.isCleaned ? ", cleaned" : ""))
+                    + "made \(header.created.text)"
+                    + (header.isDownloaded ? ", downloaded" : header.isCleaned ? ", cleaned" : ""))
         case .damagedHeader(let reason):
             row("flaw", at: 0, size: UInt64(StoreHeader.size), note: reason)
         case .frame(let frame, let position, let batch):

@@ -14,6 +14,8 @@ package struct RemoteTopicSettings: Sendable, Equatable {
     package var isCopyDisabled = false
     /// `remote.log.delete.on.disable`.
     package var deletesOnDisable = false
+    /// `remote.log.download.on.disable`.
+    package var downloadsOnDisable = false
     /// `local.retention.ms`.
     var localMilliseconds = Self.sameAsRetention
     /// `local.retention.bytes`.
@@ -37,19 +39,26 @@ extension TopicSettings {
 
     /// Throws if a change to these settings would abandon or compact archived records.
     package func checkRemoteChange(from before: TopicSettings) throws(Fault) {
-        guard before.remote.isEnabled else { return }
-        if !remote.isEnabled, !remote.deletesOnDisable {
+        if remote.deletesOnDisable, remote.downloadsOnDisable {
             throw Fault(
                 .invalidSetting,
-                "disabling remote.storage.enable deletes the records in the bucket",
-                hint: "Set remote.log.delete.on.disable=true with it, or keep them readable with "
-                    + "remote.log.copy.disable=true instead.")
+                "remote.log.delete.on.disable and remote.log.download.on.disable exclude each other",
+                hint: "Set one of them to false.")
+        }
+        guard before.remote.isEnabled else { return }
+        if !remote.isEnabled, !remote.deletesOnDisable, !remote.downloadsOnDisable {
+            throw Fault(
+                .invalidSetting,
+                "disabling remote.storage.enable would abandon the records in the bucket",
+                hint: "Set remote.log.download.on.disable=true with it to bring them back to the "
+                    + "disks, or remote.log.delete.on.disable=true to delete the evicted ones. "
+                    + "remote.log.copy.disable=true only stops the uploads.")
         }
         if remote.isEnabled, cleanupPolicy.compacts, !before.cleanupPolicy.compacts {
             throw Fault(
                 .invalidSetting, "a tiered topic cannot become compacted",
-                hint:
-                    "Disable remote.storage.enable first, which deletes the records in the bucket.")
+                hint: "Set remote.storage.enable=false with remote.log.download.on.disable=true "
+                    + "first, which brings all records back to the disks.")
         }
     }
 }

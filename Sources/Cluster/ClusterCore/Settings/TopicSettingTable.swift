@@ -130,7 +130,17 @@ enum TopicSettingTable {
         flag(
             "remote.log.delete.on.disable", \.remote.deletesOnDisable,
             level: ClusterState.settingsLevel,
-            "Whether remote.storage.enable may be turned off, which deletes all uploaded records."),
+            """
+            Whether remote.storage.enable may be turned off, which deletes the evicted records. \
+            The records on the disks stay.
+            """),
+        flag(
+            "remote.log.download.on.disable", \.remote.downloadsOnDisable,
+            level: ClusterState.lastCopyLevel, isInKafka: false,
+            """
+            Whether remote.storage.enable may be turned off, which downloads the evicted records \
+            to every replica and then releases the topic's objects.
+            """),
         flag(
             RemoteTopicSettings.enableName, \.remote.isEnabled, role: .configurable,
             level: ClusterState.objectStorageLevel,
@@ -270,11 +280,13 @@ enum TopicSettingTable {
     /// A setting that is false by default, which is the only value of earlier releases.
     private static func flag(
         _ name: String, _ path: any WritableKeyPath<TopicSettings, Bool> & Sendable,
-        role: Row.Role = .compatibility, level: UInt16, _ description: String
+        role: Row.Role = .compatibility, level: UInt16, isInKafka: Bool = true,
+        _ description: String
     ) -> Row {
         Row(
             name, boolean, .init(path, text: { "\($0)" }, value: { Bool($0) }), role: role,
-            kafka: .boolean, featureLevel: level, earlier: .words(["false"]), description)
+            kafka: .boolean, featureLevel: level, earlier: .words(["false"]), isInKafka: isInKafka,
+            description)
     }
 
     /// A setting of compaction, of which earlier releases accept only the default.

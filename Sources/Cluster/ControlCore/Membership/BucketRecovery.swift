@@ -92,7 +92,8 @@ struct BucketRecovery {
         case .election, .damage: return nil
         case .restoration(let id)
         where replicas.contains { $0.survivor.id == id && source.mayHaveSwept($0) }:
-            return row
+            // An archive that has ended has no records, and the replica may have downloaded them all.
+            return row.time == .none && row.start == row.end ? nil : row
         case .loss, .restoration:
             // A replica with a later term has all entries of the point, or has been recovered since.
             let areBehind = survivors.allSatisfy {

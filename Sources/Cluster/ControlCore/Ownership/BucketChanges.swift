@@ -107,7 +107,8 @@ package final class BucketChanges {
             return !TopicName.isInternal(topic.name) && (isEnabled || holdings.hasArchive(topic))
         }
         let settings = [
-            TopicOverride(name: "remote.log.delete.on.disable", value: "true"), Self.off,
+            TopicOverride(name: "remote.log.delete.on.disable", value: "true"),
+            TopicOverride(name: "remote.log.download.on.disable", value: "false"), Self.off,
         ]
         forEach(tiered[...], then: completion) { [topics] topic, done in
             do throws(Fault) {

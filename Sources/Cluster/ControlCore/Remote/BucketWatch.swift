@@ -111,6 +111,7 @@ final class BucketWatch {
         where !next.failures.contains(failure) {
             next.failures.append(failure)
         }
+        next.knowsArchiveNotes = gate.level >= ClusterState.lastCopyLevel
         if context.settings.remote == nil, remote.token != nil {
             next.failures = [
                 "the cluster has a bucket, but remote.bucket is not set on this server; set it, or "

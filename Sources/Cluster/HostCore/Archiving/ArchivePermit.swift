@@ -8,6 +8,8 @@ package struct ArchivePermit: Sendable, Equatable {
     package var cluster: StoreID?
     /// The troubles of the control plane with the bucket, for the server's report.
     package var failures: [String] = []
+    /// Whether the feature level lets leaders ask their members before an archive ends.
+    package var knowsArchiveNotes = false
 
     package init() {}
 }

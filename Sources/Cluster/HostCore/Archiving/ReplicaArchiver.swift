@@ -45,7 +45,7 @@ package final class ReplicaArchiver {
 
     private let node: ReplicaNode
     private let repairs: ReplicaRepairs
-    private var bucket: (any Bucket)?
+    private(set) var bucket: (any Bucket)?
     private var random = SplitMix64(seed: 0)
     private var running: [GroupID: Running] = [:]
     private var failures: [GroupID: Failure] = [:]
@@ -160,6 +160,7 @@ package final class ReplicaArchiver {
     private func needsMending(_ replica: Replica) -> Bool {
         let group = replica.group
         let isRecorded = losses.byGroup[group] != nil && mended[group] != replica.raft.term
+        guard !replica.log.mayEndArchive else { return false }
         return (isRecorded || unsound.contains(group)) && replica.log.retainedArchive != nil
     }
 

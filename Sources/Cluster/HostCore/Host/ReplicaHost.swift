@@ -21,6 +21,8 @@ package final class ReplicaHost {
     package let cleaner: ReplicaCleaner
     /// The uploads and evictions of the replicas' logs; the owner runs its steps.
     package let archiver: ReplicaArchiver
+    /// The downloads of evicted records; the owner runs its steps.
+    package let downloader: ReplicaDownloader
     /// The appends of mirrors.
     let mirrors: ReplicaMirrors
     /// The rounds in which coordinators are asked about old transactions.
@@ -54,6 +56,7 @@ package final class ReplicaHost {
         reconciler = GroupReconciler(
             node, permits: stopPermits, lastCopies: archiver.lastCopies, leaderPause: leaderPause)
         cleaner = ReplicaCleaner(node, repairs: repairs, reconciler: reconciler)
+        downloader = ReplicaDownloader(node, archiver: archiver, repairs: repairs)
         mirrors = ReplicaMirrors(node)
     }
 
@@ -166,6 +169,7 @@ package final class ReplicaHost {
             (response.archiveFailures, response.uploadBacklog) = (
                 archiver.troubles, archiver.backlog
             )
+            response.archiveFailures += downloader.troubles
         case .archive(let groups, let round):
             response.archived = groups.compactMap { archiver.goals.row(of: $0, for: round) }
         case .listArchives(let groups):
@@ -225,6 +229,7 @@ package final class ReplicaHost {
     package func tend() -> [Replica] {
         repairs.tend()
         stopPermits.tend()
+        downloader.tend()
         archiver.tend()
         mirrors.tend()
         for group in repairs.condemned { reconciler.noteUnsound(group) }

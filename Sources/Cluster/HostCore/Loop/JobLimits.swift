@@ -7,11 +7,12 @@ internal import Replication
 struct JobLimits {
     /// Jobs that share a limit.
     enum Kind {
-        case reopening, check, cleaning, upload, confirmation, segmentRemoval, folderRemoval
+        case reopening, check, cleaning, upload, confirmation, download
+        case segmentRemoval, folderRemoval
 
         var runningMax: Int {
             switch self {
-            case .cleaning: 1
+            case .cleaning, .download: 1
             case .check, .segmentRemoval, .folderRemoval: 2
             case .reopening: 4
             case .upload: ReplicaArchiver.uploadsMax
@@ -64,6 +65,7 @@ extension ShardJob {
         case .clean: .cleaning
         case .upload: .upload
         case .confirm: .confirmation
+        case .download: .download
         case .removeSegments: .segmentRemoval
         case .removeAside, .removeFolder: .folderRemoval
         }

@@ -18,6 +18,8 @@ package enum ShardJob: Sendable {
     case upload(UploadStep)
     /// Runs on other threads again, so that it does not wait for uploads.
     case confirm(ArchiveCheck)
+    /// Runs on the threads of uploads, and only writes to a file that is open.
+    case download(DownloadStep)
     case removeSegments(GroupID, SegmentRemoval)
     /// Delete the earlier files of a replica that was rebuilt.
     case removeAside(ReplicaSpec)
@@ -29,6 +31,7 @@ package enum ShardJob: Sendable {
         case cleaned(LogError?)
         case uploaded(Result<Upload, Upload.Failure>)
         case confirmed(BucketError?)
+        case downloaded(Download.Failure?)
         /// After an error, the next start removes the remaining files.
         case removed(FileError?)
     }
@@ -47,7 +50,7 @@ package enum ShardJob: Sendable {
         case .reopen(let spec, _, _), .removeAside(let spec): spec.group
         case .clean(let step): step.group
         case .removeSegments(let group, _): group
-        case .check, .upload, .confirm, .removeFolder: nil
+        case .check, .upload, .confirm, .download, .removeFolder: nil
         }
     }
 
@@ -69,6 +72,7 @@ package enum ShardJob: Sendable {
             case .clean(let step): return .cleaned(step.run())
             case .upload(let step): return .uploaded(step.run())
             case .confirm(let check): return .confirmed(check.run())
+            case .download(let step): return .downloaded(step.run())
             case .removeSegments(_, let removal): try removal.run().get()
             case .removeAside(let spec): try spec.removeAside(in: directory)
             case .removeFolder(let folder): try directory.remove(folder)

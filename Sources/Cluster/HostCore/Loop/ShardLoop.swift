@@ -155,6 +155,8 @@ package final class ShardLoop<Open: ShardReplica> {
             host.archiver.end(step, result)
         case (.confirm(let check), .confirmed(let error)) where cleans:
             host.archiver.end(check, error)
+        case (.download(let step), .downloaded(let failure)) where cleans:
+            host.downloader.end(step, failure)
         default: break
         }
         runBacklog()
@@ -172,6 +174,13 @@ package final class ShardLoop<Open: ShardReplica> {
         if let step = host.cleaner.nextStep() { add(.clean(step)) }
         for (group, event) in host.cleaner.takeEvents() { note(.cleaning(event), of: group) }
         advanceUploads()
+        advanceDownloads()
+    }
+
+    private func advanceDownloads() {
+        let step = host.downloader.nextStep { jobs.changeFiles(of: $0) }
+        if let step { add(.download(step)) }
+        for (group, event) in host.downloader.takeEvents() { note(.download(event), of: group) }
     }
 
     private func advanceUploads() {

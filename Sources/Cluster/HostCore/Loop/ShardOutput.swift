@@ -45,4 +45,5 @@ package enum ShardEvent {
     case repair(RepairEvent)
     case cleaning(CleaningEvent)
     case archive(ArchiveEvent)
+    case download(DownloadEvent)
 }

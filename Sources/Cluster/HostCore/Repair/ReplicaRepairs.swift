@@ -134,7 +134,8 @@ package final class ReplicaRepairs {
         replica.log.recovery.damages.first?.description ?? "entries are lost"
     }
 
-    private func condemn(_ group: GroupID, because reason: String) {
+    /// Has a replica copied anew, once its group allows that.
+    func condemn(_ group: GroupID, because reason: String) {
         guard cases[group]?.flaw == nil else { return }
         cases[group, default: Case()].flaw = reason
         hasNews = true
@@ -296,6 +297,8 @@ package final class ReplicaRepairs {
         guard let found = cases[group], found.flaw == nil, !replica.raft.hasLostEntries else {
             return
         }
+        // Without the mark of the rebuild, the journal's start of the earlier copy would count.
+        guard !found.isRebuilding || !replica.hasOutdatedStart else { return }
         if found.isRebuilding {
             cases[group]?.isRebuilding = false
             work += [.removeAside(group), .event(group, .rebuilt)]

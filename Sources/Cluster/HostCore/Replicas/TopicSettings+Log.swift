@@ -47,6 +47,7 @@ extension TopicSettings {
         guard !suspendsCompaction else { return settings }
         guard remote.isEnabled else {
             if remote.deletesOnDisable { settings.mode = .deleting }
+            if remote.downloadsOnDisable { settings.mode = .downloading }
             return settings
         }
         settings.mode = isUploading ? .uploading : .paused

@@ -146,6 +146,13 @@ struct EntryTable: Sendable {
         }
     }
 
+    /// Adds the entries after an index to the front; the shell reads their terms from the log.
+    mutating func extend(backTo index: LogIndex) {
+        precondition(
+            index < startIndex && startIndex < lastIndex, "no entries before \(startIndex)")
+        (startIndex, startTerm) = (index, .zero)
+    }
+
     /// Resets the table to begin after an entry.
     mutating func reset(after index: LogIndex, term: Term) {
         startIndex = index

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Positions
+package import Positions
 
 // Snapshots, for a follower whose log ends before the leader's begins.
 //
@@ -66,6 +66,19 @@ extension Raft {
         effects.append(.commit(commit))
         endLoss()
         acknowledge(into: &effects)
+    }
+
+    /// Records that the log has the committed entries after an index again, which it had removed.
+    package mutating func extendLog(backTo index: LogIndex) {
+        guard !hasFailed else { return }
+        entries.extend(backTo: index)
+        guard leads else { return }
+        for number in leadership.progress.indices {
+            // The follower may need no snapshot any more.
+            guard case .snapshot = leadership.progress[number].state else { continue }
+            leadership.progress[number].state = .probe
+            leadership.progress[number].probeIsOut = false
+        }
     }
 
     /// Records that retention has removed entries from the front of the log.

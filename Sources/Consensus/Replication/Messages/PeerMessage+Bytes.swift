@@ -29,6 +29,8 @@ internal import Records
 /// 13 cleaning question     signed horizon, signed highest clean offset
 /// 14 cleaning answer       signed clean offset
 /// 15 snapshot with states  as 8, then their count, and length and bytes of each
+/// 16 archive question      flags (0 download), signed local start
+/// 17 archive answer        signed local start
 ///
 /// entries: their count, then for each: term │ 1 kind │ signed base offset │ records │ signed
 ///          maximum timestamp │ 4 checksum │ length │ payload
@@ -78,7 +80,11 @@ extension PeerMessage {
             writer.add(message.to)
         }
         writer.add(message.term)
-        write(message.body, to: &writer)
+        if let archiveNote {
+            write(archiveNote, to: &writer)
+        } else {
+            write(message.body, to: &writer)
+        }
         return writer.bytes
     }
 
@@ -126,6 +132,14 @@ extension PeerMessage {
     }
 
     private var kind: UInt8 {
+        switch archiveNote {
+        case .question: 16
+        case .answer: 17
+        case nil: bodyKind
+        }
+    }
+
+    private var bodyKind: UInt8 {
         switch message.body {
         case .voteRequest: 1
         case .voteReply: 2
@@ -187,6 +201,15 @@ extension PeerMessage {
         }
     }
 
+    private func write(_ note: ArchiveNote, to writer: inout MessageWriter) {
+        switch note {
+        case .question(let start, let ordersDownload):
+            writer.add(ordersDownload)
+            writer.add(signed: start.rawValue)
+        case .answer(let start): writer.add(signed: start.rawValue)
+        }
+    }
+
     private mutating func readBody(
         _ kind: UInt8, from reader: inout MessageReader
     ) throws(PeerMessageError) -> Message.Body {
@@ -241,8 +264,21 @@ extension PeerMessage {
                     highest: try reader.offset("the highest clean offset").rawValue))
         case 14:
             return .cleaning(.answer(cleanOffset: try reader.offset("the clean offset").rawValue))
+        case 16, 17: return try readNote(from: &reader, isQuestion: kind == 16)
         default: throw .malformed("the kind \(kind)")
         }
+    }
+
+    private mutating func readNote(
+        from reader: inout MessageReader, isQuestion: Bool
+    ) throws(PeerMessageError) -> Message.Body {
+        let ordersDownload = isQuestion ? try reader.flags(1)[0] : false
+        let start = try reader.offset("the local start")
+        archiveNote =
+            isQuestion
+            ? .question(localStart: start, ordersDownload: ordersDownload)
+            : .answer(localStart: start)
+        return Self.noteBody
     }
 
     private mutating func readSnapshot(

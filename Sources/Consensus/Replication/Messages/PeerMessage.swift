@@ -16,10 +16,15 @@ public struct PeerMessage: Sendable, Equatable {
     public var offset: Offset
     /// The payloads of the states that apply at that offset; only for snapshots.
     package var states: [[UInt8]] = []
+    /// A note for the shell; the core's message then has the ``noteBody``.
+    package var archiveNote: ArchiveNote?
     /// Whether the entries are for a replica that is being built or is far behind.
     ///
     /// The entries of other messages are sent first. This property is not sent.
     public var isCopy = false
+
+    /// A body that the core ignores.
+    package static let noteBody = Message.Body.cleaning(.answer(cleanOffset: 0))
 
     /// Creates a message.
     public init(

@@ -14,7 +14,8 @@ extension ReplicaNode {
     package func commit(_ state: ArchiveState, of plan: UploadPlan, to replica: Replica) -> Bool {
         let log = replica.log
         guard replica.mayAppendControl(in: state.manifest.serial.term), log.isArchiveSettled,
-            log.archive == plan.base, !plan.addsSegments || log.isTiering
+            log.archive == plan.base, !plan.addsSegments || log.isTiering,
+            !plan.endsArchive || log.mayEndArchive
         else { return false }
         let error = call(replica) { replica, outputs in
             replica.appendEntries(into: &outputs) { () throws(LogError) in

@@ -105,6 +105,10 @@ extension ReplicaNode {
             group: replica.group, life: replica.id.life, state: replica.raft.hardState,
             commit: max(replica.commitFloor, min(replica.raft.commit, replica.raft.durableIndex)),
             durable: replica.vouched.joined(with: replica.log.durable))
+        if replica.log.archive != nil {
+            // A download lowers the start, and so may a new copy from a leader that has evicted less.
+            record.durable.start = min(record.durable.start, replica.log.localStart)
+        }
         record.purge = replica.log.purgeExtent
         let last = max(pin ?? replica.vouchedPin, record.durable.index)
         record.pinnedCount = UInt32(clamping: last.distance(from: record.durable.index))

@@ -94,7 +94,7 @@ extension Replica {
             }
             // Syncs that begin from here on belong to this append's epoch.
             epoch = request.epoch
-            let entries = entries(of: request, carrying: message)
+            var entries = self.entries(of: request, carrying: message)
             if let first = entries.first, first.baseOffset != log.nextOffset {
                 throw .unusable(
                     path: log.directory,
@@ -105,8 +105,12 @@ extension Replica {
                 // The leader sends them again.
                 return followUps.insert(.entriesRefused(last: log.lastIndex), at: 0)
             }
-            let end = log.nextOffset
+            let (end, count) = (log.nextOffset, countBeforeArchiveEnds(in: entries))
+            entries.removeLast(entries.count - count)
             try log.append(replicated: entries[...], now: now)
+            if count < request.entries.count {
+                followUps.insert(.entriesRefused(last: log.lastIndex), at: 0)
+            }
             if log.nextOffset > end { noteCopiedRecords(into: &outputs) }
             if request.skippedOfMessage == nil {
                 for (number, entry) in entries.enumerated() {

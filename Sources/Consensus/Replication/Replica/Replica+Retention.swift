@@ -22,8 +22,8 @@ extension Replica {
     /// True also for a replica that joins a group and does not know its members yet.
     package var hasCopies: Bool { ask { !$0.isOnlyMember || $0.isRebuilding } }
 
-    /// Whether the log start moves by an entry: with copies, and while it lies before the local start.
-    var statesStarts: Bool { hasCopies || log.hasArchivedRecords }
+    /// Whether the log start moves by an entry: with copies, and while it lies within an archive.
+    var statesStarts: Bool { hasCopies || log.needsStartEntries }
 
     /// Deletes the records before an offset.
     ///
@@ -77,7 +77,7 @@ extension Replica {
         let expired = log.expiredEnd(
             now: now, keepingFrom: firstNeeded(beyond: log.settings.retentionSize),
             countsAge: countsAge)
-        let end = max(expired, log.followedStart)
+        let end = max(expired, log.followedStart, evictedEnd ?? .zero)
         return end > log.logStartOffset ? end : nil
     }
 

@@ -65,6 +65,7 @@ public final class Replica {
 
     /// The clean offsets that the other members have told a leader, and the term in which they did.
     var cleanOffsets: (term: Term, members: [ReplicaID: Offset]) = (.zero, [:])
+    var archiveSurvey = ArchiveSurvey()
     var purgeGuard: PurgeGuard
     /// Whether the replica has stopped because its log ends below its leader's horizon.
     package internal(set) var hasMissedPurge = false
@@ -192,8 +193,11 @@ public final class Replica {
         }
         // The log keeps a limited number of configurations. If it has dropped some, the oldest one
         // left is committed, because the next one could not have been appended otherwise.
-        if start.configurations.count >= settings.limits.configurationsMax,
-            let oldest = start.configurations.first, oldest.index > start.startIndex
+        // So is that of a snapshot, before which the log has downloaded entries.
+        let oldestTerm = log.termHistory.terms.first?.index ?? .zero
+        if let oldest = start.configurations.first, oldest.index > start.startIndex,
+            start.configurations.count >= settings.limits.configurationsMax
+                || oldest.index <= oldestTerm && oldestTerm > LogIndex(1)
         {
             start.configuration = oldest.configuration
         }
@@ -268,6 +272,9 @@ public final class Replica {
     ) throws(PeerMessageError) {
         guard message.group == group, message.message.to == id else { return }
         try check(message)
+        if let note = message.archiveNote {
+            return receive(note, of: message.message, into: &outputs)
+        }
         if case .cleaning(let note) = message.message.body {
             return receive(note, of: message.message, into: &outputs)
         }

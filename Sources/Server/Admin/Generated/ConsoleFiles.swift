@@ -6148,7 +6148,7 @@ export function users(signal) {
 """#),
         ConsoleFile(
             path: "/console/topic-settings.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""58df714a65f17990""#,
+            etag: #""bc16b9c09d203879""#,
             content: #"""
 export const DESCRIPTIONS = {
 "cleanup.policy": "Cleanup policy. delete: remove records by retention.ms and retention.bytes. compact: keep the latest record of each key; every record must have a key. Non-default values require feature level 5.",
@@ -6173,7 +6173,8 @@ export const DESCRIPTIONS = {
 "min.compaction.lag.ms": "Minimum age of a record before it can be compacted. Non-default values require feature level 5.",
 "min.insync.replicas": "Minimum number of replicas that must store a record before it is acknowledged. A majority is always required, and is the value reported to Kafka clients. A larger value is rejected.",
 "remote.log.copy.disable": "Whether uploads are stopped. The records in the bucket stay readable. Non-default values require feature level 5.",
-"remote.log.delete.on.disable": "Whether remote.storage.enable may be turned off, which deletes all uploaded records. Non-default values require feature level 5.",
+"remote.log.delete.on.disable": "Whether remote.storage.enable may be turned off, which deletes the evicted records. The records on the disks stay. Non-default values require feature level 5.",
+"remote.log.download.on.disable": "Whether remote.storage.enable may be turned off, which downloads the evicted records to every replica and then releases the topic's objects. Non-default values require feature level 15.",
 "remote.storage.enable": "Whether the topic's records are uploaded to remote.bucket, for restore points and, unless the topic is compacted, as a second tier. Non-default values require feature level 13.",
 "replicas": "Replication factor. With auto it is 3 in a cluster of three or more servers, otherwise 1.",
 "retention.bytes": "Maximum size of a partition before its oldest segments are deleted; -1 for no limit.",

@@ -22,6 +22,8 @@ extension StorageEvent {
         case .archive(_, .failed): .error
         case .archive(_, .resumed): .notice
         case .archive: .debug
+        case .download(_, .finished): .notice
+        case .download(_, .failed): .error
         case .repair(_, .keepsFailing), .objectLost: .critical
         case .repair, .walReplayed: .notice
         case .walFailed, .walNotRemoved: .warning
@@ -90,6 +92,8 @@ extension StorageEvent {
         case .archive(_, .fenced): "an upload was abandoned after a leader change"
         case .archive(_, .failed): "cannot upload to the bucket; the records stay on disk"
         case .archive(_, .resumed): "uploads to the bucket have resumed"
+        case .download(_, .finished): "downloaded the evicted records of a partition"
+        case .download(_, .failed): "cannot download evicted records; the archive stays"
         case .objectLost: "an object in the bucket is missing or damaged"
         case .indexRebuilt: "rebuilt an index"
         case .indexNotRebuilt: "cannot rebuild an index"
@@ -179,14 +183,15 @@ extension StorageEvent {
             ]
         case .repair(let partition, .rebuildNeeded(let reason)):
             ["partition": "\(partition.name)", "reason": "\(reason)"]
-        case .archive(let partition, .failed(let reason)):
+        case .archive(let partition, .failed(let reason)),
+            .download(let partition, .failed(let reason)):
             ["partition": "\(partition.name)", "error": "\(reason)"]
         case .objectLost(let partition, let damage):
             [
                 "partition": "\(partition.name)", "damage": "\(damage)",
                 "err_code": "\(ErrorCode.dataLoss.text)",
             ]
-        case .repair(let partition, _), .archive(let partition, _):
+        case .repair(let partition, _), .archive(let partition, _), .download(let partition, _):
             ["partition": "\(partition.name)"]
         case .replica(let partition, let observation):
             ["partition": "\(partition.name)", "event": "\(observation)"]

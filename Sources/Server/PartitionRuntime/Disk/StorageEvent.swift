@@ -76,6 +76,7 @@ enum StorageEvent: Sendable {
     case compacted(Partition, cleanOffset: Int64)
     case compactionFailed(Partition, LogError)
     case archive(Partition, ArchiveEvent)
+    case download(Partition, DownloadEvent)
     /// A read has found an object in the bucket missing or damaged.
     case objectLost(Partition, Damage)
     case indexRebuilt(Partition, segment: Offset)

@@ -60,7 +60,7 @@ extension LogThread {
     private func run(_ job: ShardJob, for partition: Partition?) {
         let pool =
             switch job {
-            case .upload: disk.remote?.uploaders
+            case .upload, .download: disk.remote?.uploaders
             case .confirm: disk.remote?.confirmers
             default: disk.syncers
             }
@@ -96,6 +96,7 @@ extension LogThread {
         case .cleaning(.finished(let offset)):
             disk.observe(.compacted(partition, cleanOffset: offset))
         case .archive(let event): disk.observe(.archive(partition, event))
+        case .download(let event): disk.observe(.download(partition, event))
         case .cleaning(.failed(let error)):
             disk.meters.countFailedPass()
             disk.observe(.compactionFailed(partition, error))

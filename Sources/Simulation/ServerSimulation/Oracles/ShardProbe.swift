@@ -127,6 +127,7 @@ struct ShardProbe {
         case .reopened: timeline.mark(.logReopened)
         case .reopeningFailed(let fault): checkOpening(of: spec.name, failedWith: fault)
         case .settingsFailed, .cleaning(.progressed): break
+        case .download(let event): process.trace("\(spec.name): \(event)")
         case .archive(let event):
             process.trace("\(spec.name): \(event)")
             if case .fenced = event { timeline.mark(.uploadFenced) }

@@ -8,8 +8,13 @@ package struct ArchiveSettings: Sendable, Equatable {
         case uploading
         /// Nothing more is uploaded, but archived segments are evicted.
         case paused
-        /// The archived records are to be deleted.
+        /// The evicted records are deleted, and then the archive ends.
         case deleting
+        /// The evicted records are downloaded, and then the archive ends.
+        case downloading
+
+        /// Whether the log leaves object storage.
+        package var endsArchive: Bool { self == .deleting || self == .downloading }
     }
 
     package var mode = Mode.off

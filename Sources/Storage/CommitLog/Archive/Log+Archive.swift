@@ -51,7 +51,7 @@ extension Log {
 
     /// Whether the archive has records that are not deleted, or is about to get some.
     package var hasArchivedRecords: Bool {
-        archiveEntries.contains { logStartOffset < $0.state.end.offset }
+        [archive, archiveEntries.last?.state].contains { logStartOffset < $0?.end.offset ?? .zero }
     }
 
     /// Whether closed segments are uploaded, in order to be evicted.
@@ -124,7 +124,7 @@ extension Log {
         let mode = settings.archive.mode
         guard state == .open, !awaitsRewrite, mode == .uploading || mode == .paused,
             let entry = committedArchive, entry.index <= durable.index,
-            logStartOffset < entry.state.end.offset
+            logStartOffset < entry.state.end.offset, !isLeavingArchive
         else { return 0 }
         return closed.indices.partitionPoint { nextBaseIndex($0) <= entry.state.end.index }
     }

@@ -17,9 +17,13 @@ package struct UploadPlan: Sendable {
     package private(set) var tailEnd: LogPosition
     /// Whether the archive then has all entries that are committed now.
     package let isWhole: Bool
+    /// Whether no object of the base stays, although it has retained records.
+    package var endsArchive = false
 
     /// Whether the base's manifest lists an object that stays.
-    package var needsManifest: Bool { keepsTail || base.map { start < $0.end.offset } ?? false }
+    package var needsManifest: Bool {
+        !endsArchive && (keepsTail || base.map { start < $0.end.offset } ?? false)
+    }
 
     /// Whether the upload has segments beyond the base's end.
     package var addsSegments: Bool { segments.contains { $0.end > base?.end ?? $0.first } }
@@ -92,7 +96,7 @@ extension Log {
     /// The creation time of the oldest segment that waits for an upload; `nil` if no upload is due.
     package var uploadNeed: Timestamp? {
         if let first = uploadable.first { return closed[first].header.created }
-        return hasObsoleteObjects ? Timestamp.none : nil
+        return hasObsoleteObjects || mayEndArchive ? Timestamp.none : nil
     }
 
     /// The bytes of the closed segments that wait for their upload.
@@ -105,6 +109,7 @@ extension Log {
     /// - Parameter withTail: Whether to upload all committed entries.
     package func planUpload(withTail: Bool, now: Timestamp) -> UploadPlan? {
         guard state == .open, regions.isEmpty, isArchiveSettled else { return nil }
+        if mayEndArchive { return endingPlan }
         let (due, first) = (uploadable, untiered)
         let end = due.prefix(Self.uploadCountMax).last.map { header(after: $0).start } ?? first
         let isWhole = withTail && due.count <= Self.uploadCountMax

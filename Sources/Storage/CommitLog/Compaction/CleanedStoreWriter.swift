@@ -3,7 +3,7 @@
 internal import Disk
 internal import Records
 
-/// Writes the store that replaces some segments, under a temporary name.
+/// Writes a store that replaces some segments or is downloaded, under a temporary name.
 struct CleanedStoreWriter {
     /// The bytes after which the file is synced, so that appends never wait behind a large flush.
     private static let unsyncedMax: UInt64 = 8 << 20
@@ -27,14 +27,21 @@ struct CleanedStoreWriter {
     /// Creates the file for a store that begins like a segment.
     init(replacing first: Segment, salt: UInt64, indexInterval: Int) throws(FileError) {
         let old = first.header
-        header = StoreHeader(
+        let header = StoreHeader(
             group: old.group, salt: salt, baseOffset: old.baseOffset, baseIndex: old.baseIndex,
             previous: nil, created: old.created)
-        index = IndexBuilder(baseOffset: old.baseOffset, baseIndex: old.baseIndex)
-        self.indexInterval = indexInterval
-        buffer.reserveCapacity(Self.bufferCapacity)
         try Self.discard(in: first.directory, on: first.fileSystem)
-        file = try first.fileSystem.open(first.directory + "/" + SegmentName.cleaning, .create)
+        let file = try first.fileSystem.open(first.directory + "/" + SegmentName.cleaning, .create)
+        self.init(header, into: file, indexInterval: indexInterval)
+    }
+
+    /// Begins a store in an empty file.
+    init(_ header: StoreHeader, into file: any File, indexInterval: Int) {
+        self.header = header
+        self.file = file
+        self.indexInterval = indexInterval
+        index = IndexBuilder(baseOffset: header.baseOffset, baseIndex: header.baseIndex)
+        buffer.reserveCapacity(Self.bufferCapacity)
     }
 
     /// Removes the file of an unfinished store, if there is one.
@@ -104,12 +111,12 @@ struct CleanedStoreWriter {
         syncedSize = writtenSize
     }
 
-    /// Completes the store, which ends where its last input does, and makes its content durable.
-    mutating func finish(after last: FrameSource.Input) throws(FileError) {
+    /// Completes the store, which ends before a position, and makes its content durable.
+    mutating func finish(before end: LogPosition) throws(FileError) {
         endSkip()
         try flush()
         header.cleaned = StoreHeader.End(
-            size: size, nextIndex: last.nextIndex, nextOffset: last.nextOffset,
+            size: size, nextIndex: end.index, nextOffset: end.offset,
             maxTimestamp: index.maxTimestampOrNone)
         try file.write(header.encoded, at: 0)
         try file.sync()

@@ -244,7 +244,8 @@ package final class CleaningPass: @unchecked Sendable {
         while readBytes < limit {
             guard let frame = try nextFrame() else {
                 let last = plan.inputs[run.upperBound - 1]
-                try onDisk { () throws(FileError) in try writer.finish(after: last) }
+                let end = LogPosition(index: last.nextIndex, offset: last.nextOffset)
+                try onDisk { () throws(FileError) in try writer.finish(before: end) }
                 phase = .swapping(writer)
                 return
             }

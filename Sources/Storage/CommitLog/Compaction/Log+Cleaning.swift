@@ -40,7 +40,10 @@ extension Log {
     private static let unsavedAgeMax: Int64 = 3_600_000
 
     /// No two records below this offset have the same key, also after a crash.
-    package var cleanOffset: Offset { max(cleaning.cleanOffset, startOffset) }
+    package var cleanOffset: Offset {
+        // Evicted records may return, so a horizon must not pass them.
+        max(cleaning.cleanOffset, hasEvictedRecords ? logStartOffset : startOffset)
+    }
 
     /// The highest offset up to which every replica is known to have cleaned.
     ///
@@ -62,7 +65,7 @@ extension Log {
     package func resumeCleaning(from recorded: PurgeExtent) throws(LogError) {
         noteCleaning(horizon: recorded.horizon, highest: .zero)
         cleaning.isOutdated = recorded.exceeds(max(cleanOffset, localStart), end: nextOffset)
-        let isUnlisted = cleaning.cleanOffset == .zero && closed.contains(where: \.isCleaned)
+        let isUnlisted = cleaning.cleanOffset == .zero && closed.contains(where: \.isCompacted)
         guard cleaning.isOutdated || isUnlisted else { return }
         // An older store may have aborted records that the snapshot of the producers has forgotten,
         // or that a rebuilt replica has never had.
@@ -253,7 +256,8 @@ extension Log {
                 closed[first...].starts(with: inputs, by: { $0.store === $1.segment.store }),
                 let end = writer.header.cleaned
             else { return .obsolete }
-            closed.replaceSubrange(first..<(first + inputs.count), with: [try install(writer, end)])
+            let segment = try install(writer, end, from: SegmentName.cleaning)
+            closed.replaceSubrange(first..<(first + inputs.count), with: [segment])
             forgetClosedSize()
             pass.phase = .removing
             return .swapped(through: end.nextIndex.previous)
@@ -261,13 +265,13 @@ extension Log {
         }
     }
 
-    /// Gives a cleaned store the name of its first input, and writes its index.
-    private func install(
-        _ writer: CleanedStoreWriter, _ end: StoreHeader.End
+    /// Gives a finished store the name of its base offset, and writes its index.
+    func install(
+        _ writer: CleanedStoreWriter, _ end: StoreHeader.End, from name: String
     ) throws(LogError) -> Segment {
         let path = directory + "/" + SegmentName.store(writer.header.baseOffset)
         try onDisk { () throws(FileError) in
-            try fileSystem.rename(directory + "/" + SegmentName.cleaning, to: path)
+            try fileSystem.rename(directory + "/" + name, to: path)
         }
         let store: any File
         do throws(FileError) {

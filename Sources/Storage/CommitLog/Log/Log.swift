@@ -58,6 +58,8 @@ public final class Log {
     package internal(set) var localStart: Offset
     /// The last two entries with the state of the archive, ascending.
     var archiveEntries: [ArchiveEntry] = []
+    /// The owner's progress in ending the archive.
+    package var archiveEnding = ArchiveEnding.none
     /// The last entry with the mark of a mirror.
     var mirrorEntry: (index: LogIndex, mark: MirrorMark)?
     /// The log start offset of the mirrored partition, as far as this leader knows it.
@@ -162,11 +164,7 @@ public final class Log {
         now: Timestamp, seed: UInt64, committedHint: LogIndex = .zero,
         vouched: DurableExtent = .none
     ) throws(LogError) {
-        do throws(FileError) {
-            try LogReset.finish(in: directory, on: fileSystem)
-        } catch {
-            throw .file(error)
-        }
+        try onDisk { () throws(FileError) in try LogReset.finish(in: directory, on: fileSystem) }
         var recovery = try LogRecovery(
             directory: directory, group: group, fileSystem: fileSystem, settings: settings,
             vouched: vouched, now: now, seed: seed)
@@ -210,15 +208,18 @@ public final class Log {
         highWatermark = result.durableOffset
 
         let staleCount = result.countBelowHoles(in: segments, logStart: localStart, settings)
+        let downloaded = termHistory.downloadedStart(below: localStart, in: segments[staleCount...])
         (producers, transactions) = try ProducerRecovery(
             directory: directory, group: group, fileSystem: fileSystem,
             segments: Array(segments[staleCount...]),
-            nextIndex: result.nextIndex, checkpoint: result.checkpoint, termHistory: termHistory,
+            nextIndex: result.nextIndex, checkpoint: downloaded == nil ? result.checkpoint : nil,
+            termHistory: termHistory,
             limits: settings.producerLimits, now: now,
             readOnlyEnd: result.isUsable ? nil : result.nextOffset,
             refusesDamage: settings.isMended && result.isUsable && result.regions.isEmpty
         ).run(settlingThrough: result.regions.isEmpty ? committedHint : .zero)
         producerTime = producers.latestUse ?? now
+        if let downloaded { lowerLocalStart(to: downloaded) }
         dropBelowHoles(count: staleCount)
         try restoreHead()
         try beginCommitted(committedHint)

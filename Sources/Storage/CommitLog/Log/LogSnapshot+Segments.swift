@@ -24,7 +24,8 @@ extension LogSnapshot {
             let end = next < segmentCount ? self.segment(next).baseOffset : highWatermark
             return SegmentFacts(
                 baseOffset: segment.baseOffset, endOffset: min(end, highWatermark),
-                size: segment.size, maxTimestamp: segment.maxTimestamp, isCleaned: segment.isCleaned
+                size: segment.size, maxTimestamp: segment.maxTimestamp,
+                isCleaned: segment.isCompacted
             )
         }
     }

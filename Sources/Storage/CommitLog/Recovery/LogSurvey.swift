@@ -32,7 +32,8 @@ struct LogSurvey {
 
     private static let temporaryNames = [
         SegmentName.rewritten, SegmentName.newCheckpoint, SegmentName.cleaning,
-        CleaningState.newName, ProducerSnapshot.cutName + ProducerSnapshot.newSuffix,
+        SegmentName.downloading, CleaningState.newName,
+        ProducerSnapshot.cutName + ProducerSnapshot.newSuffix,
     ]
 
     /// Reads the headers of all stores and the checkpoint; changes nothing.

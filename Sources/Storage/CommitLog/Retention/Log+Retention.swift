@@ -46,7 +46,6 @@ extension Log {
         var start = logStartOffset
         var kept = size
         if let archive, start < archive.end.offset {
-            guard settings.archive.mode != .deleting else { return archive.end.offset }
             kept = size(from: archive.end.offset)
             let expired = archive.expiredEnd(
                 by: settings, now: countsAge ? now : nil, besides: kept,

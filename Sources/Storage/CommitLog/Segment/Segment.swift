@@ -21,8 +21,10 @@ struct Segment: Sendable {
 
     var baseOffset: Offset { header.baseOffset }
 
-    /// Whether compaction has written the store.
+    /// Whether compaction or a download has written the store, which states its own end.
     var isCleaned: Bool { header.cleaned != nil }
+    /// Whether compaction has written the store.
+    var isCompacted: Bool { isCleaned && !header.isDownloaded }
 
     /// The result of a look-up.
     struct Place {

@@ -14,6 +14,8 @@ enum SegmentName {
     static let rewritten = "rewrite.new"
     /// The temporary name of a store that compaction is writing.
     static let cleaning = "clean.new"
+    /// The temporary name of a store that is being downloaded.
+    static let downloading = "download.new"
 
     static func store(_ base: Offset) -> String { digits(base) + storeSuffix }
     static func index(_ base: Offset) -> String { digits(base) + indexSuffix }

@@ -9,7 +9,7 @@ public import Records
 ///  at size field                            at size field
 ///   0   8  magic "CWSTORE1"                 48   8  previous segment's base offset, or -1
 ///   8   4  version = 1                      56   8  previous segment's store size
-///  12   4  flags = 0                        64   8  previous segment's max timestamp (ms)
+///  12   4  flags: 0 downloaded              64   8  previous segment's max timestamp (ms)
 ///  16   8  group hash                       72   8  time of creation (ms)
 ///  24   8  salt                             80   8  generation
 ///  32   8  base offset                      88   4  zero
@@ -20,7 +20,8 @@ public import Records
 /// missing, truncated or misplaced without reading it.
 ///
 /// A store that compaction has written has version 2, and states its own end instead: at 48 the next
-/// offset, at 56 its size, at 64 its max timestamp, and at 80 the next index.
+/// offset, at 56 its size, at 64 its max timestamp, and at 80 the next index. So does a store that was
+/// downloaded from an archive.
 public struct StoreHeader: Sendable, Equatable {
     /// The size of the header in bytes, which is the position of the first frame.
     public static let size = 96
@@ -40,8 +41,10 @@ public struct StoreHeader: Sendable, Equatable {
     var generation: UInt64 = 0
     /// The end of a cleaned store, which has neither ``previous`` nor a generation.
     var cleaned: End?
+    /// Whether the store states its end because it was downloaded, and not because it was cleaned.
+    package var isDownloaded = false
 
-    /// Whether compaction has written the store.
+    /// Whether compaction or a download has written the store.
     package var isCleaned: Bool { cleaned != nil }
 
     /// The format version of the store.
@@ -93,7 +96,7 @@ public struct StoreHeader: Sendable, Equatable {
         bytes.reserveCapacity(Self.size)
         bytes.appendBigEndian(Self.magicValue)
         bytes.appendBigEndian(version)
-        bytes.appendBigEndian(UInt32(0))
+        bytes.appendBigEndian(UInt32(isDownloaded && isCleaned ? 1 : 0))
         bytes.appendBigEndian(group)
         bytes.appendBigEndian(salt)
         bytes.appendBigEndian(baseOffset.rawValue)
@@ -156,6 +159,7 @@ public struct StoreHeader: Sendable, Equatable {
             else { throw .implausible }
             cleaned = End(
                 size: size, nextIndex: LogIndex(number), nextOffset: offset, maxTimestamp: time)
+            isDownloaded = unsafe bytes.bigEndian(at: 12, as: UInt32.self) & 1 != 0
         } else {
             if offset >= .zero {
                 previous = Previous(baseOffset: offset, size: size, maxTimestamp: time)

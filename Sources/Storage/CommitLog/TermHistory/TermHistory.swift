@@ -120,6 +120,18 @@ public struct TermHistory: Sendable, Equatable {
         terms.append(TermStart(term: term, index: index, offset: offset))
     }
 
+    /// Takes the term of the last downloaded entry, for which a restore has had to assume one.
+    mutating func correct(term: Term, before index: LogIndex) {
+        guard let first = terms.first, first.index == index.previous, first.term != term else {
+            return
+        }
+        if terms.dropFirst().first?.index == index {
+            terms.removeFirst()
+        } else {
+            terms[0].index = index
+        }
+    }
+
     /// Records a membership change.
     mutating func noteConfiguration(_ payload: [UInt8], at index: LogIndex) {
         if configurations.count == Self.configurationsMax { configurations.removeFirst() }

@@ -39,6 +39,20 @@ struct AbortedRanges: Sendable, Equatable {
         (chunks[last].first, chunks[last].end) = (min(chunks[last].first, range.first), range.end)
     }
 
+    /// Adds ranges in any order; of two for one transaction, the one that begins earlier counts.
+    mutating func merge(_ others: [Range]) {
+        guard !others.isEmpty else { return }
+        let sorted = (Array(all) + others).sorted {
+            ($0.end, $0.producerID, $0.first) < ($1.end, $1.producerID, $1.first)
+        }
+        chunks = []
+        var last: Range?
+        for range in sorted where range.end != last?.end || range.producerID != last?.producerID {
+            append(range)
+            last = range
+        }
+    }
+
     /// Removes the ranges that end at or before an offset.
     mutating func removeAll(before offset: Offset) {
         guard let first = chunks.first?.ranges.first, first.end <= offset else { return }

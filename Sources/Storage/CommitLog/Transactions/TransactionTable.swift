@@ -133,6 +133,12 @@ struct TransactionTable: Sendable, Equatable {
         if markersEnd <= offset, aborted.isEmpty, entries.isEmpty { markersEnd = .zero }
     }
 
+    /// Takes back the settled transactions of records that were evicted.
+    mutating func restore(_ ranges: [AbortedRanges.Range], markersEnd end: Offset) {
+        aborted.merge(ranges)
+        markersEnd = max(markersEnd, end, aborted.end)
+    }
+
     /// Derives the look-up structures from the entries.
     private mutating func index() {
         open = [:]

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Buckets
+internal import Bytes
+package import ClusterCore
+package import CommitLog
+internal import Records
+
+/// Fills a ``CommitLog/SegmentDownload`` from the bucket, a few megabytes in each step.
+///
+/// ```
+/// find the objects in the manifest ──▶ copy their entries ──▶ sync the store
+/// ```
+///
+/// Each block and each entry is checked against its checksum.
+///
+/// `@unchecked Sendable`: the owner does not use it while a step runs.
+package final class Download: @unchecked Sendable {
+    /// The reason for a failed step.
+    package typealias Failure = Upload.Failure
+
+    private enum Phase {
+        case listing
+        /// Open the first of these objects.
+        case opening(ArraySlice<Manifest.Row>)
+        case copying(SliceEntries, ObjectFile, then: ArraySlice<Manifest.Row>)
+        case finished
+    }
+
+    /// The bytes after which a step ends.
+    private static let stepSize = 8 << 20
+
+    package private(set) var segment: SegmentDownload
+    private let archive: LogArchive
+    private let source: ReadAheadSource
+    private var phase = Phase.listing
+
+    package init(_ segment: SegmentDownload, of log: LogID, from bucket: any Bucket) {
+        let source = ReadAheadSource(bucket)
+        (self.segment, self.source) = (segment, source)
+        archive = LogArchive(of: log, segment.archive, from: source)
+    }
+
+    /// Whether the log can install the segment.
+    package var isFinished: Bool { if case .finished = phase { true } else { false } }
+
+    /// Takes the next step; blocks on the bucket and on the disk.
+    ///
+    /// No step follows a failure.
+    package func step() throws(Failure) {
+        var size = 0
+        while size < Self.stepSize {
+            switch phase {
+            case .listing: phase = .opening(try remote(findObjects)[...])
+            case .opening(let rows): phase = try open(rows)
+            case .copying(var reader, let file, let rest):
+                let read = Result { () throws(LogError) in try reader.next() }
+                let entries = try read.mapError { Failure.remote(file.cause(of: $0)) }.get()
+                try write { () throws(LogError) in try segment.add(entries) }
+                size += entries.reduce(0) { $0 + $1.size }
+                phase = entries.isEmpty ? .opening(rest) : .copying(reader, file, then: rest)
+            case .finished: return
+            }
+        }
+    }
+
+    /// The objects before the log's first entry, back to the first one with records there; ascending.
+    private func findObjects() throws(BucketError) -> [Manifest.Row] {
+        var (found, next) = ([Manifest.Row](), segment.end)
+        for listed in try archive.manifest().rows.reversed() where listed.first < next {
+            for row in try archive.rows(of: listed).reversed() where row.first < next {
+                guard row.end >= next else { throw lack(before: next) }
+                found.append(row)
+                next = row.first
+                if next.offset < segment.end.offset { return found.reversed() }
+            }
+        }
+        throw lack(before: next)
+    }
+
+    private func lack(before position: LogPosition) -> BucketError {
+        BucketError(
+            .missingObject, "the manifest lists no object with entry \(position.index.previous)")
+    }
+
+    /// Opens the first object, or finishes the segment after the last one.
+    private func open(_ rows: ArraySlice<Manifest.Row>) throws(Failure) -> Phase {
+        guard let row = rows.first else {
+            try write { () throws(LogError) in try segment.finish() }
+            return .finished
+        }
+        let file = try remote { () throws(BucketError) in try archive.open(row, as: .segment) }
+        try write { () throws(LogError) in try segment.begin(objectWith: file.footer, at: row.first)
+        }
+        source.prefetch(blocks: file.blocks(file.footer.blockChecksums.indices))
+        // Another replica may have uploaded the object, with entries that this log still has.
+        let reader = SliceEntries(
+            file, size: row.size, footer: file.footer,
+            entries: row.first..<min(row.end, segment.end), after: .zero)
+        return .copying(reader, file, then: rows.dropFirst())
+    }
+
+    private func remote<Value>(_ body: () throws(BucketError) -> Value) throws(Failure) -> Value {
+        try Result(catching: body).mapError(Failure.remote).get()
+    }
+
+    private func write(_ body: () throws(LogError) -> Void) throws(Failure) {
+        do throws(LogError) {
+            try body()
+        } catch {
+            guard case .damaged(let damage) = error else { throw .local(error) }
+            throw .remote(BucketError(.damagedObject, damage.reason))
+        }
+    }
+}

@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ArchiveCore
+internal import Buckets
+internal import ClusterCore
+internal import CommitLog
+internal import RaftCore
+internal import Records
+package import Replication
+
+/// Brings the evicted records of a host's replicas back from the bucket, one segment at a time.
+///
+/// The owner calls ``nextStep(isChangingFiles:)`` each turn, and ``end(_:_:)`` when the step has run.
+package final class ReplicaDownloader {
+    private struct Current {
+        let replica: Replica
+        let download: Download
+        var isRunning = false
+    }
+
+    private struct Failure {
+        var text: String
+        var time: Int64
+    }
+
+    /// The most failed downloads that a report names.
+    private static let failuresMax = 3
+
+    private let node: ReplicaNode
+    /// The holder of the bucket, of the permit, and of the state of the disk.
+    private let archiver: ReplicaArchiver
+    private let repairs: ReplicaRepairs
+    private var current: Current?
+    /// The groups that had evicted records at the last look, the next one last.
+    private var due: [GroupID] = []
+    private var failures: [GroupID: Failure] = [:]
+    private var events: [(GroupID, DownloadEvent)] = []
+
+    init(_ node: ReplicaNode, archiver: ReplicaArchiver, repairs: ReplicaRepairs) {
+        (self.node, self.archiver, self.repairs) = (node, archiver, repairs)
+    }
+
+    /// The reasons why records are not being downloaded.
+    var troubles: [String] {
+        if archiver.evictor.isShortOfSpace, !due.isEmpty || current != nil {
+            return [
+                "downloads wait because the free disk space is below disk.low; the records stay "
+                    + "in the bucket until there is room"
+            ]
+        }
+        return Array(Set(failures.values.map(\.text)).sorted().prefix(Self.failuresMax))
+    }
+
+    /// Removes and returns the events since the last call.
+    package func takeEvents() -> [(GroupID, DownloadEvent)] {
+        guard !events.isEmpty else { return [] }
+        defer { events = [] }
+        return events
+    }
+
+    /// Takes the next round of the ending archives, and finds the downloads that are due.
+    func tend() {
+        let replicas = node.sortedReplicas.filter {
+            $0.log.archiveEnding != .none
+                || $0.log.settings.archive.mode.endsArchive && $0.log.hasObjects
+        }
+        for replica in replicas {
+            node.tendArchiveEnding(of: replica, mayAsk: archiver.permit.knowsArchiveNotes)
+        }
+        due = replicas.filter(isWanted).map(\.group).reversed()
+        failures = failures.filter { node.replica(of: $0.key).map(isWanted) ?? false }
+    }
+
+    private func isWanted(_ replica: Replica) -> Bool {
+        replica.log.archiveEnding == .downloading && replica.log.hasEvictedRecords
+    }
+
+    /// The step to run now, if there is one.
+    ///
+    /// - Parameter isChangingFiles: Whether a job of the owner changes the files of a group.
+    package func nextStep(isChangingFiles: (GroupID) -> Bool) -> DownloadStep? {
+        if let current, !current.isRunning {
+            conclude(current, mayInstall: !isChangingFiles(current.replica.group))
+        }
+        guard !archiver.evictor.isShortOfSpace else { return nil }
+        while current == nil, let group = due.popLast() { begin(group) }
+        guard let next = current, !next.isRunning, !next.download.isFinished else { return nil }
+        current?.isRunning = true
+        return DownloadStep(group: next.replica.group, download: next.download)
+    }
+
+    /// Takes the outcome of a step.
+    package func end(_ step: DownloadStep, _ failure: Download.Failure?) {
+        guard let replica = current?.replica, current?.download === step.download else {
+            preconditionFailure("this download is not running")
+        }
+        current?.isRunning = false
+        guard let failure else { return }
+        discard()
+        if node.replica(of: step.group) === replica { note(failure, of: replica) }
+    }
+
+    private func begin(_ group: GroupID) {
+        guard let bucket = archiver.bucket, let replica = node.replica(of: group),
+            isWanted(replica),
+            failures[group].map({ node.now.milliseconds - $0.time >= archiver.retryPause }) ?? true
+        else { return }
+        do throws(LogError) {
+            guard let segment = try replica.log.beginDownload() else { return }
+            current = Current(
+                replica: replica, download: Download(segment, of: LogID(group), from: bucket))
+        } catch {
+            note(.local(error), of: replica)
+        }
+    }
+
+    /// Installs a download that is finished, and discards one that is no longer wanted.
+    private func conclude(_ current: Current, mayInstall: Bool) {
+        let (replica, group) = (current.replica, current.replica.group)
+        guard node.replica(of: group) === replica, isWanted(replica) else { return discard() }
+        guard current.download.isFinished, mayInstall else { return }
+        do throws(LogError) {
+            switch try node.install(current.download.segment, in: replica) {
+            case .waiting: break
+            case .obsolete: discard()
+            case .installed:
+                (self.current, failures[group]) = (nil, nil)
+                if isWanted(replica) {
+                    due.append(group)
+                } else {
+                    events.append((group, .finished))
+                }
+            }
+        } catch {
+            discard()
+            note(.local(error), of: replica)
+        }
+    }
+
+    private func discard() {
+        guard let replica = current.take()?.replica else { return }
+        // The files of a replica that was removed are not touched again.
+        if node.replica(of: replica.group) === replica { replica.log.discardDownload() }
+    }
+
+    private func note(_ failure: Download.Failure, of replica: Replica) {
+        let reason =
+            switch failure {
+            case .local(let error): error.description
+            case .remote(let error): error.description
+            }
+        let text = "the download of the offsets before \(replica.log.localStart) waits: \(reason)"
+        if failures[replica.group]?.text != text { events.append((replica.group, .failed(text))) }
+        failures[replica.group] = Failure(text: text, time: node.now.milliseconds)
+        if case .remote(let error) = failure, error.isLoss { replaceObject(of: replica, text) }
+    }
+
+    /// Gets the records of a lost object from another replica, if one has them.
+    private func replaceObject(of replica: Replica, _ reason: String) {
+        let (group, start) = (replica.group, replica.log.localStart)
+        if replica.log.retainedArchive != nil, !replica.hasRefusedArchiveEnd {
+            // The control plane reports the loss, and has the records uploaded again.
+            let offsets = start.advanced(by: -1)..<start.advanced(by: 1)
+            archiver.suspect(SuspectArchive(group, offsets: offsets))
+        } else if replica.lacksLeadersRecords {
+            repairs.condemn(group, because: reason)
+        } else if let voter = replica.voterWithOlderRecords {
+            // Only a follower can be rebuilt, and only from the leader.
+            node.perform(.transfer(to: voter), of: group)
+        }
+    }
+}
