@@ -100,7 +100,8 @@ def test_a_lost_bucket_is_replaced_after_its_losses_are_named(make_site, bucket)
     assert f"orders-0: offsets 0 to {evicted - 1}\n" in refusal and not bucket.list("other/")
 
     assert site.json("remote", "replace", "--yes", "--accept-loss") == {
-        "replaced": True, "losses": [{"topic": "orders", "partition": 0, "start": 0, "end": evicted}]}
+        "replaced": True,
+        "losses": [{"topic": "orders", "partition": 0, "start": 0, "end": evicted}]}
     assert site.read("orders") == local and site.keys() == stored
     assert "nothing to replace" in site.attempt("remote", "replace", "--yes").stderr
     old_id, site.id = site.id, f"other/{site.id}"

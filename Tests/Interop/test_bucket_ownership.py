@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`remote adopt` and `remote release` take nothing from a running cluster, and name their losses."""
+"""`remote adopt` and `remote release` take nothing from a running cluster, and name losses."""
 
 import shutil
 

@@ -110,7 +110,8 @@ def test_unreadable_records_are_remembered_until_the_advice_is_followed(make_sit
     assert verify(site)["ok"]
     site.bucket.delete(objects(site, "orders", ".segment")[1])
     [lost] = verify(site, "orders")["lost"]
-    assert (lost["partition"], lost["unreadable_start"], lost["unreadable_end"]) == ("orders-0", 10, 20)
+    assert lost["partition"] == "orders-0"
+    assert (lost["unreadable_start"], lost["unreadable_end"]) == (10, 20)
 
     site.proxy.hold("GET")
     site.restart()
@@ -163,7 +164,8 @@ def test_a_follower_uploads_the_last_copy_before_a_snapshot_resets_it(make_site)
     site.save()
     follower.kill()
     eventually(lambda: site.attempt("topic", "describe", "orders").returncode == 0
-               and site.attempt("topic", "config", "orders", *KEPT).returncode == 0, SECONDS, "new leaders")
+               and site.attempt("topic", "config", "orders", *KEPT).returncode == 0,
+               SECONDS, "new leaders")
     for number in range(3):
         values += site.write("orders", [f"later-{number}"])
         time.sleep(0.3)
@@ -259,7 +261,8 @@ def test_a_restore_halts_at_a_damaged_object_and_can_be_aborted(make_site):
     new.restart()
     new.wait_for_problem("restore-halted", tail)
     assert list(new.first.data.glob("partitions/*-*-*"))
-    eventually(lambda: new.attempt("cluster", "restore", "--abort").returncode == 0, SECONDS, "the abort")
+    eventually(lambda: new.attempt("cluster", "restore", "--abort").returncode == 0, SECONDS,
+               "the abort")
     eventually(lambda: not list(new.first.data.glob("partitions/*-*-*")), SECONDS, "the clean-up")
     assert not site.keys("heirs/") and not (new.first.data / "restoring").exists()
     new.run("cluster", "status", "--wait")
