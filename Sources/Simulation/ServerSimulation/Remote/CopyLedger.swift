@@ -15,7 +15,8 @@ internal import SimulatedDisk
 /// last one.
 ///
 /// Only the simulation may take the last copy: by losing the object or by destroying the disk. An object
-/// that vanishes between its confirmation and the eviction counts as such a loss too.
+/// that vanishes between its confirmation and the eviction counts as such a loss too, and so does a member
+/// that is removed while it is unreachable.
 final class CopyLedger {
     /// The offsets that a replica has on its disk.
     private struct LocalCopy {
@@ -62,7 +63,7 @@ final class CopyLedger {
     func check(_ replica: Replica, at process: ServerProcess, confirmation: Int?) {
         guard let folder = replica.callers?.spec.folder else { return }
         let (id, log, machine) = (LogID(replica.group), replica.log, process.machine)
-        if replica.isReady { noteMembers(of: replica) }
+        if replica.isReady { noteMembers(of: replica, at: process) }
         checkAll(of: id)
         guard
             logs[id]?.removed.contains(where: { $0.machine === machine && $0.folder == folder })
@@ -90,7 +91,7 @@ final class CopyLedger {
     }
 
     /// Takes the copies of leaving replicas away, once their group has committed members without them.
-    private func noteMembers(of leader: Replica) {
+    private func noteMembers(of leader: Replica, at process: ServerProcess) {
         let (id, members) = (LogID(leader.group), leader.raft.configuration.members.map(\.server))
         guard leader.raft.membersAreSettled,
             let placement = world.history.state.placement(of: leader.group)
@@ -100,6 +101,11 @@ final class CopyLedger {
         where copy.isSound && left.contains(where: copy.belongs) {
             logs[id]?.removed.append(copy)
             logs[id]?.local[index] = nil
+            // A member that does not respond is removed without a check, since it may never return.
+            let isReachable = copy.machine.process.map {
+                $0 === process || process.peers.isConnected(to: $0)
+            }
+            if isReachable != true { excuse(id, within: [copy.offsets]) }
         }
     }
 
