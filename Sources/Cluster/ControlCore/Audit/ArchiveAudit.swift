@@ -95,11 +95,12 @@ final class ArchiveAudit {
             return checkNext()
         }
         let now = context.now.milliseconds
+        let recorded = metadata.isControlling ? context.state.remote.losses.map(\.log) : []
         if metadata.isControlling, now >= nextAudit {
             nextAudit = now + settings.interval * Int64(settings.sweepCount)
-            (queue, postponed) = (checks.allLogs.reversed(), [])
+            // The loss of a log that is gone ends only with a check.
+            (queue, postponed) = (Set(checks.allLogs + recorded).sorted(by: >), [])
         } else if now >= nextRepetition {
-            let recorded = metadata.isControlling ? context.state.remote.losses.map(\.log) : []
             (queue, postponed) = (postponed.union(recorded).sorted(by: >), [])
             if !queue.isEmpty {
                 pause = min(2 * pause, Self.pauses.upperBound, max(settings.interval, 1000))
