@@ -69,7 +69,8 @@ struct PeerBytesTests {
         case .mirrorProbe, .mirrorReport, .mirrorRefresh, .importOffsets, .endImports: break
         // ControlCoreTests has the calls of the control plane.
         case .admit, .change, .report, .transfer, .follow, .remains, .restore, .committed,
-            .defaults, .leaders, .stopPhase, .stopPermit, .files, .archive:
+            .defaults, .leaders, .stopPhase, .stopPermit, .files, .archive, .archiveStates,
+            .bucketUse:
             break
         }
     }
