@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """A cluster goes on after its bucket was emptied, replaced or given up."""
 
+import contextlib
 import subprocess
 
 import pytest
 
 from cluster import SECONDS
-from restores import TIERED, make_site  # noqa: F401
+from restores import TIERED, Gate, make_site  # noqa: F401
 from server import environment, eventually
 from stores import bucket, object_store  # noqa: F401
 
@@ -135,3 +136,31 @@ def test_a_lost_bucket_is_given_up_after_its_losses_are_named(make_site, is_stan
     assert "has no bucket" in site.refusal("remote", "status")
     site.run("topic", "config", "orders", "--set", "retention.ms=1")
     eventually(lambda: site.read("orders") == [], 2 * SECONDS, "retention")
+
+
+def test_a_record_on_any_disk_reaches_all_replicas_after_the_bucket_is_given_up(make_site):
+    site = make_site(3)
+    site.run("cluster", "status", "--wait")
+    # The third server never gets to confirm an object, and so evicts nothing.
+    keeper, blind = site.servers[3], Gate(site.bucket.store.port)
+    with contextlib.closing(blind):
+        blind.hold("GET", ".segment")
+        keeper.kill()
+        keeper.settings["remote.endpoint"] = blind.endpoint
+        keeper.start()
+        site.run("cluster", "status", "--wait")
+        site.run("topic", "create", "orders", *TIERED)
+        site.run("cluster", "move", "orders", 0, "--to", "1,2,3", "--wait")
+        values = site.write_evicted("orders")
+        first = f"partitions/{site.folder('orders')[5:]}-0*/{0:020}.store"
+        for server in site.servers.values():
+            server.settings = {
+                key: value for key, value in server.settings.items() if "remote." not in key}
+        site.restart()
+
+    eventually(lambda: site.attempt("remote", "abandon", "--yes").returncode == 0, SECONDS)
+    eventually(lambda: all(any(each.data.glob(first)) for each in site.servers.values())
+               and not site.partitions("orders")[0].get("remote_bytes"), 2 * SECONDS, "the copies")
+    site.run("cluster", "status", "--wait")
+    keeper.kill()
+    eventually(lambda: site.attempt("consume", "orders").stdout.split() == values, SECONDS)

@@ -67,9 +67,8 @@ package struct Upload: Sendable {
         term: UInt64, seed: UInt64, pageCount: Int = Self.pageCount
     ) {
         (self.plan, self.purpose, self.log, self.pageCount) = (plan, purpose, log, pageCount)
-        let last = plan.base?.manifest.serial
-        var serial = ObjectReference.Serial(
-            term: Term(term), sequence: last?.term == Term(term) ? (last?.sequence ?? 0) + 1 : 1)
+        var serial =
+            plan.base?.manifest.serial.next(in: Term(term)) ?? .init(term: Term(term), sequence: 1)
         if case .rescuing = purpose { serial.sequence = 0 }
         writer = ObjectWriter(
             log: log, cluster: cluster, serial: serial, random: SplitMix64(seed: seed))

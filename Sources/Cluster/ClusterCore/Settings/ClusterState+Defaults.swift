@@ -26,7 +26,8 @@ extension ClusterState {
             let remote = TopicDefaults().settings(of: topic).values.remote
             let isEnabled =
                 uploaded.contains(topic.id) || remote.isCopyDisabled
-                || remote.deletesOnDisable && archived.contains(topic.id)
+                || (remote.deletesOnDisable || remote.downloadsOnDisable)
+                    && archived.contains(topic.id)
             let own = Set(((topic.mirror?.settings ?? []) + topic.overrides).map(\.name))
             let harmless = [
                 TopicOverride(name: TopicSettingDefinition.policyName, value: ""),

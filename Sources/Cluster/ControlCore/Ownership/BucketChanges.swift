@@ -45,7 +45,7 @@ package final class BucketChanges {
                 "The cluster gives up its bucket with all restore points, and uploads the records on "
                 + "its disks to the one that is configured now. Nothing is deleted in the old bucket."
             let plan = BucketPlan(
-                effects: [effect], losses: try holdings.evicted(of: context.state, needsAll: false))
+                effects: [effect], losses: try holdings.evicted(of: context.state))
             guard try plan.isApproved(by: consent, alternative: Self.alternative) else {
                 return completion(.success(plan))
             }
@@ -87,8 +87,7 @@ package final class BucketChanges {
                 let effect =
                     "The cluster gives up its bucket with all restore points. All topics stop tiering, "
                     + "and keep the records on the disks. Remove the remote.* settings of the servers."
-                // A partition continues at the local start of whichever replica leads.
-                let losses = try holdings.evicted(of: context.state, needsAll: true)
+                let losses = try holdings.evicted(of: context.state)
                 let plan = BucketPlan(effects: [effect], losses: losses)
                 guard try plan.isApproved(by: consent, alternative: Self.alternative) else {
                     return completion(.success(plan))

@@ -42,16 +42,12 @@ struct Holdings {
     }
 
     /// The offsets of users' topics that no disk has; throws if the replicas of a partition are silent.
-    ///
-    /// - Parameter needsAll: Whether offsets count as evicted as soon as one replica lacks them.
-    func evicted(of state: ClusterState, needsAll: Bool) throws(Fault) -> [BucketPlan.Loss] {
+    func evicted(of state: ClusterState) throws(Fault) -> [BucketPlan.Loss] {
         var losses: [BucketPlan.Loss] = []
         for topic in state.topics where !TopicName.isInternal(topic.name) {
             for number in 0..<topic.partitionCount {
                 let replicas = replicas(of: topic, number)
-                let localStarts = replicas.map(\.offsets.lowerBound)
-                guard let end = needsAll ? localStarts.max() : localStarts.min()
-                else {
+                guard let end = replicas.map(\.offsets.lowerBound).min() else {
                     throw Fault(
                         .unreachable,
                         "no replica of \(topic.name)-\(number) answers, so its losses are unknown",

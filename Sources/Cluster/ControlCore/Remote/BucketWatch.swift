@@ -112,6 +112,7 @@ final class BucketWatch {
             next.failures.append(failure)
         }
         next.knowsArchiveNotes = gate.level >= ClusterState.lastCopyLevel
+        next.isAbandoned = next.knowsArchiveNotes && remote.token == nil
         if context.settings.remote == nil, remote.token != nil {
             next.failures = [
                 "the cluster has a bucket, but remote.bucket is not set on this server; set it, or "

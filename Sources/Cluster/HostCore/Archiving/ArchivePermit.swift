@@ -10,6 +10,8 @@ package struct ArchivePermit: Sendable, Equatable {
     package var failures: [String] = []
     /// Whether the feature level lets leaders ask their members before an archive ends.
     package var knowsArchiveNotes = false
+    /// Whether the cluster has no bucket, so that the archives of its logs are of one that it has given up.
+    package var isAbandoned = false
 
     package init() {}
 }

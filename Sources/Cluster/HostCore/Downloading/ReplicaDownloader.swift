@@ -66,6 +66,7 @@ package final class ReplicaDownloader {
         }
         for replica in replicas {
             node.tendArchiveEnding(of: replica, mayAsk: archiver.permit.knowsArchiveNotes)
+            if archiver.permit.isAbandoned { node.endAbandonedArchive(of: replica) }
         }
         due = replicas.filter(isWanted).map(\.group).reversed()
         failures = failures.filter { node.replica(of: $0.key).map(isWanted) ?? false }
@@ -101,10 +102,13 @@ package final class ReplicaDownloader {
     }
 
     private func begin(_ group: GroupID) {
-        guard let bucket = archiver.bucket, let replica = node.replica(of: group),
-            isWanted(replica),
+        guard let replica = node.replica(of: group), isWanted(replica),
             failures[group].map({ node.now.milliseconds - $0.time >= archiver.retryPause }) ?? true
         else { return }
+        guard !archiver.permit.isAbandoned else {
+            return note(.remote(BucketError(.missingObject, "the bucket is given up")), of: replica)
+        }
+        guard let bucket = archiver.bucket else { return }
         do throws(LogError) {
             guard let segment = try replica.log.beginDownload() else { return }
             current = Current(

@@ -17,6 +17,19 @@ extension ReplicaNode {
         noteLowerStart(of: replica)
     }
 
+    /// Ends an archive that is due to end, with a state whose manifest no bucket has.
+    package func endAbandonedArchive(of replica: Replica) {
+        guard replica.log.mayEndArchive,
+            let plan = replica.log.planUpload(withTail: false, now: now.wall),
+            var manifest = plan.base?.manifest
+        else { return }
+        manifest.serial = manifest.serial.next(in: replica.raft.term)
+        let state = ArchiveState(
+            manifest: manifest, start: plan.start, end: plan.end, tailEnd: plan.end)
+        // After a refusal the next round tries again.
+        _ = commit(state, of: plan, to: replica)
+    }
+
     /// Makes a finished download the first segment of a replica, from which followers can copy.
     package func install(
         _ download: SegmentDownload, in replica: Replica

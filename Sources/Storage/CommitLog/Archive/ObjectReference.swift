@@ -15,6 +15,11 @@ package struct ObjectReference: Sendable, Hashable {
             self.sequence = sequence
         }
 
+        /// The serial of the next upload, by the leader of a term.
+        package func next(in term: Term) -> Serial {
+            Serial(term: term, sequence: term == self.term ? sequence + 1 : 1)
+        }
+
         /// Whether a follower has written the object, for a manifest of its leader; uploads count from 1.
         package var isRescue: Bool { sequence == 0 }
 
