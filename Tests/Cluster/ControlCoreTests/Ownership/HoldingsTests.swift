@@ -25,7 +25,7 @@ struct HoldingsTests {
             serial: .init(term: Term(1), sequence: 1), cluster: 1, random: 1)
         let end = LogPosition(index: LogIndex(9), offset: Offset(9))
         return ArchiveHolding(
-            log: log, leads: false, localStart: Offset(localStart),
+            log: log, leads: false, offsets: Offset(localStart)..<Offset(99),
             state: ArchiveState(manifest: manifest, start: Offset(start), end: end, tailEnd: end))
     }
 
@@ -38,8 +38,7 @@ struct HoldingsTests {
         let holdings = Holdings([
             holding(start: 1, localStart: 4), holding(start: 2, localStart: 6),
         ])
-        #expect(try holdings.evicted(of: state, needsAll: false).map(\.offsets) == [2..<4])
-        #expect(try holdings.evicted(of: state, needsAll: true).map(\.offsets) == [2..<6])
-        #expect(throws: Fault.self) { try Holdings([]).evicted(of: state, needsAll: true) }
+        #expect(try holdings.evicted(of: state).map(\.offsets) == [2..<4])
+        #expect(throws: Fault.self) { try Holdings([]).evicted(of: state) }
     }
 }
