@@ -94,7 +94,10 @@ package struct ArchiveInspection: Sendable {
         let reasons = Dictionary(lost.map { ($0.row.object, $0.reason) }) { first, _ in first }
         var gaps = holes.map {
             ArchiveInventory.Gap(
-                entries: $0, reason: "the bucket has no object with offset \($0.lowerBound.offset)")
+                entries: $0,
+                reason:
+                    "the bucket has no object of this log's history with offset \($0.lowerBound.offset)"
+            )
         }
         for row in rows {
             guard let reason = reasons[row.object] else { continue }

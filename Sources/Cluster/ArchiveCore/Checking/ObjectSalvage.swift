@@ -33,25 +33,58 @@ struct ObjectSalvage {
 
     /// Adds rows for the holes of a manifest, as far as there are objects; blocks.
     func fillHoles(of manifest: inout Manifest) throws(BucketError) {
-        let (segments, tails) = (
-            spare(.segment, besides: manifest.rows), spare(.tail, besides: manifest.tail)
-        )
-        try fill(&manifest.rows, from: segments) { Manifest(rows: $0).segmentHoles(in: state) }
-        try fill(&manifest.tail, from: tails) { Manifest(tail: $0).tailHoles(in: state) }
+        try fillHoles(of: &manifest.rows, as: .segment) {
+            Manifest(rows: $0).segmentHoles(in: state)
+        }
+        try fillHoles(of: &manifest.tail, as: .tail) { Manifest(tail: $0).tailHoles(in: state) }
+    }
+
+    /// Leaves a hole where two objects contradict each other, since either may be of another history.
+    private func fillHoles(
+        of rows: inout [Manifest.Row], as kind: ObjectKeys.Kind,
+        holes: ([Manifest.Row]) -> [Range<LogPosition>]
+    ) throws(BucketError) {
+        guard !holes(rows).isEmpty else { return }
+        let known = Set(rows.map(\.object))
+        var found: [Manifest.Row] = []
+        for entry in spare(kind, besides: rows) {
+            if let row = try describe(entry) { found.append(row) }
+        }
+        fill(&rows, from: found, holes: holes)
+        let archive = LogArchive(of: log, state, from: UncachedSource(bucket))
+        for row in rows where !known.contains(row.object) && !row.object.serial.isRescue {
+            for other in found where Self.mayBeRivals(row.object, other.object) {
+                guard try archive.contradict(row, other, as: kind) else { continue }
+                rows.removeAll { $0.object == row.object }
+                break
+            }
+        }
+    }
+
+    /// Whether no restore or recovery lies between two objects, which would tell their histories apart.
+    private static func mayBeRivals(_ left: ObjectReference, _ right: ObjectReference) -> Bool {
+        let terms = [left.serial.term.rawValue, right.serial.term.rawValue].sorted()
+        return left != right && left.cluster == right.cluster && terms[1] - terms[0] < termGap
     }
 
     /// Returns the rows that stand in for lost segment objects; blocks.
     ///
-    /// Only a follower's rescue, or a failed attempt of the same upload, can have left such an object.
+    /// Only a follower's rescue, or a failed attempt of the same upload with the same footer, will do.
     func substitutes(for lost: [Manifest.Row], among rows: [Manifest.Row]) throws(BucketError)
         -> [Manifest.Row]
     {
         let (serials, objects) = (Set(lost.map(\.object.serial)), Set(lost.map(\.object)))
-        let candidates = spare(.segment, besides: rows).filter {
-            $0.object.serial.isRescue || serials.contains($0.object.serial)
+        let checksums = Set(lost.map(\.object.checksum))
+        var found: [Manifest.Row] = []
+        for entry in spare(.segment, besides: rows)
+        where entry.object.serial.isRescue || serials.contains(entry.object.serial) {
+            guard let row = try describe(entry),
+                row.object.serial.isRescue || checksums.contains(row.object.checksum)
+            else { continue }
+            found.append(row)
         }
         var filled = rows.filter { !objects.contains($0.object) }
-        try fill(&filled, from: candidates) { Manifest(rows: $0).segmentHoles(in: state) }
+        fill(&filled, from: found) { Manifest(rows: $0).segmentHoles(in: state) }
         let known = Set(rows.map(\.object))
         return filled.filter { !known.contains($0.object) }
     }
@@ -72,15 +105,14 @@ struct ObjectSalvage {
 
     /// Adds rows until there are no holes or no more objects.
     private func fill(
-        _ rows: inout [Manifest.Row], from candidates: [FolderListing.Entry],
+        _ rows: inout [Manifest.Row], from candidates: [Manifest.Row],
         holes: ([Manifest.Row]) -> [Range<LogPosition>]
-    ) throws(BucketError) {
+    ) {
         var open = holes(rows)
         guard !open.isEmpty else { return }
         // The objects of one upload come in any order, and one may fit only once its successor does.
         var waiting: [Manifest.Row] = []
-        for entry in candidates where !open.isEmpty {
-            guard let row = try describe(entry) else { continue }
+        for row in candidates where !open.isEmpty {
             waiting.append(row)
             while let part = waiting.compactMap({ part(of: $0, in: open, between: rows) }).first {
                 rows.place(part)

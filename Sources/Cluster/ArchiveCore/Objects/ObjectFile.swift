@@ -42,9 +42,12 @@ package final class ObjectFile: File {
         }
     }
 
+    /// The error of the last block that could not be read.
+    var failure: BucketError? { state.with { $0.failure } }
+
     /// The reason for an error of a reader of this file.
     package func cause(of error: LogError) -> BucketError {
-        state.with { $0.failure } ?? .damaged(path, "\(error)")
+        failure ?? .damaged(path, "\(error)")
     }
 
     package func size() -> UInt64 { UInt64(length) }

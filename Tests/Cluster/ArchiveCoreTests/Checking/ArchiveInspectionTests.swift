@@ -217,6 +217,29 @@ struct ArchiveInspectionTests {
                 == true)
     }
 
+    @Test(
+        "are not replaced by objects of a history that a rollback has left",
+        arguments: [".manifest", ".segment"])
+    func rolledBack(suffix: String) throws {
+        let left = try uploaded()
+        let current = try ArchiveHarness(left.bucket)
+        try current.follow(left)
+        for (harness, time) in [(left, Int64(1)), (current, 2)] {
+            let before = Set(harness.bucket.keys)
+            for _ in 0..<20 { try harness.append(times: [time]) }
+            try harness.settle()
+            try harness.commit(harness.put(seed: UInt64(time)))
+            guard harness === current else { continue }
+            try harness.evict()
+            for key in harness.bucket.keys where !before.contains(key) && key.hasSuffix(suffix) {
+                harness.bucket[key] = nil
+            }
+        }
+        let found = try inventory(of: current)
+        #expect(found.segmentGaps.last?.offsets.upperBound == found.state.end.offset)
+        #expect(found.segmentGaps.allSatisfy { $0.offsets.upperBound > Offset(60) })
+    }
+
     @Test("are not replaced by objects of a history that a restore has left") func otherHistory()
         throws
     {

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Buckets
+internal import Bytes
+internal import CommitLog
+internal import Records
+
+// A cluster that was rolled back uses its terms and offsets again. Until a sweep has deleted the objects
+// of the history that it has left, only their content tells them from its own.
+extension LogArchive {
+    private enum Content: Equatable {
+        /// A checksum of the entries.
+        case entries(UInt32)
+        /// The object has no entries at these positions.
+        case misfit
+        /// Compaction or damage leaves nothing to compare.
+        case unknown
+    }
+
+    /// Whether two objects have different entries at the same indexes; blocks.
+    func contradict(_ left: Manifest.Row, _ right: Manifest.Row, as kind: ObjectKeys.Kind)
+        throws(BucketError) -> Bool
+    {
+        let (first, end) = (max(left.first, right.first), min(left.end, right.end))
+        guard first < end else { return false }
+        let contents = [
+            try content(of: left, kind, in: first..<end),
+            try content(of: right, kind, in: first..<end),
+        ]
+        return !contents.contains(.unknown)
+            && (contents[0] != contents[1] || contents[0] == .misfit)
+    }
+
+    private func content(
+        of row: Manifest.Row, _ kind: ObjectKeys.Kind, in entries: Range<LogPosition>
+    )
+        throws(BucketError) -> Content
+    {
+        do throws(BucketError) {
+            let file = try open(row, as: kind)
+            var reader = SliceEntries(
+                file, size: row.size, footer: file.footer, entries: entries, after: .zero)
+            var checksum: UInt32 = 0
+            while true {
+                guard let read = try? reader.next() else {
+                    if let failure = file.failure { throw failure }
+                    return .misfit
+                }
+                guard !read.isEmpty else { return .entries(checksum) }
+                guard !read.contains(where: \.isCleaned) else { return .unknown }
+                // A restore has replaced other entries by no-ops.
+                for entry in read where entry.kind == .batch {
+                    var bytes: [UInt8] = []
+                    bytes.appendBigEndian(checksum)
+                    bytes.appendBigEndian(entry.baseOffset.rawValue)
+                    bytes.appendBigEndian(entry.payloadChecksum)
+                    checksum = CRC32C.checksum(bytes)
+                }
+            }
+        } catch  where error.isLoss {
+            return .unknown
+        }
+    }
+}
