@@ -100,8 +100,13 @@ extension Partition {
         }
     }
 
-    /// The object that a read has found missing or damaged, while its records are retained.
-    package var remoteDamage: Damage? { published.withLock { $0.retainedRemoteDamage } }
+    /// The object that a read has lately found missing or damaged, while its records are retained.
+    package var remoteDamage: Damage? {
+        let now = disk.clock.monotonic()
+        return published.withLock {
+            now - $0.remoteDamageTime < Self.remoteDamageTime ? $0.retainedRemoteDamage : nil
+        }
+    }
 }
 
 extension Partition.Published {

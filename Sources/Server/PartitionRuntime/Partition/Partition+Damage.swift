@@ -37,6 +37,9 @@ extension Partition {
     /// The pause of a reader that waits for a repair.
     static let repairPause = Duration.milliseconds(20)
 
+    /// Milliseconds for which a read's finding is reported; the check that it causes takes over.
+    static let remoteDamageTime: Int64 = 20_000
+
     /// The fault for a failed read; one to retry while other replicas may repair the damage.
     func readFault(for error: LogError) -> Fault {
         if case .unusable(WholeLog.path, let reason) = error {
@@ -49,9 +52,12 @@ extension Partition {
                 let reason = "is not confirmed as this cluster's: \(damage.reason)"
                 return Fault(LogError.unusable(path: path, reason: reason), of: name)
             }
+            let now = disk.clock.monotonic()
             let isNew = published.withLock { published in
-                defer { published.remoteDamage = damage }
-                return published.remoteDamage != damage
+                let isRecent = now - published.remoteDamageTime < Self.remoteDamageTime / 2
+                guard published.remoteDamage != damage || !isRecent else { return false }
+                (published.remoteDamage, published.remoteDamageTime) = (damage, now)
+                return true
             }
             if isNew {
                 disk.observe(.objectLost(self, damage))

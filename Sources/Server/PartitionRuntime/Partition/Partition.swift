@@ -71,6 +71,8 @@ public final class Partition: Sendable {
         var found: [Damage] = []
         /// The last missing or damaged object that a read has met.
         var remoteDamage: Damage?
+        /// When a check of it was last requested, in milliseconds of the monotonic clock.
+        var remoteDamageTime: Int64 = 0
         /// Whether other servers have replicas, from which damage is repaired.
         var hasCopies = false
         var readFailures = ReadFailures()
