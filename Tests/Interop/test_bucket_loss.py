@@ -124,7 +124,8 @@ def test_a_lost_bucket_is_given_up_after_its_losses_are_named(make_site, is_stan
     site.first.settings = {
         key: value for key, value in site.first.settings.items() if "remote." not in key}
     site.restart()
-    site.wait_for_problem("bucket-failure", "remote abandon")
+    site.wait_for_problem(UNUSABLE)
+    assert not is_healthy(site)
     assert f"orders-0: offsets 0 to {evicted - 1}\n" in site.refusal("remote", "abandon", "--yes")
 
     site.run("remote", "abandon", "--yes", "--accept-loss")

@@ -16,7 +16,13 @@ package struct BucketReport: Sendable, Equatable {
     /// The beginning of the failure of a server whose bucket is not, or no longer, the cluster's.
     package static let identityMissing = "the bucket lacks this cluster's object"
 
-    var lacksIdentity: Bool { failures.contains { $0.hasPrefix(Self.identityMissing) } }
+    /// The failure of a server without a bucket whose replicas have evicted records.
+    package static let bucketNeeded =
+        "evicted records cannot be read, since remote.bucket is not set"
+
+    var lacksIdentity: Bool {
+        failures.contains { $0.hasPrefix(Self.identityMissing) || $0 == Self.bucketNeeded }
+    }
 
     package init(pointInterval: Int64, uptime: Int64) {
         self.pointInterval = pointInterval

@@ -86,7 +86,12 @@ package final class ReplicaArchiver {
             node.replica(of: $0.key)?.isReady == true || losses.byGroup[$0.key]?.keeper != nil
         }
         let texts = Set(own.values.map(\.text) + evictor.troubles)
-        return permit.failures + texts.sorted().prefix(Self.failuresMax)
+        // A server that has no bucket has the control plane's failure for that.
+        let isCutOff =
+            bucket == nil && !permit.failures.isEmpty
+            && node.sortedReplicas.contains(where: \.log.hasEvictedRecords)
+        return permit.failures + (isCutOff ? [BucketReport.bucketNeeded] : [])
+            + texts.sorted().prefix(Self.failuresMax)
     }
 
     /// The bytes of closed segments that wait for their upload by a leader here.
