@@ -341,7 +341,7 @@ let package = Package(
         module(
             "Protocols/Sasl", ["AccessCore", "Bytes", crypto, cryptoExtras], settings: pure),
         module("Protocols/Tokens", ["AccessCore", "Bytes"], settings: pure),
-        module("Protocols/KafkaProtocol", ["Bytes"], settings: pure),
+        module("Protocols/KafkaProtocol", ["Bytes"], exclude: ["Definitions"], settings: pure),
         module(
             "Protocols/KafkaClient",
             [

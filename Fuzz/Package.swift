@@ -17,10 +17,10 @@ let shared: [SwiftSetting] = [
 ]
 
 /// A module in the main package's `Sources/PATH`, named like its folder.
-func module(_ path: String, _ dependencies: [Target.Dependency]) -> Target {
+func module(_ path: String, _ dependencies: [Target.Dependency], exclude: [String] = []) -> Target {
     .target(
         name: String(path.split(separator: "/").last ?? ""), dependencies: dependencies,
-        path: "Sources/\(path)", swiftSettings: shared)
+        path: "Sources/\(path)", exclude: exclude, swiftSettings: shared)
 }
 
 /// A fuzz target.
@@ -62,7 +62,7 @@ let package = Package(
             ["Buckets", "ClusterCore", "CommitLog", "Disk", "Records", "Sharing", "Bytes"]),
         module("Cluster/Participation", ["Records", "Bytes"]),
         module("Cluster/GroupCore", ["Participation", "Records", "Bytes"]),
-        module("Protocols/KafkaProtocol", ["Bytes"]),
+        module("Protocols/KafkaProtocol", ["Bytes"], exclude: ["Definitions"]),
         module("Gossip/SerfWire", ["Bytes", "CZlib"]),
         module("Base/Expressions", ["Bytes"]),
         module("Schemas/Schemas", ["Expressions", "Records", "Bytes"]),

@@ -21,7 +21,7 @@ def hex_bytes(path):
 def kafka_messages():
     """Each golden message behind the two bytes that choose its kind and version."""
     apis = []
-    for path in (ROOT / "schemas" / "kafka").glob("*.txt"):
+    for path in (ROOT / "Sources/Protocols/KafkaProtocol/Definitions").glob("*.txt"):
         text = path.read_text()
         name, key = re.search(r"^api (\w+) (\d+)$", text, re.M).groups()
         apis.append((int(key), name, int(re.search(r"^versions (\d+)", text, re.M)[1])))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Reads the definitions of Kafka's messages in schemas/kafka.
+"""Reads the definitions of Kafka's messages in Sources/Protocols/KafkaProtocol/Definitions.
 
 A file defines one kind of request and its response:
 

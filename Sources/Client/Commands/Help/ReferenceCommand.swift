@@ -215,7 +215,7 @@ enum ErrorReference {
 enum KafkaReference {
     static func markdown() -> String {
         var page = """
-            <!-- Written by scripts/generate-docs from schemas/kafka. -->
+            <!-- Written by scripts/generate-docs from KafkaProtocol/Definitions. -->
             # Supported Kafka API versions
 
             ApiVersions returns this list, and clients choose the newest version that both sides

@@ -28,7 +28,7 @@ import kio.serial
 from kio.schema.errors import ErrorCode
 
 HERE = pathlib.Path(__file__).parent
-SCHEMAS = HERE.parents[3] / "schemas" / "kafka"
+SCHEMAS = HERE.parents[3] / "Sources/Protocols/KafkaProtocol/Definitions"
 WORDS = ["orders", "a", "b.c", "größe", "group-7", "x" * 40, "日本"]
 
 
