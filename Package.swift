@@ -218,6 +218,7 @@ let package = Package(
             settings: pure),
 
         // Access rules, topics and consumer groups.
+        module("Cluster/Completions", ["Faults", "Bytes", deque], settings: pure),
         module("Cluster/AccessCore", ["Faults", "Bytes"], settings: pure),
         module("Cluster/ClusterCore", ["AccessCore", "Faults", "Bytes"], settings: pure),
         module(
@@ -243,7 +244,7 @@ let package = Package(
             [
                 "ArchiveCore", "Buckets", "TransactionCore", "GroupCore", "Participation",
                 "HostCore", "ClusterCore", "AccessCore", "Replication", "RaftCore", "CommitLog",
-                "Disk", "Records", "Faults", "Bytes", deque,
+                "Completions", "Disk", "Records", "Faults", "Bytes", deque,
             ], settings: pure),
         module(
             "Cluster/Coordination",
@@ -255,7 +256,7 @@ let package = Package(
         module(
             "Cluster/ShareCore",
             [
-                "ArchiveCore", "ControlCore", "GroupCore", "ClusterCore", "CommitLog", "Records",
+                "ArchiveCore", "Completions", "GroupCore", "ClusterCore", "CommitLog", "Records",
                 "Faults",
                 "Bytes", deque,
             ],
@@ -265,7 +266,7 @@ let package = Package(
             "Cluster/MirrorCore",
             [
                 "KafkaProtocol", "ControlCore", "HostCore", "GroupCore", "ClusterCore",
-                "AccessCore",
+                "AccessCore", "Completions",
                 "Replication", "CommitLog", "Records", "Faults", "Bytes", deque,
             ], settings: pure),
 
@@ -307,7 +308,7 @@ let package = Package(
             [
                 "ArchiveCore", "Buckets", "TransactionCore", "Participation",
                 "MirrorCore", "ShareCore", "Callers", "Members", "Coordination", "Registry",
-                "Schemas", "Tokens",
+                "Schemas", "Tokens", "Completions",
                 "Coordinators", "PartitionRuntime", "ControlCore", "HostCore", "Threading",
                 "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore", "Replication",
                 "CommitLog", "Disk", "Records", "Repeats", "Faults", "Bytes", deque, logging,
@@ -417,7 +418,7 @@ let package = Package(
             [
                 "TransactionCore", "Participation",
                 "MirrorCore", "KafkaProtocol", "ArchiveCore", "Buckets", "SimulationCore",
-                "ShareCore", "ControlCore",
+                "ShareCore", "ControlCore", "Completions",
                 "Coordination", "HostCore",
                 "GroupCore",
                 "ClusterCore", "Replication", "RaftCore", "CommitLog", "SimulatedDisk", "Disk",

@@ -2,7 +2,7 @@
 
 import Bytes
 import ClusterCore
-import ControlCore
+import Completions
 import GroupCore
 import Records
 import TestSupport

@@ -2,7 +2,7 @@
 
 import ArchiveCore
 import CommitLog
-import ControlCore
+import Completions
 import Disk
 import Faults
 import GroupCore

@@ -3,6 +3,7 @@
 internal import ArchiveCore
 internal import Buckets
 package import ClusterCore
+package import Completions
 package import Faults
 internal import Records
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ClusterCore
+package import Completions
 package import Faults
 
 /// Changes the settings of groups, and guards the formats of their protocols.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ClusterCore
+package import Completions
 package import Faults
 internal import HostCore
 internal import Replication

@@ -2,6 +2,7 @@
 
 internal import Bytes
 package import ClusterCore
+package import Completions
 package import Faults
 
 /// Changes mirrors and the phases of their topics; ``TopicChanges`` creates and grows these.

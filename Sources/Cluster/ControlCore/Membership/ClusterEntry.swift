@@ -2,6 +2,7 @@
 
 internal import AccessCore
 package import ClusterCore
+package import Completions
 internal import Faults
 internal import HostCore
 

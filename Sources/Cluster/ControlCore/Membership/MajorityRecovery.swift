@@ -2,6 +2,7 @@
 
 internal import ArchiveCore
 package import ClusterCore
+package import Completions
 package import Faults
 internal import HostCore
 internal import RaftCore

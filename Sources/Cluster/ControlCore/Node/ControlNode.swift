@@ -2,6 +2,7 @@
 
 internal import ClusterCore
 package import CommitLog
+package import Completions
 package import Faults
 package import HostCore
 package import Records

@@ -2,6 +2,7 @@
 
 package import Buckets
 package import ClusterCore
+package import Completions
 package import Faults
 package import HostCore
 package import Records
@@ -86,6 +87,3 @@ package struct ControlNotice: Sendable {
         (self.level, self.message, self.fields) = (level, message, fields)
     }
 }
-
-/// Gets the result of an operation, once.
-package typealias Completion<Value> = (Result<Value, Fault>) -> Void

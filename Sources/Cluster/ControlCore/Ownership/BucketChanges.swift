@@ -3,6 +3,7 @@
 internal import ArchiveCore
 internal import Buckets
 internal import ClusterCore
+package import Completions
 package import Faults
 
 /// An operator's requests after the loss of the bucket: replacing it, and giving it up.

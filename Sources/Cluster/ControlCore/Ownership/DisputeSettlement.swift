@@ -3,6 +3,7 @@
 internal import ArchiveCore
 internal import Buckets
 internal import ClusterCore
+internal import Completions
 internal import Faults
 
 /// The adoption of the cluster's own folder, which a copy has used or another cluster has claimed.

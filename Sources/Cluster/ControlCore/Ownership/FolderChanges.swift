@@ -3,6 +3,7 @@
 internal import ArchiveCore
 internal import Buckets
 package import ClusterCore
+package import Completions
 package import Faults
 
 /// An operator's requests about the folders in the bucket: adopting and releasing.

@@ -3,6 +3,7 @@
 internal import ArchiveCore
 internal import Buckets
 internal import ClusterCore
+internal import Completions
 internal import Faults
 
 /// Compares the cluster's folder with its state, and begins a dispute if another cluster is at work there.

@@ -3,6 +3,7 @@
 internal import ArchiveCore
 internal import Buckets
 package import ClusterCore
+package import Completions
 internal import Faults
 
 /// The restore points and the heirs of one cluster in a bucket.

@@ -3,6 +3,7 @@
 internal import ArchiveCore
 package import Bytes
 internal import ClusterCore
+package import Completions
 
 /// Asks a server for the rows of logs that it leads: u64 round, then a topic id and a u32 for each log.
 ///

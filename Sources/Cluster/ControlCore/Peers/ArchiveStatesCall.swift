@@ -3,6 +3,7 @@
 package import Bytes
 internal import ClusterCore
 internal import CommitLog
+package import Completions
 internal import HostCore
 internal import Records
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Bytes
+internal import Completions
 
 /// Asks a server whether it reaches the cluster's bucket.
 struct BucketUseCall: PeerCall, EmptyPayload {

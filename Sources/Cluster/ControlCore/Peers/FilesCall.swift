@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Bytes
+internal import Completions
 internal import HostCore
 
 /// Asks a server which of some directories have files; the response lists those.

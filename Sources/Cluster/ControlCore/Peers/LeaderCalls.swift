@@ -2,6 +2,7 @@
 
 package import Bytes
 internal import ClusterCore
+package import Completions
 package import Replication
 
 /// Asks the leader of a group to transfer it: the group, and the u32 server that is to lead.

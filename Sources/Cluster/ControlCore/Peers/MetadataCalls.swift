@@ -2,6 +2,7 @@
 
 package import Bytes
 package import ClusterCore
+package import Completions
 package import Records
 
 /// Asks the controller to commit an event: the request id, then the event.

@@ -2,6 +2,7 @@
 
 package import Bytes
 package import ClusterCore
+internal import Completions
 package import Records
 package import Replication
 
@@ -88,12 +89,5 @@ package struct LeaderNote: PeerPayload, Equatable {
         bytes.append(group)
         bytes.appendBigEndian(term.rawValue)
         for server in inSync { bytes.appendBigEndian(server) }
-    }
-}
-
-extension ByteReader {
-    /// Reads an i64 that is not negative.
-    package mutating func size() throws(Malformed) -> UInt64 {
-        try required(UInt64(exactly: integer(Int64.self)))
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Bytes
+package import Completions
 internal import HostCore
 internal import RaftCore
 internal import Records

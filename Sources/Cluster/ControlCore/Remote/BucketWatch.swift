@@ -3,6 +3,7 @@
 internal import ArchiveCore
 internal import Buckets
 internal import ClusterCore
+internal import Completions
 internal import Faults
 internal import HostCore
 internal import Replication

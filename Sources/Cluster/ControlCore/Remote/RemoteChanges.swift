@@ -3,6 +3,7 @@
 internal import ArchiveCore
 internal import Buckets
 internal import ClusterCore
+package import Completions
 package import Faults
 internal import HostCore
 internal import RaftCore

@@ -4,6 +4,7 @@ internal import ArchiveCore
 internal import Buckets
 internal import ClusterCore
 internal import CommitLog
+internal import Completions
 internal import Faults
 internal import HostCore
 internal import Replication

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ClusterCore
+internal import Completions
 internal import Faults
 internal import HostCore
 internal import Records

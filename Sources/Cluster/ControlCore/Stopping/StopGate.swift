@@ -2,6 +2,7 @@
 
 internal import Bytes
 internal import ClusterCore
+package import Completions
 internal import Faults
 internal import Replication
 

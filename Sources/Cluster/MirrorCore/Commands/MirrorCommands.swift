@@ -2,7 +2,8 @@
 
 package import AccessCore
 package import ClusterCore
-package import ControlCore
+package import Completions
+internal import ControlCore
 internal import Faults
 internal import GroupCore
 internal import KafkaProtocol

@@ -2,7 +2,8 @@
 
 internal import ClusterCore
 internal import CommitLog
-package import ControlCore
+package import Completions
+internal import ControlCore
 internal import Faults
 internal import GroupCore
 internal import HostCore

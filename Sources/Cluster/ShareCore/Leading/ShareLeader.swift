@@ -2,7 +2,7 @@
 
 internal import ClusterCore
 internal import CommitLog
-internal import ControlCore
+internal import Completions
 internal import Faults
 internal import GroupCore
 internal import Records

@@ -3,7 +3,7 @@
 package import ArchiveCore
 package import ClusterCore
 package import CommitLog
-package import ControlCore
+package import Completions
 package import Faults
 package import GroupCore
 package import Records

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Bytes
-package import ControlCore
+package import Completions
 package import GroupCore
 internal import Records
 

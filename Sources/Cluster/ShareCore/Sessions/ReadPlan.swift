@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CommitLog
-internal import ControlCore
 internal import Faults
 internal import GroupCore
 internal import Records

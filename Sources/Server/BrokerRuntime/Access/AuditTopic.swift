@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Completions
 internal import Faults
 internal import Logging
 internal import Records

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ClusterCore
+internal import Completions
 package import ControlCore
 package import Faults
 

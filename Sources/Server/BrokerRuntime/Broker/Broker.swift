@@ -4,6 +4,7 @@ internal import AccessCore
 public import Callers
 internal import ClusterCore
 internal import CommitLog
+internal import Completions
 internal import ControlCore
 public import Coordinators
 public import Disk

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Completions
 internal import ControlCore
 internal import Faults
 internal import Synchronization

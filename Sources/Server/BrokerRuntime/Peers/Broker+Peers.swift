@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import ClusterCore
+internal import Completions
 internal import ControlCore
 public import Faults
 internal import HostCore

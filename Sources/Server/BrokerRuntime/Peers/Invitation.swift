@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Completions
+
 extension Broker {
     /// Tells the server at a lost member's address that the member's cluster exists.
     ///

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Bytes
+internal import Completions
 internal import ControlCore
 internal import Coordinators
 internal import PartitionRuntime

@@ -2,6 +2,7 @@
 
 internal import Bytes
 internal import ClusterCore
+internal import Completions
 internal import ControlCore
 
 /// Asks a server to show that it runs; earlier releases refuse the call, which shows the same.

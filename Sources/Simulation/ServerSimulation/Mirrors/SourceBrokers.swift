@@ -2,6 +2,7 @@
 
 internal import Bytes
 internal import ClusterCore
+internal import Completions
 internal import ControlCore
 internal import Faults
 internal import KafkaProtocol

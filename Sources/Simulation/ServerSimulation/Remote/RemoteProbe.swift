@@ -2,6 +2,7 @@
 
 internal import ArchiveCore
 internal import ClusterCore
+internal import Completions
 internal import ControlCore
 internal import Faults
 internal import SimulationCore

@@ -2,6 +2,7 @@
 
 internal import ClusterCore
 internal import CommitLog
+internal import Completions
 internal import ControlCore
 internal import Faults
 internal import HostCore

@@ -3,6 +3,7 @@
 internal import Buckets
 internal import ClusterCore
 internal import CommitLog
+internal import Completions
 internal import ControlCore
 internal import Disk
 internal import Faults

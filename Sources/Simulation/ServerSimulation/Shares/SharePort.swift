@@ -3,6 +3,7 @@
 internal import ArchiveCore
 internal import ClusterCore
 internal import CommitLog
+internal import Completions
 internal import ControlCore
 internal import Faults
 internal import GroupCore

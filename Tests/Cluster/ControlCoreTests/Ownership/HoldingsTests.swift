@@ -2,6 +2,7 @@
 
 import ClusterCore
 import CommitLog
+import Completions
 import Faults
 import HostCore
 import Records

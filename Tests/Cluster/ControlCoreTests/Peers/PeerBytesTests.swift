@@ -2,6 +2,7 @@
 
 import ArchiveCore
 import ClusterCore
+import Completions
 import HostCore
 import RaftCore
 import Records

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ClusterCore
+import Completions
 import Disk
 import Faults
 import HostCore

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Completions
 import Faults
 import KafkaProtocol
 import Records

@@ -2,6 +2,7 @@
 
 import AccessCore
 import ClusterCore
+import Completions
 import Faults
 import Records
 import Synchronization

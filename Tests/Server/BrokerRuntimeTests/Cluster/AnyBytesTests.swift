@@ -2,6 +2,7 @@
 
 import Bytes
 import ClusterCore
+import Completions
 import Faults
 import Records
 import Replication

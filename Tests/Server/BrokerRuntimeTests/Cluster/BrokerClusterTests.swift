@@ -3,6 +3,7 @@
 import BrokerSupport
 import ClusterCore
 import CommitLog
+import Completions
 import Faults
 import Records
 import Replication

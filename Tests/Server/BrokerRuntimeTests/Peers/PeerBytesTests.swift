@@ -2,6 +2,7 @@
 
 import Bytes
 import ClusterCore
+import Completions
 import Coordinators
 import Participation
 import Records

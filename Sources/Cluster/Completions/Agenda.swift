@@ -4,7 +4,7 @@ internal import Bytes
 internal import DequeModule
 
 /// Runs the sessions and leaders of a node that have work or a due timer; the others cost nothing.
-final class Agenda {
+package final class Agenda {
     private struct Entry {
         var run: () -> Void
         var time = Int64.max
@@ -27,26 +27,28 @@ final class Agenda {
     private var timers = BinaryHeap<Timer>()
     private var lastID: UInt64 = 0
 
-    var nextDeadline: Int64? { timers.first?.time }
+    package init() {}
+
+    package var nextDeadline: Int64? { timers.first?.time }
 
     /// Adds an entry, and returns an id that is never used again.
-    func add(_ run: @escaping () -> Void) -> UInt64 {
+    package func add(_ run: @escaping () -> Void) -> UInt64 {
         lastID += 1
         entries[lastID] = Entry(run: run)
         return lastID
     }
 
-    func remove(_ id: UInt64) { entries[id] = nil }
+    package func remove(_ id: UInt64) { entries[id] = nil }
 
     /// Runs an entry in this turn.
-    func wake(_ id: UInt64) {
+    package func wake(_ id: UInt64) {
         guard entries[id]?.isQueued == false else { return }
         entries[id]?.isQueued = true
         queue.append(id)
     }
 
     /// Runs an entry at a time or earlier; each run must ask again for the times that it still needs.
-    func wake(_ id: UInt64, at time: Int64) {
+    package func wake(_ id: UInt64, at time: Int64) {
         guard time < entries[id]?.time ?? .min else { return }
         entries[id]?.time = time
         timers.insert(Timer(time: time, id: id))
@@ -54,7 +56,7 @@ final class Agenda {
         timers.removeAll { entries[$0.id]?.time != $0.time }
     }
 
-    func run(at now: Int64) {
+    package func run(at now: Int64) {
         while let timer = timers.first, timer.time <= now {
             _ = timers.popFirst()
             guard entries[timer.id]?.time == timer.time else { continue }

@@ -119,7 +119,7 @@ package struct NoContent: EmptyPayload, Equatable {
 package struct PeerCaller: Sendable {
     /// Returns why the caller must stop, by the latest servers that the network was given; `nil` if it
     /// may go on.
-    let dismissal: @Sendable () -> Fault?
+    package let dismissal: @Sendable () -> Fault?
 
     package init(dismissal: @escaping @Sendable () -> Fault? = { nil }) {
         self.dismissal = dismissal
@@ -160,5 +160,12 @@ package struct PeerHandlers {
             return completion(.failure(fault))
         }
         handler(payload, caller, completion)
+    }
+}
+
+extension ByteReader {
+    /// Reads an i64 that is not negative.
+    package mutating func size() throws(Malformed) -> UInt64 {
+        try required(UInt64(exactly: integer(Int64.self)))
     }
 }

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ControlCore
-internal import Faults
+package import Faults
 
 /// Runs an operation for all elements, 64 at a time, and continues with the results in their order.
-func gather<Element, Value>(
+package func gather<Element, Value>(
     _ elements: [Element], run operation: @escaping (Element, @escaping Completion<Value>) -> Void,
     then resume: @escaping ([Result<Value, Fault>]) -> Void
 ) {
@@ -24,11 +23,11 @@ func gather<Element, Value>(
 }
 
 /// The values of results, or the first error.
-func values<Value>(of results: [Result<Value, Fault>]) -> Result<[Value], Fault> {
+package func values<Value>(of results: [Result<Value, Fault>]) -> Result<[Value], Fault> {
     Result { () throws(Fault) in try results.map { result throws(Fault) in try result.get() } }
 }
 
 extension Result {
-    var failure: Failure? { if case .failure(let error) = self { error } else { nil } }
-    var value: Success? { if case .success(let value) = self { value } else { nil } }
+    package var failure: Failure? { if case .failure(let error) = self { error } else { nil } }
+    package var value: Success? { if case .success(let value) = self { value } else { nil } }
 }
