@@ -27,13 +27,16 @@ package func finishing<Value>(_ completion: @escaping Completion<Void>) -> Compl
 
 /// Runs an operation for each element in turn, and stops at the first failure.
 package func forEach<Element>(
-    _ elements: ArraySlice<Element>, then completion: @escaping Completion<Void>,
+    _ elements: some Sequence<Element>, then completion: @escaping Completion<Void>,
     run operation: @escaping (Element, @escaping Completion<Void>) -> Void
 ) {
-    guard let first = elements.first else { return completion(.success(())) }
-    operation(
-        first,
-        step(of: completion) { _ in
-            forEach(elements.dropFirst(), then: completion, run: operation)
-        })
+    let elements = Array(elements)
+    func run(from index: Int) {
+        guard index < elements.count else { return completion(.success(())) }
+        operation(elements[index]) { result in
+            guard case .success = result else { return completion(result) }
+            run(from: index + 1)
+        }
+    }
+    run(from: 0)
 }
