@@ -9,7 +9,7 @@ from clients import ROOT
 
 sys.path.insert(0, str(ROOT / "scripts"))
 
-from promises import command_line, http_api, metrics, pages, swift_api  # noqa: E402
+from promises import command_line, cumulative, http_api, metrics, pages, swift_api  # noqa: E402
 
 
 @pytest.mark.parametrize("released, today, is_kept", [
@@ -50,6 +50,22 @@ def test_a_command_may_not_need_more_than_before():
     duties = {"topic create --sort  is required", "topic create --size  is required"}
     new = {"topic merge  command", "topic merge --into  is required"}
     assert set(command_line.new_duties(released, released | duties | new)) == duties
+
+
+def test_a_list_keeps_the_promises_of_earlier_releases(tmp_path):
+    path = tmp_path / "swift/Module.txt"
+    cumulative.add(path, "first", {"Old  struct Old", "f()  func f()"})
+    cumulative.add(path, "second", {"New  struct New", "f()  func f()"})
+    assert cumulative.read(path) == {"New  struct New", "Old  struct Old", "f()  func f()"}
+
+
+def test_an_option_that_a_release_made_optional_may_not_be_required_again(tmp_path):
+    path = tmp_path / "commands.txt"
+    optional = {"topic create  command", "topic create --size  option"}
+    duty = "topic create --size  is required"
+    cumulative.add(path, "first", optional | {duty})
+    cumulative.add(path, "second", optional)
+    assert list(command_line.new_duties(cumulative.read(path), optional | {duty})) == [duty]
 
 
 @pytest.mark.parametrize("today, is_wider", [
