@@ -734,3 +734,5 @@ public enum DescriptorSet {
         MWIGcHJvdG8z
         """
 }
+
+// Hash of the inputs and output: d86577bdf871e02ac59443ac5eccdaa3160860c6b264a6b1ede743216abe515b

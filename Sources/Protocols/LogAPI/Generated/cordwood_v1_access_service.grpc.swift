@@ -3258,3 +3258,75 @@ extension Cordwood_V1_AccessService.ClientProtocol {
         )
     }
 }
+
+// MARK: - Added by scripts/generate-protos
+
+extension Cordwood_V1_ListAccessRulesRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ListAccessRulesResponse
+    package static let method = Cordwood_V1_AccessService.Method.ListAccessRules.descriptor
+}
+
+extension Cordwood_V1_AddAccessRulesRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_AddAccessRulesResponse
+    package static let method = Cordwood_V1_AccessService.Method.AddAccessRules.descriptor
+}
+
+extension Cordwood_V1_RemoveAccessRulesRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_RemoveAccessRulesResponse
+    package static let method = Cordwood_V1_AccessService.Method.RemoveAccessRules.descriptor
+}
+
+extension Cordwood_V1_CheckAccessRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_CheckAccessResponse
+    package static let method = Cordwood_V1_AccessService.Method.CheckAccess.descriptor
+}
+
+extension Cordwood_V1_SetAccessModeRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_SetAccessModeResponse
+    package static let method = Cordwood_V1_AccessService.Method.SetAccessMode.descriptor
+}
+
+extension Cordwood_V1_DescribeCallerRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_DescribeCallerResponse
+    package static let method = Cordwood_V1_AccessService.Method.DescribeCaller.descriptor
+}
+
+extension Cordwood_V1_ListUsersRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ListUsersResponse
+    package static let method = Cordwood_V1_AccessService.Method.ListUsers.descriptor
+}
+
+extension Cordwood_V1_SetUserCredentialsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_SetUserCredentialsResponse
+    package static let method = Cordwood_V1_AccessService.Method.SetUserCredentials.descriptor
+}
+
+extension Cordwood_V1_RemoveUserRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_RemoveUserResponse
+    package static let method = Cordwood_V1_AccessService.Method.RemoveUser.descriptor
+}
+
+extension Cordwood_V1_ListQuotasRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ListQuotasResponse
+    package static let method = Cordwood_V1_AccessService.Method.ListQuotas.descriptor
+}
+
+extension Cordwood_V1_SetQuotasRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_SetQuotasResponse
+    package static let method = Cordwood_V1_AccessService.Method.SetQuotas.descriptor
+}
+
+extension Cordwood_V1_ListRefusedKeysRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ListRefusedKeysResponse
+    package static let method = Cordwood_V1_AccessService.Method.ListRefusedKeys.descriptor
+}
+
+extension Cordwood_V1_RefuseKeyRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_RefuseKeyResponse
+    package static let method = Cordwood_V1_AccessService.Method.RefuseKey.descriptor
+}
+
+extension Cordwood_V1_AcceptKeyRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_AcceptKeyResponse
+    package static let method = Cordwood_V1_AccessService.Method.AcceptKey.descriptor
+}

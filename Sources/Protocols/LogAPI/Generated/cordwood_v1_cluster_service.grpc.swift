@@ -6029,3 +6029,135 @@ extension Cordwood_V1_ClusterService.ClientProtocol {
         )
     }
 }
+
+// MARK: - Added by scripts/generate-protos
+
+extension Cordwood_V1_GetClusterStatusRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_GetClusterStatusResponse
+    package static let method = Cordwood_V1_ClusterService.Method.GetClusterStatus.descriptor
+}
+
+extension Cordwood_V1_ListServersRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ListServersResponse
+    package static let method = Cordwood_V1_ClusterService.Method.ListServers.descriptor
+}
+
+extension Cordwood_V1_SetServerModeRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_SetServerModeResponse
+    package static let method = Cordwood_V1_ClusterService.Method.SetServerMode.descriptor
+}
+
+extension Cordwood_V1_RemoveServerRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_RemoveServerResponse
+    package static let method = Cordwood_V1_ClusterService.Method.RemoveServer.descriptor
+}
+
+extension Cordwood_V1_MovePartitionRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_MovePartitionResponse
+    package static let method = Cordwood_V1_ClusterService.Method.MovePartition.descriptor
+}
+
+extension Cordwood_V1_BalanceReplicasRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_BalanceReplicasResponse
+    package static let method = Cordwood_V1_ClusterService.Method.BalanceReplicas.descriptor
+}
+
+extension Cordwood_V1_ListPendingPartitionsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ListPendingPartitionsResponse
+    package static let method = Cordwood_V1_ClusterService.Method.ListPendingPartitions.descriptor
+}
+
+extension Cordwood_V1_RecoverClusterRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_RecoverClusterResponse
+    package static let method = Cordwood_V1_ClusterService.Method.RecoverCluster.descriptor
+}
+
+extension Cordwood_V1_ListClientsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ListClientsResponse
+    package static let method = Cordwood_V1_ClusterService.Method.ListClients.descriptor
+}
+
+extension Cordwood_V1_ListRestorePointsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ListRestorePointsResponse
+    package static let method = Cordwood_V1_ClusterService.Method.ListRestorePoints.descriptor
+}
+
+extension Cordwood_V1_RestoreClusterRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_RestoreClusterResponse
+    package static let method = Cordwood_V1_ClusterService.Method.RestoreCluster.descriptor
+}
+
+extension Cordwood_V1_AbortRestoreRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_AbortRestoreResponse
+    package static let method = Cordwood_V1_ClusterService.Method.AbortRestore.descriptor
+}
+
+extension Cordwood_V1_VerifyObjectsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_VerifyObjectsResponse
+    package static let method = Cordwood_V1_ClusterService.Method.VerifyObjects.descriptor
+}
+
+extension Cordwood_V1_PreviewBucketChangeRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_PreviewBucketChangeResponse
+    package static let method = Cordwood_V1_ClusterService.Method.PreviewBucketChange.descriptor
+}
+
+extension Cordwood_V1_AdoptBucketRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_AdoptBucketResponse
+    package static let method = Cordwood_V1_ClusterService.Method.AdoptBucket.descriptor
+}
+
+extension Cordwood_V1_ReleaseHeirRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ReleaseHeirResponse
+    package static let method = Cordwood_V1_ClusterService.Method.ReleaseHeir.descriptor
+}
+
+extension Cordwood_V1_ReplaceBucketRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ReplaceBucketResponse
+    package static let method = Cordwood_V1_ClusterService.Method.ReplaceBucket.descriptor
+}
+
+extension Cordwood_V1_AbandonBucketRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_AbandonBucketResponse
+    package static let method = Cordwood_V1_ClusterService.Method.AbandonBucket.descriptor
+}
+
+extension Cordwood_V1_AddMirrorRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_AddMirrorResponse
+    package static let method = Cordwood_V1_ClusterService.Method.AddMirror.descriptor
+}
+
+extension Cordwood_V1_ListMirrorsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ListMirrorsResponse
+    package static let method = Cordwood_V1_ClusterService.Method.ListMirrors.descriptor
+}
+
+extension Cordwood_V1_PauseMirrorRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_PauseMirrorResponse
+    package static let method = Cordwood_V1_ClusterService.Method.PauseMirror.descriptor
+}
+
+extension Cordwood_V1_ResumeMirrorRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ResumeMirrorResponse
+    package static let method = Cordwood_V1_ClusterService.Method.ResumeMirror.descriptor
+}
+
+extension Cordwood_V1_RemoveMirrorRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_RemoveMirrorResponse
+    package static let method = Cordwood_V1_ClusterService.Method.RemoveMirror.descriptor
+}
+
+extension Cordwood_V1_SyncMirrorRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_SyncMirrorResponse
+    package static let method = Cordwood_V1_ClusterService.Method.SyncMirror.descriptor
+}
+
+extension Cordwood_V1_PromoteTopicsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_PromoteTopicsResponse
+    package static let method = Cordwood_V1_ClusterService.Method.PromoteTopics.descriptor
+}
+
+extension Cordwood_V1_ListMirrorRulesRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ListMirrorRulesResponse
+    package static let method = Cordwood_V1_ClusterService.Method.ListMirrorRules.descriptor
+}

@@ -2378,3 +2378,50 @@ extension Cordwood_V1_GroupService.ClientProtocol {
         )
     }
 }
+
+// MARK: - Added by scripts/generate-protos
+
+extension Cordwood_V1_ListGroupsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ListGroupsResponse
+    package static let method = Cordwood_V1_GroupService.Method.ListGroups.descriptor
+}
+
+extension Cordwood_V1_DescribeGroupRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_DescribeGroupResponse
+    package static let method = Cordwood_V1_GroupService.Method.DescribeGroup.descriptor
+}
+
+extension Cordwood_V1_ResetOffsetsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ResetOffsetsResponse
+    package static let method = Cordwood_V1_GroupService.Method.ResetOffsets.descriptor
+}
+
+extension Cordwood_V1_DeleteOffsetsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_DeleteOffsetsResponse
+    package static let method = Cordwood_V1_GroupService.Method.DeleteOffsets.descriptor
+}
+
+extension Cordwood_V1_DeleteGroupRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_DeleteGroupResponse
+    package static let method = Cordwood_V1_GroupService.Method.DeleteGroup.descriptor
+}
+
+extension Cordwood_V1_GetGroupSettingsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_GetGroupSettingsResponse
+    package static let method = Cordwood_V1_GroupService.Method.GetGroupSettings.descriptor
+}
+
+extension Cordwood_V1_ConfigureGroupRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ConfigureGroupResponse
+    package static let method = Cordwood_V1_GroupService.Method.ConfigureGroup.descriptor
+}
+
+extension Cordwood_V1_CommitOffsetsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_CommitOffsetsResponse
+    package static let method = Cordwood_V1_GroupService.Method.CommitOffsets.descriptor
+}
+
+extension Cordwood_V1_FetchOffsetsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_FetchOffsetsResponse
+    package static let method = Cordwood_V1_GroupService.Method.FetchOffsets.descriptor
+}

@@ -1028,3 +1028,15 @@ extension Cordwood_V1_LogService.ClientProtocol {
         )
     }
 }
+
+// MARK: - Added by scripts/generate-protos
+
+extension Cordwood_V1_ProduceRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ProduceResponse
+    package static let method = Cordwood_V1_LogService.Method.Produce.descriptor
+}
+
+extension Cordwood_V1_ListOffsetsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ListOffsetsResponse
+    package static let method = Cordwood_V1_LogService.Method.ListOffsets.descriptor
+}

@@ -2596,3 +2596,45 @@ extension Cordwood_V1_MemberService.ClientProtocol {
         )
     }
 }
+
+// MARK: - Added by scripts/generate-protos
+
+extension Cordwood_V1_ListMembersRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ListMembersResponse
+    package static let method = Cordwood_V1_MemberService.Method.ListMembers.descriptor
+}
+
+extension Cordwood_V1_JoinMembersRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_JoinMembersResponse
+    package static let method = Cordwood_V1_MemberService.Method.JoinMembers.descriptor
+}
+
+extension Cordwood_V1_LeaveMembersRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_LeaveMembersResponse
+    package static let method = Cordwood_V1_MemberService.Method.LeaveMembers.descriptor
+}
+
+extension Cordwood_V1_ForceLeaveRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ForceLeaveResponse
+    package static let method = Cordwood_V1_MemberService.Method.ForceLeave.descriptor
+}
+
+extension Cordwood_V1_SendEventRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_SendEventResponse
+    package static let method = Cordwood_V1_MemberService.Method.SendEvent.descriptor
+}
+
+extension Cordwood_V1_ChangeKeyRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ChangeKeyResponse
+    package static let method = Cordwood_V1_MemberService.Method.ChangeKey.descriptor
+}
+
+extension Cordwood_V1_ListKeysRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ListKeysResponse
+    package static let method = Cordwood_V1_MemberService.Method.ListKeys.descriptor
+}
+
+extension Cordwood_V1_GetRoundTripRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_GetRoundTripResponse
+    package static let method = Cordwood_V1_MemberService.Method.GetRoundTrip.descriptor
+}

@@ -365,3 +365,10 @@ extension Cordwood_V1_ProducerService.ClientProtocol {
         )
     }
 }
+
+// MARK: - Added by scripts/generate-protos
+
+extension Cordwood_V1_AllocateProducerIdRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_AllocateProducerIdResponse
+    package static let method = Cordwood_V1_ProducerService.Method.AllocateProducerId.descriptor
+}

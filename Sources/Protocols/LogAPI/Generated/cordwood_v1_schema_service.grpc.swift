@@ -1704,3 +1704,40 @@ extension Cordwood_V1_SchemaService.ClientProtocol {
         )
     }
 }
+
+// MARK: - Added by scripts/generate-protos
+
+extension Cordwood_V1_ListSubjectsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ListSubjectsResponse
+    package static let method = Cordwood_V1_SchemaService.Method.ListSubjects.descriptor
+}
+
+extension Cordwood_V1_DescribeSubjectRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_DescribeSubjectResponse
+    package static let method = Cordwood_V1_SchemaService.Method.DescribeSubject.descriptor
+}
+
+extension Cordwood_V1_GetSchemaRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_GetSchemaResponse
+    package static let method = Cordwood_V1_SchemaService.Method.GetSchema.descriptor
+}
+
+extension Cordwood_V1_RegisterSchemaRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_RegisterSchemaResponse
+    package static let method = Cordwood_V1_SchemaService.Method.RegisterSchema.descriptor
+}
+
+extension Cordwood_V1_CheckSchemaRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_CheckSchemaResponse
+    package static let method = Cordwood_V1_SchemaService.Method.CheckSchema.descriptor
+}
+
+extension Cordwood_V1_DeleteSchemaRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_DeleteSchemaResponse
+    package static let method = Cordwood_V1_SchemaService.Method.DeleteSchema.descriptor
+}
+
+extension Cordwood_V1_ConfigureSubjectRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ConfigureSubjectResponse
+    package static let method = Cordwood_V1_SchemaService.Method.ConfigureSubject.descriptor
+}

@@ -1260,3 +1260,30 @@ extension Cordwood_V1_TelemetryService.ClientProtocol {
         )
     }
 }
+
+// MARK: - Added by scripts/generate-protos
+
+extension Cordwood_V1_GetFiguresRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_GetFiguresResponse
+    package static let method = Cordwood_V1_TelemetryService.Method.GetFigures.descriptor
+}
+
+extension Cordwood_V1_DescribeStorageRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_DescribeStorageResponse
+    package static let method = Cordwood_V1_TelemetryService.Method.DescribeStorage.descriptor
+}
+
+extension Cordwood_V1_GetTraceRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_GetTraceResponse
+    package static let method = Cordwood_V1_TelemetryService.Method.GetTrace.descriptor
+}
+
+extension Cordwood_V1_ListTracesRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ListTracesResponse
+    package static let method = Cordwood_V1_TelemetryService.Method.ListTraces.descriptor
+}
+
+extension Cordwood_V1_SetLogLevelRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_SetLogLevelResponse
+    package static let method = Cordwood_V1_TelemetryService.Method.SetLogLevel.descriptor
+}

@@ -2372,3 +2372,55 @@ extension Cordwood_V1_TopicService.ClientProtocol {
         )
     }
 }
+
+// MARK: - Added by scripts/generate-protos
+
+extension Cordwood_V1_CreateTopicRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_CreateTopicResponse
+    package static let method = Cordwood_V1_TopicService.Method.CreateTopic.descriptor
+}
+
+extension Cordwood_V1_ListTopicsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ListTopicsResponse
+    package static let method = Cordwood_V1_TopicService.Method.ListTopics.descriptor
+}
+
+extension Cordwood_V1_DescribeTopicRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_DescribeTopicResponse
+    package static let method = Cordwood_V1_TopicService.Method.DescribeTopic.descriptor
+}
+
+extension Cordwood_V1_ConfigureTopicRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ConfigureTopicResponse
+    package static let method = Cordwood_V1_TopicService.Method.ConfigureTopic.descriptor
+}
+
+extension Cordwood_V1_PreviewTopicSettingsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_PreviewTopicSettingsResponse
+    package static let method = Cordwood_V1_TopicService.Method.PreviewTopicSettings.descriptor
+}
+
+extension Cordwood_V1_DeleteTopicRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_DeleteTopicResponse
+    package static let method = Cordwood_V1_TopicService.Method.DeleteTopic.descriptor
+}
+
+extension Cordwood_V1_DeleteRecordsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_DeleteRecordsResponse
+    package static let method = Cordwood_V1_TopicService.Method.DeleteRecords.descriptor
+}
+
+extension Cordwood_V1_GetTopicDefaultsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_GetTopicDefaultsResponse
+    package static let method = Cordwood_V1_TopicService.Method.GetTopicDefaults.descriptor
+}
+
+extension Cordwood_V1_ConfigureTopicDefaultsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ConfigureTopicDefaultsResponse
+    package static let method = Cordwood_V1_TopicService.Method.ConfigureTopicDefaults.descriptor
+}
+
+extension Cordwood_V1_PreviewTopicDefaultsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_PreviewTopicDefaultsResponse
+    package static let method = Cordwood_V1_TopicService.Method.PreviewTopicDefaults.descriptor
+}

@@ -811,3 +811,20 @@ extension Cordwood_V1_TransactionService.ClientProtocol {
         )
     }
 }
+
+// MARK: - Added by scripts/generate-protos
+
+extension Cordwood_V1_ListTransactionsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ListTransactionsResponse
+    package static let method = Cordwood_V1_TransactionService.Method.ListTransactions.descriptor
+}
+
+extension Cordwood_V1_DescribeTransactionRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_DescribeTransactionResponse
+    package static let method = Cordwood_V1_TransactionService.Method.DescribeTransaction.descriptor
+}
+
+extension Cordwood_V1_AbortTransactionRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_AbortTransactionResponse
+    package static let method = Cordwood_V1_TransactionService.Method.AbortTransaction.descriptor
+}

@@ -581,3 +581,10 @@ extension Grpc_Health_V1_Health.ClientProtocol {
         )
     }
 }
+
+// MARK: - Added by scripts/generate-protos
+
+extension Grpc_Health_V1_HealthCheckRequest: UnaryRequest {
+    package typealias Response = Grpc_Health_V1_HealthCheckResponse
+    package static let method = Grpc_Health_V1_Health.Method.Check.descriptor
+}

@@ -1250,3 +1250,20 @@ extension Log_V1_Log.ClientProtocol {
         )
     }
 }
+
+// MARK: - Added by scripts/generate-protos
+
+extension Log_V1_ProduceRequest: UnaryRequest {
+    package typealias Response = Log_V1_ProduceResponse
+    package static let method = Log_V1_Log.Method.Produce.descriptor
+}
+
+extension Log_V1_ConsumeRequest: UnaryRequest {
+    package typealias Response = Log_V1_ConsumeResponse
+    package static let method = Log_V1_Log.Method.Consume.descriptor
+}
+
+extension Log_V1_GetServersRequest: UnaryRequest {
+    package typealias Response = Log_V1_GetServersResponse
+    package static let method = Log_V1_Log.Method.GetServers.descriptor
+}
