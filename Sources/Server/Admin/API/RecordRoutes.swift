@@ -123,7 +123,6 @@ struct RecordRoutes: Sendable {
         for caller: Caller
     ) async throws -> Cordwood_V1_ListOffsetsResponse {
         try await services.call(
-            Route.listOffsets,
             Cordwood_V1_ListOffsetsRequest.with {
                 ($0.positions, $0.isolation) = (positions, isolation)
             },
@@ -256,8 +255,7 @@ struct RecordRoutes: Sendable {
             }
             offsets[number] = offset
         }
-        let described: Cordwood_V1_DescribeTopicResponse = try await services.call(
-            Cordwood_V1_TopicService.Method.DescribeTopic.descriptor,
+        let described = try await services.call(
             Cordwood_V1_DescribeTopicRequest.with { $0.name = topic }, for: caller)
         // The description has high watermarks, which lie after the records of open transactions.
         let ends = described.partitions.map(\.number)

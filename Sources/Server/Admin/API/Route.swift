@@ -6,6 +6,7 @@ internal import GRPCInProcessTransport
 internal import GRPCProtobuf
 internal import HTTPTypes
 internal import Hummingbird
+internal import LogAPI
 internal import NIOCore
 internal import SwiftProtobuf
 
@@ -31,17 +32,16 @@ struct Route: Sendable {
     /// - Parameters:
     ///   - names: The fields of parameters that are called otherwise.
     ///   - check: A check that HTTP requests need in addition to those of the service.
-    init<Input: Message, Output: Message>(
-        _ method: HTTPRequest.Method, _ path: String, _ service: MethodDescriptor,
-        _ input: Input.Type, _ output: Output.Type,
+    init<Input: UnaryRequest>(
+        _ method: HTTPRequest.Method, _ path: String, _ input: Input.Type,
         names: [String: String] = [:],
         check: (@Sendable (Input, RequestScope) throws -> Void)? = nil
     ) {
         self.method = method
         self.path = path
-        self.service = service
+        service = Input.method
         request = Input.protoMessageName
-        response = Output.protoMessageName
+        response = Input.Response.protoMessageName
         let parameters = path.split(separator: "/").filter { $0.first == "{" }
             .map { String($0.dropFirst().dropLast()) }
         let fields = Dictionary(uniqueKeysWithValues: parameters.map { ($0, names[$0] ?? $0) })
@@ -54,9 +54,9 @@ struct Route: Sendable {
                 + RequestFields.parse(query: request.uri.query ?? "")
             let message = try RequestFields.message(
                 input, of: values, body: Array(buffer: body))
-            try check?(message, parts.broker.scope(of: context.caller, request: service.method))
-            let answer: Output = try await parts.services.call(
-                service, message, for: context.caller)
+            try check?(
+                message, parts.broker.scope(of: context.caller, request: Input.method.method))
+            let answer = try await parts.services.call(message, for: context.caller)
             return .json(try MessageJSON.text(of: answer))
         }
     }
@@ -64,15 +64,11 @@ struct Route: Sendable {
 
 extension ServiceCalls {
     /// Makes a call with one request and one answer.
-    func call<Input: Message, Output: Message>(
-        _ method: MethodDescriptor, _ message: Input, for caller: Caller
-    ) async throws -> Output {
+    func call<Input: UnaryRequest>(
+        _ message: Input, for caller: Caller
+    ) async throws -> Input.Response {
         try await withCaller(caller) { metadata in
-            try await client.unary(
-                request: ClientRequest(message: message, metadata: metadata), descriptor: method,
-                serializer: ProtobufSerializer<Input>(),
-                deserializer: ProtobufDeserializer<Output>(), options: .defaults
-            ) { try $0.message }
+            try await client.call(message, metadata: metadata)
         }
     }
 
