@@ -82,7 +82,7 @@ struct ClusterRestoreCommand: Verb {
             guard yes else { return }
             if !skipMissing { try text.requireNoLoss() }
             (request.point, request.confirmed) = (plan.point.number, true)
-            _ = try await client.restoreCluster(request)
+            try await client.call(request, timeout: .objectCheck)
             session.console.say("restoring; Ctrl-C leaves it running, and this command resumes it")
             text.state = try await wait(for: cluster, client, session)
         }
@@ -91,7 +91,9 @@ struct ClusterRestoreCommand: Verb {
     }
 
     private func abortRestore(in session: Session) async throws {
-        let isAborted = try await connection.withClient(in: session) { try await $0.abortRestore() }
+        let isAborted = try await connection.withClient(in: session) { client in
+            try await client.call(Cordwood_V1_AbortRestoreRequest()).aborted
+        }
         guard output.format == .table else {
             return try await session.output.write(
                 JSON.object([.init("aborted", .bool(isAborted))]).text + "\n")
@@ -103,12 +105,13 @@ struct ClusterRestoreCommand: Verb {
     private func preview(_ first: Cordwood_V1_RestoreClusterRequest, _ client: CordwoodClient)
         async throws -> Cordwood_V1_RestoreClusterResponse
     {
-        var (request, plan) = (first, try await client.restoreCluster(first))
+        var request = first
+        var plan = try await client.call(request, timeout: .objectCheck)
         request.point = plan.point.number
         while plan.hasNextCheck {
             let missing = plan.missing
             request.checkStart = plan.nextCheck
-            plan = try await client.restoreCluster(request)
+            plan = try await client.call(request, timeout: .objectCheck)
             plan.missing = missing + plan.missing
         }
         return plan

@@ -41,7 +41,7 @@ struct MirrorChoice: ParsableArguments {
 
     func resolve(_ client: CordwoodClient) async throws -> String {
         if let name { return name }
-        let names = try await client.listMirrors().map(\.name)
+        let names = try await client.mirrors(named: nil).map(\.name)
         guard names.count != 1 else { return names[0] }
         throw Fault(
             .invalidUsage, "the cluster has \(names.isEmpty ? "no mirror" : "several mirrors")",
@@ -90,8 +90,13 @@ struct MirrorAddCommand: Verb {
 
     func perform(in session: Session) async throws {
         let (topics, groups) = (Self.patterns(topics), Self.patterns(groups))
+        var request = Cordwood_V1_AddMirrorRequest()
+        request.name = name
+        request.topics = topics
+        request.groups = groups
+        request.dryRun = dryRun
         let plan = try await connection.withClient(in: session) { client in
-            try await client.addMirror(name, topics: topics, groups: groups, isDryRun: dryRun)
+            try await client.call(request, timeout: .mirrorOperation)
         }
         let text = MirrorPlanText(name: name, plan: plan)
         guard output.format == .table else {
@@ -129,7 +134,7 @@ struct MirrorStatusCommand: Verb {
 
     func perform(in session: Session) async throws {
         let mirrors = try await connection.withClient(in: session) { client in
-            try await client.listMirrors(named: name)
+            try await client.mirrors(named: name)
         }
         guard output.format == .table else {
             let json = JSON.object([.init("mirrors", .array(mirrors.map(MirrorText.json)))])
@@ -156,9 +161,10 @@ struct MirrorPauseCommand: Verb {
 
     func perform(in session: Session) async throws {
         let name = try await connection.withClient(in: session) { client in
-            let name = try await mirror.resolve(client)
-            try await client.pauseMirror(name)
-            return name
+            var request = Cordwood_V1_PauseMirrorRequest()
+            request.name = try await mirror.resolve(client)
+            try await client.call(request)
+            return request.name
         }
         try await MirrorCommand.report(
             "paused \(name)", [.text("name", name), .flag("paused", true)], as: output.format,
@@ -183,9 +189,11 @@ struct MirrorResumeCommand: Verb {
 
     func perform(in session: Session) async throws {
         let name = try await connection.withClient(in: session) { client in
-            let name = try await mirror.resolve(client)
-            try await client.resumeMirror(name, accepts: accept)
-            return name
+            var request = Cordwood_V1_ResumeMirrorRequest()
+            request.name = try await mirror.resolve(client)
+            request.accept = accept
+            try await client.call(request)
+            return request.name
         }
         try await MirrorCommand.report(
             "resumed \(name)", [.text("name", name), .flag("paused", false)], as: output.format,
@@ -219,7 +227,8 @@ struct MirrorRemoveCommand: Verb {
     func perform(in session: Session) async throws {
         let (name, deleted) = try await connection.withClient(in: session) { client in
             let name = try await mirror.resolve(client)
-            return (name, try await remove(name, with: client, in: session))
+            let request = try await confirmedRemoval(of: name, with: client, in: session)
+            return (name, try await client.call(request, timeout: .mirrorOperation).deletedTopics)
         }
         let topics = deleted.isEmpty ? "" : ", and deleted \(HumanText.list(deleted))"
         try await MirrorCommand.report(
@@ -228,14 +237,15 @@ struct MirrorRemoveCommand: Verb {
             as: output.format, in: session)
     }
 
-    /// Returns the names of the deleted topics.
-    private func remove(_ name: String, with client: CordwoodClient, in session: Session)
-        async throws -> [String]
+    /// Returns the request, after the user has confirmed the topics that it deletes.
+    private func confirmedRemoval(of name: String, with client: CordwoodClient, in session: Session)
+        async throws -> Cordwood_V1_RemoveMirrorRequest
     {
-        guard deleteTopics, !yes else {
-            return try await client.removeMirror(name, deletesTopics: deleteTopics, confirmed: [])
-        }
-        let topics = try await client.listMirrors(named: name).flatMap(\.topics)
+        var request = Cordwood_V1_RemoveMirrorRequest()
+        request.name = name
+        request.deleteTopics = deleteTopics
+        guard deleteTopics, !yes else { return request }
+        let topics = try await client.mirrors(named: name).flatMap(\.topics)
             .filter { $0.phase == "copying" }.map(\.name)
         if !topics.isEmpty {
             try await Confirmation.ask(
@@ -243,7 +253,17 @@ struct MirrorRemoveCommand: Verb {
                     + "records that the source no longer has: \(HumanText.list(topics)).",
                 name: name, repeated: "Repeat the command with --yes.", session)
         }
-        return try await client.removeMirror(
-            name, deletesTopics: !topics.isEmpty, confirmed: topics)
+        request.deleteTopics = !topics.isEmpty
+        request.confirmedTopics = topics
+        return request
+    }
+}
+
+extension CordwoodClient {
+    /// Returns the progress of one mirror, or of all mirrors for `nil`.
+    fileprivate func mirrors(named name: String?) async throws -> [Cordwood_V1_MirrorProgress] {
+        var request = Cordwood_V1_ListMirrorsRequest()
+        request.name = name ?? ""
+        return try await read(request).mirrors
     }
 }

@@ -45,8 +45,7 @@ struct MirrorPromoteCommand: Verb {
     func perform(in session: Session) async throws {
         let last = try await connection.withClient(in: session) { client in
             if force { try await confirm(with: client, in: session) }
-            return try await client.promoteTopics(
-                topics, isForced: force, gap: gap, isDryRun: false)
+            return try await promote(with: client, isDryRun: false)
         }
         let json = JSON.object([.init("topics", .array(last.map(MirrorText.json)))])
         try await session.output.write(
@@ -54,8 +53,20 @@ struct MirrorPromoteCommand: Verb {
                 ? HumanText.lines(last.map { "promoted \($0.name)" }) : json.text + "\n")
     }
 
+    /// Returns the last status of the topics as mirrors.
+    private func promote(with client: CordwoodClient, isDryRun: Bool) async throws
+        -> [Cordwood_V1_MirrorTopic]
+    {
+        var request = Cordwood_V1_PromoteTopicsRequest()
+        request.topics = topics
+        request.force = force
+        request.gap = gap
+        request.dryRun = isDryRun
+        return try await client.call(request, timeout: .mirrorOperation).topics
+    }
+
     private func confirm(with client: CordwoodClient, in session: Session) async throws {
-        let known = try await client.promoteTopics(topics, isForced: true, gap: gap, isDryRun: true)
+        let known = try await promote(with: client, isDryRun: true)
         session.console.say(
             "Last known lag:\n\(MirrorText.table(of: known))"
                 + "Records that are not copied are lost, and open transactions are aborted.")

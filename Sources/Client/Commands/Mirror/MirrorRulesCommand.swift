@@ -25,7 +25,9 @@ struct MirrorRulesCommand: Verb {
 
     func perform(in session: Session) async throws {
         let found = try await connection.withClient(in: session) { client in
-            try await client.listMirrorRules(of: try await mirror.resolve(client))
+            var request = Cordwood_V1_ListMirrorRulesRequest()
+            request.name = try await mirror.resolve(client)
+            return try await client.call(request, timeout: .mirrorOperation)
         }
         var (commands, refused) = ([String](), found.refused)
         // Deny rules come first, so that no moment allows more than the source does.

@@ -33,7 +33,10 @@ struct MirrorSyncCommand: Verb {
 
     func perform(in session: Session) async throws {
         let synced = try await connection.withClient(in: session) { client in
-            try await client.syncMirror(try await mirror.resolve(client), groups: group)
+            var request = Cordwood_V1_SyncMirrorRequest()
+            request.name = try await mirror.resolve(client)
+            request.groups = group
+            return try await client.call(request, timeout: .mirrorOperation)
         }
         let offsets = Listing(
             synced.offsets.map { entry in

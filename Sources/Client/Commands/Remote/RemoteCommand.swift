@@ -26,7 +26,9 @@ struct RemoteCommand: ParsableCommand {
     static func clusterID(_ text: String, _ client: CordwoodClient) async throws -> String {
         if let id = StoreID(text: text) { return id.text }
         guard !text.isEmpty else { throw Fault.noStoredCluster(named: text) }
-        let others = try await client.listRestorePoints(of: text, limit: 1).filter { !$0.current }
+        let others = try await client.storedClusters(matching: text, limit: 1).filter {
+            !$0.current
+        }
         return try StoreID(named: text, among: others.compactMap { StoreID(text: $0.cluster) }).text
     }
 
@@ -136,7 +138,7 @@ struct RemotePointsCommand: Verb {
 
     func perform(in session: Session) async throws {
         let clusters = try await connection.withClient(in: session) { client in
-            try await client.listRestorePoints(of: cluster, limit: limit)
+            try await client.storedClusters(matching: cluster, limit: limit)
         }
         let objects = clusters.map(RemoteText.json)
         switch output.format {
@@ -146,5 +148,17 @@ struct RemotePointsCommand: Verb {
         case .json: try await session.output.write(Listing.array(objects))
         case .jsonl: try await session.output.write(objects.map { $0.text + "\n" }.joined())
         }
+    }
+}
+
+extension CordwoodClient {
+    /// Lists one cluster in the bucket, or all clusters for `nil`, with the newest restore points.
+    fileprivate func storedClusters(matching cluster: String?, limit: Int) async throws
+        -> [Cordwood_V1_StoredCluster]
+    {
+        var request = Cordwood_V1_ListRestorePointsRequest()
+        request.cluster = cluster ?? ""
+        request.limit = Int32(clamping: limit)
+        return try await read(request).clusters
     }
 }

@@ -37,7 +37,7 @@ struct RemoteVerifyCommand: Verb {
             var request = Cordwood_V1_VerifyObjectsRequest()
             (request.topics, request.deep) = (topics, deep)
             repeat {
-                let part = try await client.verifyObjects(request)
+                let part = try await client.read(request, timeout: .objectCheck)
                 total.add(part)
                 request.cursor = part.cursor
             } while !request.cursor.isEmpty

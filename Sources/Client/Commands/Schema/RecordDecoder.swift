@@ -74,7 +74,7 @@ struct RecordDecoder: Sendable {
         var request = Cordwood_V1_ListSubjectsRequest()
         request.limit = 1
         do {
-            lastID = try await client.listSubjects(request).lastID
+            lastID = try await client.read(request).lastID
         } catch {
             // A server of an earlier release has no registry.
             if error.isRetryable { (lastID, failure) = (nil, error.message) }
@@ -88,7 +88,7 @@ extension CordwoodClient {
     {
         var request = request
         request.resolve = true
-        let found = try await getSchema(request)
+        let found = try await read(request)
         let dependencies = found.dependencies.map {
             Schema.Dependency(name: $0.name, text: $0.text)
         }

@@ -41,7 +41,7 @@ struct SchemaAddCommand: Verb {
             subject, try await source.read(in: session), normalize
         )
         let added = try await connection.withClient(in: session) { [request] in
-            try await $0.registerSchema(request)
+            try await $0.call(request)
         }
         guard output.format != .table else {
             let verb = added.isNew ? "registered" : "already registered:"
@@ -83,7 +83,7 @@ struct SchemaCheckCommand: Verb {
         let (conflicts, isFirst) = try await connection.withClient(in: session) {
             [request] client in
             (
-                try await client.checkSchema(request),
+                try await client.read(request).conflicts,
                 try await client.describeSubject(request.subject).versions.allSatisfy(\.deleted)
             )
         }
@@ -134,9 +134,12 @@ struct SchemaDeleteCommand: Verb {
                     "cordwood schema delete \(ShellWord.quoted(subject.text)) --permanent --yes",
                 session)
         }
+        var request = Cordwood_V1_DeleteSchemaRequest()
+        request.subject = subject.subject
+        request.version = subject.version
+        request.permanent = permanent
         let versions = try await connection.withClient(in: session) { client in
-            try await client.deleteSchema(
-                subject.version, of: subject.subject, isPermanent: permanent)
+            try await client.call(request).versions
         }
         session.console.say(
             Listing.printable(
@@ -192,7 +195,7 @@ struct SchemaLevelCommand: Verb {
             request.subject = subject ?? ""
             if set != nil || reset { request.level = set ?? "" }
             if let mode { request.mode = mode }
-            return try await client.configureSubject(request)
+            return try await client.call(request).subject
         }
         let row: [Listing.Field] = [
             .text("subject", subject), .text("level", found.level), .flag("set", found.isLevelSet),

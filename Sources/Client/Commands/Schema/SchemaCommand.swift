@@ -93,7 +93,7 @@ struct SchemaShowCommand: Verb {
         var request = subject?.request ?? Cordwood_V1_GetSchemaRequest()
         request.id = id ?? 0
         let found = try await connection.withClient(in: session) { [request] in
-            try await $0.getSchema(request)
+            try await $0.read(request)
         }
         let schema = found.schema
         guard output.format != .table else {
@@ -119,12 +119,19 @@ struct SchemaShowCommand: Verb {
 }
 
 extension CordwoodClient {
+    /// Returns a subject with its versions; the empty name stands for the registry's defaults.
+    func describeSubject(_ name: String) async throws(CordwoodError) -> Cordwood_V1_Subject {
+        var request = Cordwood_V1_DescribeSubjectRequest()
+        request.subject = name
+        return try await read(request).subject
+    }
+
     /// The subjects that the caller may describe, each with its latest version.
     func allSubjects(includingDeleted: Bool) async throws(CordwoodError) -> [Cordwood_V1_Subject] {
         var (request, subjects) = (Cordwood_V1_ListSubjectsRequest(), [Cordwood_V1_Subject]())
         request.deleted = includingDeleted
         while true {
-            let page = try await listSubjects(request)
+            let page = try await read(request)
             subjects += page.subjects
             guard page.hasMore_p, let last = page.subjects.last else { return subjects }
             request.after = last.name

@@ -80,7 +80,10 @@ struct SchemaImport {
         let own = try await client.describeSubject(subject)
         for version in own.versions
         where !version.deleted && all.contains(version.version) && !live.contains(version.version) {
-            _ = try await client.deleteSchema(version.version, of: subject, isPermanent: false)
+            var request = Cordwood_V1_DeleteSchemaRequest()
+            request.subject = subject
+            request.version = version.version
+            try await client.call(request)
         }
         try await copySettings(of: own)
     }
@@ -102,7 +105,7 @@ struct SchemaImport {
         for reference in request.schema.references {
             try await copy(reference.subject, reference.version, depth: depth + 1)
         }
-        if try await client.registerSchema(request).isNew { result.copiedCount += 1 }
+        if try await client.call(request).isNew { result.copiedCount += 1 }
         known[subject, default: []].insert(version)
     }
 
@@ -118,7 +121,7 @@ struct SchemaImport {
             request.normalize = normalizes
         }
         if request.hasLevel || request.hasNormalize {
-            _ = try await client.configureSubject(request)
+            try await client.call(request)
         }
     }
 
@@ -130,7 +133,7 @@ struct SchemaImport {
     private func setMode(_ mode: String, isForced: Bool) async throws {
         var request = Cordwood_V1_ConfigureSubjectRequest()
         (request.mode, request.force) = (mode, isForced)
-        _ = try await client.configureSubject(request)
+        try await client.call(request)
     }
 
     private static func schema(in json: JSON) -> Cordwood_V1_Schema {

@@ -24,9 +24,7 @@ extension CordwoodClient {
     ) {
         var request = Cordwood_V1_ListAccessRulesRequest()
         request.filter = .init(filter)
-        let answer = try await servers.read { server, options in
-            try await server.access.listAccessRules(request, options: options)
-        }
+        let answer = try await read(request)
         return (try answer.rules.map(Self.rule), try Self.mode(answer.mode), answer.warnings)
     }
 
@@ -36,9 +34,7 @@ extension CordwoodClient {
     public func addAccessRules(_ rules: [AccessRule]) async throws(CordwoodError) {
         var request = Cordwood_V1_AddAccessRulesRequest()
         request.rules = rules.map(Cordwood_V1_AccessRule.init)
-        _ = try await servers.call { server, options in
-            try await server.access.addAccessRules(request, options: options)
-        }
+        try await call(request)
     }
 
     /// Removes the access rules that a filter selects, and returns them.
@@ -47,9 +43,7 @@ extension CordwoodClient {
     ) async throws(CordwoodError) -> [AccessRule] {
         var request = Cordwood_V1_RemoveAccessRulesRequest()
         request.filter = .init(filter)
-        let answer = try await servers.call { server, options in
-            try await server.access.removeAccessRules(request, options: options)
-        }
+        let answer = try await call(request)
         return try answer.rules.map(Self.rule)
     }
 
@@ -81,9 +75,7 @@ extension CordwoodClient {
         request.resourceType = resource.kind.kafkaName
         request.name = resource.name
         request.host = host
-        let answer = try await servers.read { server, options in
-            try await server.access.checkAccess(request, options: options)
-        }
+        let answer = try await read(request)
         return (
             answer.allowed, answer.hasRule ? try Self.rule(answer.rule) : nil,
             try Self.mode(answer.mode), answer.warnings
@@ -96,16 +88,12 @@ extension CordwoodClient {
     public func setAccessMode(_ mode: AccessRules.Mode) async throws(CordwoodError) {
         var request = Cordwood_V1_SetAccessModeRequest()
         request.mode = mode.word
-        _ = try await servers.call { server, options in
-            try await server.access.setAccessMode(request, options: options)
-        }
+        try await call(request)
     }
 
     /// Returns the name and the groups that a server knows this client by.
     package func describeCaller() async throws(CordwoodError) -> Principal {
-        let answer = try await servers.read { server, options in
-            try await server.access.describeCaller(.init(), options: options)
-        }
+        let answer = try await read(Cordwood_V1_DescribeCallerRequest())
         let proof = Principal.Proof.allCases.first { "\($0)" == answer.proof }
         var principal = Principal(name: answer.principal, proof: proof ?? .nothing)
         principal.groups = answer.groups
@@ -114,9 +102,7 @@ extension CordwoodClient {
 
     /// Lists the users with a password, sorted by name, and the mechanisms of each.
     public func listUsers() async throws(CordwoodError) -> [(name: String, mechanisms: [String])] {
-        let answer = try await servers.read { server, options in
-            try await server.access.listUsers(.init(), options: options)
-        }
+        let answer = try await read(Cordwood_V1_ListUsersRequest())
         return answer.users.map { ($0.name, $0.mechanisms) }
     }
 
@@ -129,25 +115,19 @@ extension CordwoodClient {
         var request = Cordwood_V1_SetUserCredentialsRequest()
         request.user = name
         request.credentials = credentials.map(Cordwood_V1_ScramCredential.init)
-        _ = try await servers.call { server, options in
-            try await server.access.setUserCredentials(request, options: options)
-        }
+        try await call(request)
     }
 
     /// Removes a user; throws ``CordwoodError/Code/userNotFound`` if there is none.
     public func removeUser(_ name: String) async throws(CordwoodError) {
         var request = Cordwood_V1_RemoveUserRequest()
         request.user = name
-        _ = try await servers.call { server, options in
-            try await server.access.removeUser(request, options: options)
-        }
+        try await call(request)
     }
 
     /// Lists the quotas of clients, sorted by user, client id and address.
     public func listQuotas() async throws(CordwoodError) -> [ClientQuota] {
-        let answer = try await servers.read { server, options in
-            try await server.access.listQuotas(.init(), options: options)
-        }
+        let answer = try await read(Cordwood_V1_ListQuotasRequest())
         do throws(Fault) {
             return try answer.quotas.map { quota throws(Fault) in try quota.quota() }
         } catch {
@@ -160,9 +140,7 @@ extension CordwoodClient {
     public func setQuotas(_ quotas: [ClientQuota]) async throws(CordwoodError) {
         var request = Cordwood_V1_SetQuotasRequest()
         request.quotas = quotas.map(Cordwood_V1_Quota.init)
-        _ = try await servers.call { server, options in
-            try await server.access.setQuotas(request, options: options)
-        }
+        try await call(request)
     }
 
     private static func rule(

@@ -19,9 +19,7 @@ extension CordwoodClient {
     public func listRefusedKeys() async throws(CordwoodError) -> [(
         fingerprint: [UInt8], note: String
     )] {
-        let answer = try await servers.read { server, options in
-            try await server.access.listRefusedKeys(.init(), options: options)
-        }
+        let answer = try await read(Cordwood_V1_ListRefusedKeysRequest())
         return answer.keys.map { (Array($0.fingerprint), $0.note) }
     }
 
@@ -32,9 +30,7 @@ extension CordwoodClient {
     public func refuseKey(_ fingerprint: [UInt8], note: String) async throws(CordwoodError) {
         var request = Cordwood_V1_RefuseKeyRequest()
         request.key = .init(fingerprint: fingerprint, note: note)
-        _ = try await servers.call { server, options in
-            try await server.access.refuseKey(request, options: options)
-        }
+        try await call(request)
     }
 
     /// Accepts a key again.
@@ -43,9 +39,7 @@ extension CordwoodClient {
     @discardableResult
     public func acceptKey(_ fingerprint: [UInt8]) async throws(CordwoodError) -> Bool {
         let request = Cordwood_V1_AcceptKeyRequest(fingerprint: fingerprint)
-        let answer = try await servers.call { server, options in
-            try await server.access.acceptKey(request, options: options)
-        }
+        let answer = try await call(request)
         return answer.wasRefused
     }
 }

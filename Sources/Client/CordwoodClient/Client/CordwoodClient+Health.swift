@@ -15,9 +15,7 @@ extension CordwoodClient {
     ///
     /// - Throws: ``CordwoodError/Code/unreachable`` if no server answers.
     public func health() async throws(CordwoodError) -> ServerHealth {
-        let answer = try await connection.call { options in
-            try await connection.health.check(.init(), options: options)
-        }
+        let answer = try await connection.call(Grpc_Health_V1_HealthCheckRequest())
         return answer.status == .serving ? .serving : .notServing
     }
 }

@@ -23,34 +23,31 @@ extension CordwoodClient {
         case .replace: request.replace = .init()
         case .abandon: request.abandon = .init()
         }
-        return try await servers.read { server, options in
-            try await server.cluster.previewBucketChange(request, options: options)
-        }.plan
+        return try await read(request).plan
     }
 
     /// Makes a change, and says what it has done.
     package func make(_ change: BucketChange, acceptingLoss: Bool) async throws(CordwoodError)
         -> Cordwood_V1_BucketPlan
     {
-        try await servers.call { server, options in
-            switch change {
-            case .adopt:
-                var request = Cordwood_V1_AdoptBucketRequest()
-                request.acceptLoss = acceptingLoss
-                return try await server.cluster.adoptBucket(request, options: options).plan
-            case .release(let cluster):
-                var request = Cordwood_V1_ReleaseHeirRequest()
-                (request.cluster, request.acceptLoss) = (cluster, acceptingLoss)
-                return try await server.cluster.releaseHeir(request, options: options).plan
-            case .replace:
-                var request = Cordwood_V1_ReplaceBucketRequest()
-                request.acceptLoss = acceptingLoss
-                return try await server.cluster.replaceBucket(request, options: options).plan
-            case .abandon:
-                var request = Cordwood_V1_AbandonBucketRequest()
-                request.acceptLoss = acceptingLoss
-                return try await server.cluster.abandonBucket(request, options: options).plan
-            }
+        switch change {
+        case .adopt:
+            var request = Cordwood_V1_AdoptBucketRequest()
+            request.acceptLoss = acceptingLoss
+            return try await call(request).plan
+        case .release(let cluster):
+            var request = Cordwood_V1_ReleaseHeirRequest()
+            request.cluster = cluster
+            request.acceptLoss = acceptingLoss
+            return try await call(request).plan
+        case .replace:
+            var request = Cordwood_V1_ReplaceBucketRequest()
+            request.acceptLoss = acceptingLoss
+            return try await call(request).plan
+        case .abandon:
+            var request = Cordwood_V1_AbandonBucketRequest()
+            request.acceptLoss = acceptingLoss
+            return try await call(request).plan
         }
     }
 }

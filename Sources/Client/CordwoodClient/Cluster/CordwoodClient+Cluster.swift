@@ -8,9 +8,7 @@ extension CordwoodClient {
     ///
     /// Any server answers, within about a second, even if the others do not.
     public func clusterStatus() async throws(CordwoodError) -> ClusterStatus {
-        let answer = try await servers.read { server, options in
-            try await server.cluster.getClusterStatus(.init(), options: options)
-        }
+        let answer = try await read(Cordwood_V1_GetClusterStatusRequest())
         return ClusterStatus(
             isHealthy: answer.healthy, allowsRestart: answer.restartAllowed,
             problems: answer.problems.map { problem in
@@ -29,9 +27,7 @@ extension CordwoodClient {
 
     /// Lists the servers of the cluster, by number.
     public func listServers() async throws(CordwoodError) -> [ClusterServer] {
-        let answer = try await servers.read { server, options in
-            try await server.cluster.listServers(.init(), options: options)
-        }
+        let answer = try await read(Cordwood_V1_ListServersRequest())
         return answer.servers.map(ClusterServer.init)
     }
 
@@ -39,9 +35,7 @@ extension CordwoodClient {
     ///
     /// Any server answers, within about a second, even if the others do not.
     public func listClients() async throws(CordwoodError) -> ConnectedClients {
-        let answer = try await servers.read { server, options in
-            try await server.cluster.listClients(.init(), options: options)
-        }
+        let answer = try await read(Cordwood_V1_ListClientsRequest())
         return ConnectedClients(answer)
     }
 
@@ -62,9 +56,7 @@ extension CordwoodClient {
         var request = Cordwood_V1_SetServerModeRequest()
         request.server = server
         request.mode = mode.rawValue
-        let answer = try await servers.call { server, options in
-            try await server.cluster.setServerMode(request, options: options)
-        }
+        let answer = try await call(request)
         return Int(answer.server)
     }
 
@@ -81,9 +73,7 @@ extension CordwoodClient {
     ) async throws(CordwoodError) -> (number: Int, key: RemovedKey?) {
         var request = Cordwood_V1_RemoveServerRequest()
         request.server = server
-        let answer = try await servers.call { server, options in
-            try await server.cluster.removeServer(request, options: options)
-        }
+        let answer = try await call(request)
         // A later server may say more than this client knows.
         return (
             Int(answer.server),
@@ -111,9 +101,7 @@ extension CordwoodClient {
         request.topic = topic
         request.partition = try partitionNumber(partition)
         request.servers = places
-        let answer = try await servers.call { server, options in
-            try await server.cluster.movePartition(request, options: options)
-        }
+        let answer = try await call(request)
         return answer.servers.map(Int.init)
     }
 
@@ -135,9 +123,7 @@ extension CordwoodClient {
         var request = Cordwood_V1_RecoverClusterRequest()
         request.lostServers = lost
         request.confirmed = isConfirmed
-        let answer = try await servers.call { server, options in
-            try await server.cluster.recoverCluster(request, options: options)
-        }
+        let answer = try await call(request)
         return ClusterLosses(
             servers: answer.lostServers.map(Int.init),
             controller: answer.controller == 0 ? nil : Int(answer.controller),
@@ -164,9 +150,7 @@ extension CordwoodClient {
     ) async throws(CordwoodError) -> (moves: [ReplicaMove], begunCount: Int) {
         var request = Cordwood_V1_BalanceReplicasRequest()
         request.dryRun = dryRun
-        let answer = try await servers.call { server, options in
-            try await server.cluster.balanceReplicas(request, options: options)
-        }
+        let answer = try await call(request)
         let moves = answer.moves.map { move in
             ReplicaMove(
                 topic: move.topic, partition: Int(move.partition), from: Int(move.from),

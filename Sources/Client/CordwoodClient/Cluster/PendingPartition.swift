@@ -37,7 +37,7 @@ extension CordwoodClient {
         let answer: Cordwood_V1_ListPendingPartitionsResponse? = try await servers.read {
             server, options in
             do {
-                return try await server.cluster.listPendingPartitions(request, options: options)
+                return try await server.send(request, options: options)
             } catch let error as RPCError where error.code == .unimplemented {
                 return nil
             }

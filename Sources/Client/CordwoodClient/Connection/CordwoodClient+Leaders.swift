@@ -59,9 +59,7 @@ extension CordwoodClient {
             request.name = topic
             let other = servers.other(than: server)
             do throws(CordwoodError) {
-                let answer = try await other.call { options in
-                    try await other.topics.describeTopic(request, options: options)
-                }
+                let answer = try await other.call(request)
                 servers.noteLeaders(answer.partitions, of: topic)
             } catch {
                 // The next time another server may answer.

@@ -17,18 +17,11 @@ final class ServerConnection: Sendable {
     let isForwarder: Bool
     let requestTimeout: Duration
     let connectTimeout: Duration
+    // The stubs are for streams and response metadata; other calls use `send`.
     let log: Cordwood_V1_LogService.Client<Transport>
-    let producers: Cordwood_V1_ProducerService.Client<Transport>
-    let topics: Cordwood_V1_TopicService.Client<Transport>
     let groups: Cordwood_V1_GroupService.Client<Transport>
-    let schemas: Cordwood_V1_SchemaService.Client<Transport>
-    let transactions: Cordwood_V1_TransactionService.Client<Transport>
     let members: Cordwood_V1_MemberService.Client<Transport>
-    let cluster: Cordwood_V1_ClusterService.Client<Transport>
-    let telemetry: Cordwood_V1_TelemetryService.Client<Transport>
-    let access: Cordwood_V1_AccessService.Client<Transport>
     let health: Grpc_Health_V1_Health.Client<Transport>
-    let book: Log_V1_Log.Client<Transport>
     private let client: GRPCClient<Transport>
     private let tlsFailure = TLSFailure()
     private let attempts = ConnectAttempts()
@@ -60,17 +53,9 @@ final class ServerConnection: Sendable {
             throw CordwoodError(error, server: address.description)
         }
         log = Cordwood_V1_LogService.Client(wrapping: client)
-        producers = Cordwood_V1_ProducerService.Client(wrapping: client)
-        topics = Cordwood_V1_TopicService.Client(wrapping: client)
         groups = Cordwood_V1_GroupService.Client(wrapping: client)
-        schemas = Cordwood_V1_SchemaService.Client(wrapping: client)
-        transactions = Cordwood_V1_TransactionService.Client(wrapping: client)
         members = Cordwood_V1_MemberService.Client(wrapping: client)
-        cluster = Cordwood_V1_ClusterService.Client(wrapping: client)
-        telemetry = Cordwood_V1_TelemetryService.Client(wrapping: client)
-        access = Cordwood_V1_AccessService.Client(wrapping: client)
         health = Grpc_Health_V1_Health.Client(wrapping: client)
-        book = Log_V1_Log.Client(wrapping: client)
     }
 
     /// Connects at the first call and reconnects after losses, until ``close()`` or cancellation.
@@ -92,12 +77,34 @@ final class ServerConnection: Sendable {
     func probe(within limit: Duration) async -> Bool {
         do {
             // An advertised loopback address may belong to an unrelated server on this machine.
-            return try await book.getServers(.init(), options: Self.options(timeout: limit))
-                .servers.count > 1
+            let options = Self.options(timeout: limit)
+            return try await send(Log_V1_GetServersRequest(), options: options).servers.count > 1
         } catch {
             // A refusal is an answer too.
             return !self.error(error).isLoss
         }
+    }
+
+    /// Sends a request once, and throws the errors of the transport as they are.
+    func send<Request: UnaryRequest>(
+        _ request: Request, metadata: Metadata = [:], options: CallOptions
+    ) async throws -> Request.Response {
+        try await client.call(request, metadata: metadata, options: options)
+    }
+
+    /// Calls the method of a request at this server.
+    @discardableResult
+    func call<Request: UnaryRequest>(
+        _ request: Request
+    ) async throws(CordwoodError) -> Request.Response {
+        try await call { options in try await send(request, options: options) }
+    }
+
+    /// Calls a method that changes nothing at this server, and repeats the call after a loss.
+    func read<Request: UnaryRequest>(
+        _ request: Request
+    ) async throws(CordwoodError) -> Request.Response {
+        try await read { options in try await send(request, options: options) }
     }
 
     /// Makes a unary call within the request timeout.

@@ -159,9 +159,7 @@ final class ServerPool: Sendable {
     private func learnServers() async {
         let server = state.withLock { $0.answering }
         do throws(CordwoodError) {
-            let answer = try await server.call { options in
-                try await server.book.getServers(.init(), options: options)
-            }
+            let answer = try await server.call(Log_V1_GetServersRequest())
             // A server without a cluster names itself, perhaps by an address that does not lead
             // there from here.
             guard answer.servers.count > 1 else { return }

@@ -81,7 +81,7 @@ extension CordwoodClient {
                 position.message(topic: topic, partition: try partitionNumber(partition)))
         }
         let answer = try await servers.read(at: group.server) { options in
-            try await group.server.log.listOffsets(request, options: options)
+            try await group.server.send(request, options: options)
         }
         guard answer.results.map({ Int($0.partition.partition) }) == group.partitions else {
             throw CordwoodError(

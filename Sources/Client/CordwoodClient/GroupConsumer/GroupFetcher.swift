@@ -115,7 +115,8 @@ struct GroupFetcher: Sendable {
             guard !servers.isSingle else { continue }
             do throws(CordwoodError) {
                 _ = try await server.callOnce { options in
-                    try await server.book.getServers(.init(), options: router.shortened(options))
+                    try await server.send(
+                        Log_V1_GetServersRequest(), options: router.shortened(options))
                 }
             } catch {
                 if error.isLoss { throw error }

@@ -63,9 +63,7 @@ struct MemberOffsets: Sendable {
         request.group = group
         request.topicID = topicID
         request.partitions = partitions.map { Int32(clamping: $0) }
-        return try await client.servers.read { server, options in
-            try await server.groups.fetchOffsets(request, options: options)
-        }
+        return try await client.read(request)
     }
 
     private func send(_ commit: GroupMembership.Commit) async throws(CordwoodError) {
@@ -84,9 +82,7 @@ struct MemberOffsets: Sendable {
         var outage = Outage()
         while state.read({ $0.session }) == commit.session {
             do throws(CordwoodError) {
-                let response = try await client.servers.call { server, options in
-                    try await server.groups.commitOffsets(request, options: options)
-                }
+                let response = try await client.call(request)
                 return state.update {
                     $0.didCommit(commit, exceptTopicIDs: Set(response.unknownTopicIds))
                 }

@@ -88,7 +88,7 @@ struct PartitionRouter: Sendable {
         var request = Cordwood_V1_DescribeTopicRequest()
         request.name = topic
         let description = try await client.servers.read { server, options in
-            try await server.topics.describeTopic(request, options: shortened(options))
+            try await server.send(request, options: shortened(options))
         }
         // The coordinator revokes the partitions of a topic that was recreated.
         guard description.topic.id == topicID else { return }
@@ -202,7 +202,7 @@ struct PartitionRouter: Sendable {
             $0.value.message(topic: $0.key.topic, partition: Int32($0.key.partition))
         }
         let response = try await client.servers.read(at: server) { options in
-            try await server.log.listOffsets(request, options: shortened(options))
+            try await server.send(request, options: shortened(options))
         }
         client.servers.noteAnswer(of: server)
         return Dictionary(

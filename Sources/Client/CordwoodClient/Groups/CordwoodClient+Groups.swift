@@ -47,9 +47,7 @@ extension CordwoodClient {
         var pages: [Cordwood_V1_ListGroupsResponse] = []
         repeat {
             let page = request
-            let answer = try await servers.read { server, options in
-                try await server.groups.listGroups(page, options: options)
-            }
+            let answer = try await read(page)
             pages.append(answer)
             // Page tokens must increase, or a faulty server could keep this loop running for ever.
             // Two spellings of one name are equal as strings, and are ordered by their bytes.
@@ -71,9 +69,7 @@ extension CordwoodClient {
     public func describeGroup(_ name: String) async throws(CordwoodError) -> GroupDescription {
         var request = Cordwood_V1_DescribeGroupRequest()
         request.group = name
-        let answer = try await servers.read { server, options in
-            try await server.groups.describeGroup(request, options: options)
-        }
+        let answer = try await read(request)
         return GroupDescription(answer)
     }
 
@@ -101,9 +97,7 @@ extension CordwoodClient {
         guard topics.isEmpty || !request.topics.isEmpty else { return [] }
         request.to = target.message
         request.dryRun = dryRun
-        let answer = try await servers.call { server, options in
-            try await server.groups.resetOffsets(request, options: options)
-        }
+        let answer = try await call(request)
         return answer.resets.map(OffsetReset.init)
     }
 
@@ -123,9 +117,7 @@ extension CordwoodClient {
         request.group = group
         request.topics = try messages(of: topics)
         guard !request.topics.isEmpty else { return [] }
-        let answer = try await servers.call { server, options in
-            try await server.groups.deleteOffsets(request, options: options)
-        }
+        let answer = try await call(request)
         return answer.deleted.map(GroupPartition.init)
     }
 
@@ -135,18 +127,14 @@ extension CordwoodClient {
     public func deleteGroup(_ name: String) async throws(CordwoodError) {
         var request = Cordwood_V1_DeleteGroupRequest()
         request.group = name
-        _ = try await servers.call { server, options in
-            try await server.groups.deleteGroup(request, options: options)
-        }
+        try await call(request)
     }
 
     /// Returns the settings of a group, including defaults, by name; the group need not exist.
     public func groupSettings(_ name: String) async throws(CordwoodError) -> [Topic.Setting] {
         var request = Cordwood_V1_GetGroupSettingsRequest()
         request.group = name
-        let answer = try await servers.read { server, options in
-            try await server.groups.getGroupSettings(request, options: options)
-        }
+        let answer = try await read(request)
         return answer.settings.map { .init(name: $0.name, value: $0.value, isSet: $0.isSet) }
     }
 
@@ -166,9 +154,7 @@ extension CordwoodClient {
         request.group = name
         request.set = set
         request.reset = reset
-        let answer = try await servers.call { server, options in
-            try await server.groups.configureGroup(request, options: options)
-        }
+        let answer = try await call(request)
         return answer.settings.map { .init(name: $0.name, value: $0.value, isSet: $0.isSet) }
     }
 

@@ -14,9 +14,7 @@ extension CordwoodClient {
     ) async throws(CordwoodError) -> ClusterMembers {
         var request = Cordwood_V1_ListMembersRequest()
         request.statuses = statuses.map(\.rawValue)
-        let answer = try await connection.read { options in
-            try await connection.members.listMembers(request, options: options)
-        }
+        let answer = try await connection.read(request)
         return ClusterMembers(
             members: answer.members.map(ClusterMember.init),
             gossip: ClusterMembers.Gossip(answer.gossip))
@@ -82,9 +80,7 @@ extension CordwoodClient {
         var request = Cordwood_V1_JoinMembersRequest()
         request.addresses = addresses
         request.replayEvents = replayEvents
-        let answer = try await connection.call { options in
-            try await connection.members.joinMembers(request, options: options)
-        }
+        let answer = try await connection.call(request)
         return JoinOutcome(
             joined: Int(answer.joined),
             failures: answer.failures.map { .init(address: $0.address, reason: $0.reason) })
@@ -94,9 +90,7 @@ extension CordwoodClient {
     ///
     /// The server continues to serve records, and rejoins after a restart.
     public func leaveMembers() async throws(CordwoodError) {
-        _ = try await connection.call { options in
-            try await connection.members.leaveMembers(.init(), options: options)
-        }
+        try await connection.call(Cordwood_V1_LeaveMembersRequest())
     }
 
     /// Marks a failed member as left; with `prune`, removes it from the list of members.
@@ -110,9 +104,7 @@ extension CordwoodClient {
         var request = Cordwood_V1_ForceLeaveRequest()
         request.name = member
         request.prune = prune
-        _ = try await connection.call { options in
-            try await connection.members.forceLeave(request, options: options)
-        }
+        try await connection.call(request)
     }
 
     /// Sends a user event to all members.
@@ -128,9 +120,7 @@ extension CordwoodClient {
         request.name = event
         request.payloadBytes = payload
         request.coalesce = coalesce
-        _ = try await connection.call { options in
-            try await connection.members.sendEvent(request, options: options)
-        }
+        try await connection.call(request)
     }
 
     /// Sends a query to the members, and reports their responses until it times out.
@@ -196,9 +186,7 @@ extension CordwoodClient {
             case .use: .use
             case .remove: .remove
             }
-        let answer = try await connection.call { options in
-            try await connection.members.changeKey(request, options: options)
-        }
+        let answer = try await connection.call(request)
         return KeyOutcome(
             askedCount: Int(answer.asked), answeredCount: Int(answer.answered), keys: [],
             failures: answer.failures.map { .init(member: $0.member, reason: $0.reason) })
@@ -208,9 +196,7 @@ extension CordwoodClient {
     ///
     /// - Throws: ``CordwoodError/Code/gossipNotEncrypted``.
     public func listKeys() async throws(CordwoodError) -> KeyOutcome {
-        let answer = try await connection.read { options in
-            try await connection.members.listKeys(.init(), options: options)
-        }
+        let answer = try await connection.read(Cordwood_V1_ListKeysRequest())
         return KeyOutcome(
             askedCount: Int(answer.asked), answeredCount: Int(answer.answered),
             keys: answer.keys.map {
@@ -233,9 +219,7 @@ extension CordwoodClient {
         var request = Cordwood_V1_GetRoundTripRequest()
         request.from = from
         request.to = to ?? ""
-        let answer = try await connection.read { options in
-            try await connection.members.getRoundTrip(request, options: options)
-        }
+        let answer = try await connection.read(request)
         return (answer.from, answer.to, .nanoseconds(answer.roundTripNs))
     }
 }

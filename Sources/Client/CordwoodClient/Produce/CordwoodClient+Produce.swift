@@ -44,7 +44,7 @@ extension CordwoodClient {
             }
         do {
             let answer = try await servers.call(for: (topic, target)) { server, options in
-                try await server.log.produce(request, metadata: metadata, options: options)
+                try await server.send(request, metadata: metadata, options: options)
             }
             return RecordMetadata(
                 topic: topic, partition: target, offset: Offset(answer.baseOffset))

@@ -118,8 +118,6 @@ extension CordwoodClient {
         for description: TopicDescription
     ) async throws(CordwoodError) -> Int64? {
         guard description.partitions.contains(where: { $0.replicas.count > 1 }) else { return nil }
-        return try await servers.read { server, options in
-            try await server.producers.allocateProducerId(.init(), options: options)
-        }.producerID
+        return try await read(Cordwood_V1_AllocateProducerIdRequest()).producerID
     }
 }

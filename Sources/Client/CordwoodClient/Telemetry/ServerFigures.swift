@@ -139,9 +139,7 @@ extension CordwoodClient {
     ///
     /// Any server answers, within about a second. Servers that do not respond are missing.
     public func serverFigures() async throws(CordwoodError) -> [ServerFigures] {
-        let answer = try await servers.read { server, options in
-            try await server.telemetry.getFigures(.init(), options: options)
-        }
+        let answer = try await read(Cordwood_V1_GetFiguresRequest())
         return answer.servers.map(ServerFigures.init)
     }
 }

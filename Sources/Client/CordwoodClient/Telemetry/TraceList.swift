@@ -19,9 +19,7 @@ extension CordwoodClient {
     {
         var request = Cordwood_V1_ListTracesRequest()
         (request.user, request.limit) = (user ?? "", Int32(clamping: limit))
-        let response = try await servers.read { [request] server, options in
-            try await server.telemetry.listTraces(request, options: options)
-        }
+        let response = try await read(request)
         return TraceList(
             requests: response.spans.map { ($0.traceID, TraceSpan($0)) },
             userAttributes: response.userAttributes,

@@ -69,9 +69,7 @@ extension CordwoodClient {
     public func spans(ofTrace id: String) async throws(CordwoodError) -> [TraceSpan] {
         var request = Cordwood_V1_GetTraceRequest()
         request.traceID = id
-        let answer = try await servers.read { [request] server, options in
-            try await server.telemetry.getTrace(request, options: options)
-        }
+        let answer = try await read(request)
         return answer.spans.map(TraceSpan.init)
     }
 }

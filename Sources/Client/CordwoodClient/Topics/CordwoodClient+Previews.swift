@@ -16,12 +16,12 @@ extension CordwoodClient {
                 guard let topic else {
                     var request = Cordwood_V1_PreviewTopicDefaultsRequest()
                     (request.set, request.reset) = (set, reset)
-                    return try await server.topics.previewTopicDefaults(request, options: options)
+                    return try await server.send(request, options: options)
                         .removals
                 }
                 var request = Cordwood_V1_PreviewTopicSettingsRequest()
                 (request.name, request.set, request.reset) = (topic, set, reset)
-                let answer = try await server.topics.previewTopicSettings(request, options: options)
+                let answer = try await server.send(request, options: options)
                 return answer.hasRemoval ? [answer.removal] : []
             } catch let error as RPCError where error.code == .unimplemented {
                 return nil

@@ -45,17 +45,13 @@ extension CordwoodClient {
     private func create(_ request: Cordwood_V1_CreateTopicRequest) async throws(CordwoodError)
         -> Topic
     {
-        let answer = try await servers.call { server, options in
-            try await server.topics.createTopic(request, options: options)
-        }
+        let answer = try await call(request)
         return Topic(answer.topic)
     }
 
     /// Lists all topics, by name.
     public func listTopics() async throws(CordwoodError) -> [Topic] {
-        let answer = try await servers.read { server, options in
-            try await server.topics.listTopics(.init(), options: options)
-        }
+        let answer = try await read(Cordwood_V1_ListTopicsRequest())
         return answer.topics.map(Topic.init)
     }
 
@@ -65,9 +61,7 @@ extension CordwoodClient {
     public func describeTopic(_ name: String) async throws(CordwoodError) -> TopicDescription {
         var request = Cordwood_V1_DescribeTopicRequest()
         request.name = name
-        let answer = try await servers.read { server, options in
-            try await server.topics.describeTopic(request, options: options)
-        }
+        let answer = try await read(request)
         servers.noteLeaders(answer.partitions, of: name)
         return TopicDescription(
             topic: Topic(answer.topic),
@@ -94,9 +88,7 @@ extension CordwoodClient {
         request.name = name
         request.set = set
         request.reset = reset
-        let answer = try await servers.call { server, options in
-            try await server.topics.configureTopic(request, options: options)
-        }
+        let answer = try await call(request)
         return Topic(answer.topic)
     }
 
@@ -108,9 +100,7 @@ extension CordwoodClient {
         }
         var request = Cordwood_V1_ConfigureTopicRequest()
         (request.name, request.partitionCount) = (name, count)
-        let answer = try await servers.call { server, options in
-            try await server.topics.configureTopic(request, options: options)
-        }
+        let answer = try await call(request)
         guard answer.topic.partitionCount >= count else {
             throw CordwoodError(
                 .unexpectedAnswer, "the server is too old to add partitions over gRPC")
@@ -120,9 +110,7 @@ extension CordwoodClient {
 
     /// Returns the defaults of topic settings.
     public func topicDefaults() async throws(CordwoodError) -> DefaultTopicSettings {
-        let answer = try await servers.read { server, options in
-            try await server.topics.getTopicDefaults(.init(), options: options)
-        }
+        let answer = try await read(Cordwood_V1_GetTopicDefaultsRequest())
         return DefaultTopicSettings(answer.defaults)
     }
 
@@ -143,9 +131,7 @@ extension CordwoodClient {
         var request = Cordwood_V1_ConfigureTopicDefaultsRequest()
         request.set = set
         request.reset = reset
-        let answer = try await servers.call { server, options in
-            try await server.topics.configureTopicDefaults(request, options: options)
-        }
+        let answer = try await call(request)
         return DefaultTopicSettings(answer.defaults, kept: answer.kept)
     }
 
@@ -155,9 +141,7 @@ extension CordwoodClient {
     public func deleteTopic(_ name: String) async throws(CordwoodError) {
         var request = Cordwood_V1_DeleteTopicRequest()
         request.name = name
-        _ = try await servers.call { server, options in
-            try await server.topics.deleteTopic(request, options: options)
-        }
+        try await call(request)
         partitionCounts.withLock { _ = $0.removeValue(forKey: name) }
     }
 
@@ -179,7 +163,7 @@ extension CordwoodClient {
         request.partition = try partitionNumber(partition)
         request.beforeOffset = offset?.rawValue ?? -1
         let answer = try await servers.call(for: (topic, partition)) { server, options in
-            try await server.topics.deleteRecords(request, options: options)
+            try await server.send(request, options: options)
         }
         return Offset(answer.logStartOffset)
     }

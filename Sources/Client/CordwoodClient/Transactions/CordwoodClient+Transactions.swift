@@ -9,9 +9,7 @@ extension CordwoodClient {
     public func listTransactions(all: Bool = false) async throws(CordwoodError) -> TransactionList {
         var request = Cordwood_V1_ListTransactionsRequest()
         request.all = all
-        let answer = try await servers.read { server, options in
-            try await server.transactions.listTransactions(request, options: options)
-        }
+        let answer = try await read(request)
         return TransactionList(
             transactions: answer.transactions.map { TransactionStatus($0) },
             hasMore: answer.hasMore_p)
@@ -23,9 +21,7 @@ extension CordwoodClient {
     public func describeTransaction(_ id: String) async throws(CordwoodError) -> TransactionStatus {
         var request = Cordwood_V1_DescribeTransactionRequest()
         request.id = id
-        let answer = try await servers.read { server, options in
-            try await server.transactions.describeTransaction(request, options: options)
-        }
+        let answer = try await read(request)
         return TransactionStatus(answer.transaction, coordinator: answer.coordinator.nodeID)
     }
 
@@ -39,8 +35,6 @@ extension CordwoodClient {
     public func abortTransaction(_ id: String) async throws(CordwoodError) {
         var request = Cordwood_V1_AbortTransactionRequest()
         request.id = id
-        _ = try await servers.call { server, options in
-            try await server.transactions.abortTransaction(request, options: options)
-        }
+        try await call(request)
     }
 }
