@@ -5,51 +5,31 @@ import base64
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
 
 import pytest
 
+from clients import ROOT
 from cluster import SECONDS, cluster  # noqa: F401
 from server import eventually
 
-METHODS = {
-    "log.v1.Log": {"Produce", "Consume", "ConsumeStream", "ProduceStream", "GetServers"},
-    "cordwood.v1.LogService": {"Produce", "ProduceStream", "Consume", "ListOffsets"},
-    "cordwood.v1.TopicService": {
-        "CreateTopic", "ListTopics", "DescribeTopic", "ConfigureTopic", "DeleteTopic",
-        "DeleteRecords", "GetTopicDefaults", "ConfigureTopicDefaults", "PreviewTopicSettings",
-        "PreviewTopicDefaults"},
-    "cordwood.v1.GroupService": {
-        "ListGroups", "DescribeGroup", "ResetOffsets", "DeleteOffsets", "DeleteGroup",
-        "GetGroupSettings", "ConfigureGroup", "Heartbeat", "CommitOffsets", "FetchOffsets"},
-    "cordwood.v1.ClusterService": {
-        "GetClusterStatus", "ListServers", "SetServerMode", "RemoveServer", "MovePartition",
-        "RecoverCluster", "BalanceReplicas", "ListClients", "ListPendingPartitions",
-        "ListRestorePoints", "RestoreCluster", "AdoptBucket", "ReleaseHeir",
-        "AbortRestore", "VerifyObjects",
-        "PreviewBucketChange", "ReplaceBucket", "AbandonBucket",
-        "AddMirror", "ListMirrors", "PauseMirror", "ResumeMirror", "RemoveMirror", "SyncMirror",
-        "PromoteTopics", "ListMirrorRules"},
-    "cordwood.v1.TelemetryService": {"GetFigures", "DescribeStorage", "GetTrace", "ListTraces", "SetLogLevel"},
-    "cordwood.v1.MemberService": {
-        "ListMembers", "WatchMembers", "JoinMembers", "LeaveMembers", "ForceLeave", "SendEvent",
-        "QueryMembers", "CheckReachability", "ChangeKey", "ListKeys", "GetRoundTrip"},
-    "cordwood.v1.AccessService": {
-        "ListAccessRules", "AddAccessRules", "RemoveAccessRules", "CheckAccess", "SetAccessMode",
-        "DescribeCaller", "ListUsers", "SetUserCredentials", "RemoveUser", "ListQuotas", "SetQuotas",
-        "ListRefusedKeys", "RefuseKey", "AcceptKey"},
-    "cordwood.v1.ProducerService": {"AllocateProducerId"},
-    "cordwood.v1.SchemaService": {
-        "ListSubjects", "DescribeSubject", "GetSchema", "RegisterSchema", "CheckSchema",
-        "DeleteSchema", "ConfigureSubject"},
-    "cordwood.v1.TransactionService": {
-        "ListTransactions", "DescribeTransaction", "AbortTransaction"},
-    "grpc.health.v1.Health": {"Check", "Watch"},
-    "grpc.reflection.v1.ServerReflection": {"ServerReflectionInfo"},
-    "grpc.reflection.v1alpha.ServerReflection": {"ServerReflectionInfo"},
-}
+
+def declared_methods():
+    """The names of the methods in proto/, by service."""
+    methods = {}
+    for path in sorted((ROOT / "proto").rglob("*.proto")):
+        text = path.read_text()
+        package = re.search(r"^package (\S+);", text, re.MULTILINE)[1]
+        for service, body in re.findall(r"^service (\w+) \{$(.*?)^\}", text, re.MULTILINE | re.DOTALL):
+            methods[f"{package}.{service}"] = set(re.findall(r"^ +rpc (\w+)", body, re.MULTILINE))
+    assert methods, "proto/ declares no service"
+    return methods
+
+
+METHODS = declared_methods()
 
 
 @pytest.fixture
