@@ -4,6 +4,7 @@
 import base64
 import http.client
 import json
+import re
 import socket
 import ssl
 import subprocess
@@ -12,7 +13,7 @@ import time
 import pytest
 
 from certificates import Authority
-from clients import Client
+from clients import ROOT, Client
 from server import Server, environment, eventually
 
 ANY = {"listen.admin.address": "127.0.0.1:0"}
@@ -118,6 +119,17 @@ def test_the_topic_list_has_statistics_on_request(server):
     assert listed("?statistics=true")["statistics"] == {
         "records": 3, "size_bytes": size, "replicas": 1, "under_replicated_partitions": 0,
         "unreachable_partitions": 0}
+
+
+def test_the_console_describes_the_topic_settings_as_the_reference_does(server):
+    path = "/console/topic-settings.js"
+    status, headers, module = call(server, path)
+    assert (status, headers["Content-Type"]) == (200, "text/javascript; charset=utf-8")
+    served = json.loads(module.removeprefix(b"export const DESCRIPTIONS = ").removesuffix(b";\n"))
+    section = (ROOT / "docs/reference/settings.md").read_text().partition("## Settings of a topic")[2]
+    rows = re.findall(r"^\| `([^`]+)` \|[^|]+\|[^|]+\| (.+) \|$", section, re.MULTILINE)
+    assert "retention.ms" in served and served == dict(rows)
+    assert call(server, path, headers={"If-None-Match": headers["ETag"]})[0] == 304
 
 
 def test_errors_say_what_helps(server):

@@ -67,7 +67,7 @@ enum AdminRouter {
     private static func addConsole(to router: Router<AdminContext>) {
         // Browsers ask for it when they show pages without an icon, such as the metrics.
         router.get("/favicon.ico") { _, _ in Response(status: .noContent) }
-        for file in ConsoleFiles.all {
+        for file in ConsoleFiles.all + [.topicSettings] {
             router.get(RouterPath(file.path)) { request, _ in
                 let headers: HTTPFields = [
                     .contentType: file.contentType, .eTag: file.etag, .cacheControl: "no-cache",
@@ -75,7 +75,7 @@ enum AdminRouter {
                 guard request.headers[.ifNoneMatch] != file.etag else {
                     return Response(status: .notModified, headers: headers)
                 }
-                let body = file.content.withUTF8Buffer { ByteBuffer(bytes: $0) }
+                let body = ByteBuffer(string: file.content)
                 return Response(
                     status: .ok, headers: headers, body: ResponseBody(byteBuffer: body))
             }

@@ -5,7 +5,7 @@ import { ask, follow } from "./api.js";
 import { DataTable } from "./data-table.js";
 import { confirmAction, dialog, field, h, Part } from "./dom.js";
 import { bytes, count, number, plain, setting } from "./format.js";
-// @ts-expect-error: scripts/generate-console generates this module.
+// @ts-expect-error: the server makes this module from its definitions of the topic settings.
 import { DESCRIPTIONS as TOPIC_DESCRIPTIONS } from "./topic-settings.js";
 
 /** @typedef {{name: string, value: string, is_set: boolean}} Setting */

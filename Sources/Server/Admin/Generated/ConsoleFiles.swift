@@ -7,7 +7,7 @@ struct ConsoleFile: Sendable {
     let path: String
     let contentType: String
     let etag: String
-    let content: StaticString
+    let content: String
 }
 
 enum ConsoleFiles {
@@ -5374,7 +5374,7 @@ export async function identify() {
 """#),
         ConsoleFile(
             path: "/console/settings.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""bc22ca4616118d49""#,
+            etag: #""bc088e04b2b484c5""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Shows and changes the settings of a topic or a group.
@@ -5383,7 +5383,7 @@ import { ask, follow } from "./api.js";
 import { DataTable } from "./data-table.js";
 import { confirmAction, dialog, field, h, Part } from "./dom.js";
 import { bytes, count, number, plain, setting } from "./format.js";
-// @ts-expect-error: scripts/generate-console generates this module.
+// @ts-expect-error: the server makes this module from its definitions of the topic settings.
 import { DESCRIPTIONS as TOPIC_DESCRIPTIONS } from "./topic-settings.js";
 
 /** @typedef {{name: string, value: string, is_set: boolean}} Setting */
@@ -6144,58 +6144,6 @@ export function users(signal) {
     return all.length ? `${number(all.length, "user")} with password authentication.` : "No users.";
   });
 }
-
-"""#),
-        ConsoleFile(
-            path: "/console/topic-settings.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""bc16b9c09d203879""#,
-            content: #"""
-export const DESCRIPTIONS = {
-"cleanup.policy": "Cleanup policy. delete: remove records by retention.ms and retention.bytes. compact: keep the latest record of each key; every record must have a key. Non-default values require feature level 5.",
-"compression.type": "Compression codec of stored batches. The value producer keeps the producer's codec; any other makes the server recompress batches, which costs CPU time.",
-"confluent.key.schema.validation": "Whether a batch is rejected if a key is neither null nor names a registered schema. Non-default values require feature level 10.",
-"confluent.key.subject.name.strategy": "The subjects that validation accepts for a key: TOPIC-key, any that begins with TOPIC-, or any at all. Non-default values require feature level 10.",
-"confluent.value.schema.validation": "Whether a batch is rejected if a value is neither null nor names a registered schema. Non-default values require feature level 10.",
-"confluent.value.subject.name.strategy": "The subjects that validation accepts for a value: TOPIC-value, any that begins with TOPIC-, or any at all. Non-default values require feature level 10.",
-"delete.retention.ms": "How long a tombstone is retained after all replicas have been compacted past it. Non-default values require feature level 5.",
-"durability": "When a record is acknowledged. fsync: after it is synced to disk, so it survives a power loss. interval: immediately; it is synced within the interval. os: immediately; the operating system decides when to write it.",
-"errors.deadletterqueue.group.enable": "Whether share groups may write their dead letters to the topic. Non-default values require feature level 12.",
-"flush.messages": "Maximum number of records between syncs of a partition. Any non-default value sets the topic's durability to fsync. Non-default values require feature level 5.",
-"flush.ms": "Maximum time before a record is synced. It overrides a durability setting that would sync later; 0 means fsync. Non-default values require feature level 5.",
-"local.retention.bytes": "Maximum size of a tiered partition on each disk before its oldest uploaded segments are evicted; -1 for no limit, -2 for retention.bytes. Non-default values require feature level 5.",
-"local.retention.ms": "Age at which uploaded segments of a tiered topic are evicted from disk; -1 for no limit, -2 for retention.ms. Non-default values require feature level 5.",
-"max.compaction.lag.ms": "Age at which a segment is closed and compacted, regardless of the dirty ratio. Non-default values require feature level 5.",
-"max.message.bytes": "Maximum size of a record or record batch.",
-"message.timestamp.after.max.ms": "With CreateTime, a batch is rejected if a timestamp is ahead of the leader's clock by more than this. Non-default values require feature level 9.",
-"message.timestamp.before.max.ms": "With CreateTime, a batch is rejected if a timestamp is behind the leader's clock by more than this. Non-default values require feature level 9.",
-"message.timestamp.type": "The source of record timestamps: the producer with CreateTime, the server with LogAppendTime.",
-"min.cleanable.dirty.ratio": "Minimum uncompacted fraction of a partition's closed segments that triggers compaction. Non-default values require feature level 5.",
-"min.compaction.lag.ms": "Minimum age of a record before it can be compacted. Non-default values require feature level 5.",
-"min.insync.replicas": "Minimum number of replicas that must store a record before it is acknowledged. A majority is always required, and is the value reported to Kafka clients. A larger value is rejected.",
-"remote.log.copy.disable": "Whether uploads are stopped. The records in the bucket stay readable. Non-default values require feature level 5.",
-"remote.log.delete.on.disable": "Whether remote.storage.enable may be turned off, which deletes the evicted records. The records on the disks stay. Non-default values require feature level 5.",
-"remote.log.download.on.disable": "Whether remote.storage.enable may be turned off, which downloads the evicted records to every replica and then releases the topic's objects. Non-default values require feature level 15.",
-"remote.storage.enable": "Whether the topic's records are uploaded to remote.bucket, for restore points and, unless the topic is compacted, as a second tier. Non-default values require feature level 13.",
-"replicas": "Replication factor. With auto it is 3 in a cluster of three or more servers, otherwise 1.",
-"retention.bytes": "Maximum size of a partition before its oldest segments are deleted; -1 for no limit.",
-"retention.ms": "Retention time. Older records are deleted in whole segments; -1 for no limit.",
-"segment.bytes": "Size at which a new segment is rolled. Retention deletes whole segments.",
-"segment.ms": "Age at which a new segment is rolled, even if the active segment is not full. Below feature level 5: duration or milliseconds, 1s or more.",
-"compression.gzip.level": "No effect. The server compresses batches at the default level. Non-default values require feature level 5.",
-"compression.lz4.level": "No effect. The server compresses batches at the default level. Non-default values require feature level 5.",
-"compression.zstd.level": "No effect. The server compresses batches at the default level. Non-default values require feature level 5.",
-"file.delete.delay.ms": "No effect. Readers keep a deleted segment as long as they need it. Non-default values require feature level 5.",
-"follower.replication.throttled.replicas": "No effect. The server's leader.replication.throttled.rate applies to all topics. Non-default values require feature level 5.",
-"index.interval.bytes": "No effect. The server chooses the density and the size of its indexes. Non-default values require feature level 5.",
-"leader.replication.throttled.replicas": "No effect. The server's leader.replication.throttled.rate applies to all topics. Non-default values require feature level 5.",
-"message.downconversion.enable": "No effect. Batches are stored and sent in the format of Kafka 0.11 and later. Non-default values require feature level 5.",
-"message.format.version": "No effect. Batches are stored and sent in the format of Kafka 0.11 and later. Non-default values require feature level 5.",
-"preallocate": "No effect. The server decides when to allocate space. Non-default values require feature level 5.",
-"segment.index.bytes": "No effect. The server chooses the density and the size of its indexes. Non-default values require feature level 5.",
-"segment.jitter.ms": "No effect. Segments are rolled at segment.ms, without jitter. Non-default values require feature level 5.",
-"message.timestamp.difference.max.ms": "Fixed: message.timestamp.before.max.ms and .after.max.ms replace it.",
-"unclean.leader.election.enable": "Fixed: a majority of the replicas has every acknowledged record."
-};
 
 """#),
     ]

@@ -139,21 +139,8 @@ public enum SettingsReference {
                     definition.defaultValue == "\(Int64.max)"
                     ? definition.defaultValue : definition.readableValue(in: TopicSettings())
                 return "| `\(definition.name)` | \(definition.range) | "
-                    + "\(value.isEmpty ? "empty" : "`\(value)`") | \(definition.description)"
-                    + "\(levelNote(of: definition)) |"
+                    + "\(value.isEmpty ? "empty" : "`\(value)`") | \(definition.documentation) |"
             }
-    }
-
-    private static func levelNote(of definition: TopicSettingDefinition) -> String {
-        let level = definition.featureLevel
-        guard level > 0 else { return "" }
-        guard let earlier = definition.earlierRange else {
-            return " Requires feature level \(level)."
-        }
-        return definition.role == .compatibility
-            || definition.hasLeveledDefault
-            ? " Non-default values require feature level \(level)."
-            : " Below feature level \(level): \(earlier)."
     }
 
     /// The parts of a key by nesting level; a topic's settings keep Kafka's names with their dots.
