@@ -11,8 +11,8 @@ def read(path: pathlib.Path) -> set[str]:
 def add(path: pathlib.Path, release: str, promises: set[str]) -> None:
     """Adds the promises of the newest release to a list.
 
-    A line `SUBJECT  is required` records a duty of the user. It is dropped once a release has lifted
-    the duty, so that the check reports its return.
+    A line `SUBJECT  is required` records a duty of the user. It is dropped once a release has
+    lifted the duty, so that the check reports its return.
     """
     earlier = read(path) if path.exists() else set()
     kept = {line for line in earlier if not line.endswith("  is required")}
