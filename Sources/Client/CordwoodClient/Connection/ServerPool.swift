@@ -30,7 +30,7 @@ final class ServerPool: Sendable {
     private struct State {
         /// The configured servers, then the others in the order in which they were learned.
         var servers: [ServerConnection]
-        /// The place of the server for calls that any server takes.
+        /// The index of the server for calls that any server takes.
         var current = 0
         /// The known leaders by topic and partition.
         var leaders: [String: [Int: ServerConnection]] = [:]
@@ -60,8 +60,8 @@ final class ServerPool: Sendable {
 
         /// The next server in the list.
         func server(after server: ServerConnection) -> ServerConnection {
-            let place = servers.firstIndex { $0 === server } ?? current
-            return servers[(place + 1) % servers.count]
+            let index = servers.firstIndex { $0 === server } ?? current
+            return servers[(index + 1) % servers.count]
         }
     }
 
@@ -296,11 +296,11 @@ final class ServerPool: Sendable {
     /// all be silent.
     private func returnToConfigured() async -> Bool {
         let count = configuration.servers.count
-        let entry = state.withLock { state -> (place: Int, server: ServerConnection)? in
+        let entry = state.withLock { state -> (index: Int, server: ServerConnection)? in
             guard state.current >= count, !state[state.servers[state.current]].hasAnswered,
-                let place = state.servers[..<count].lastIndex(where: { state[$0].hasAnswered })
+                let index = state.servers[..<count].lastIndex(where: { state[$0].hasAnswered })
             else { return nil }
-            return (place, state.servers[place])
+            return (index, state.servers[index])
         }
         guard let entry else { return false }
         // The transport may still take the lost connection for an open one.
@@ -310,7 +310,7 @@ final class ServerPool: Sendable {
         guard await entry.server.probe(within: limit), !Task.isCancelled else { return false }
         state.withLock { state in
             state[entry.server].noteAnswer()
-            state.current = entry.place
+            state.current = entry.index
         }
         return true
     }
@@ -331,14 +331,14 @@ final class ServerPool: Sendable {
     func byLeader(_ partitions: [Int], of topic: String) -> [Group] {
         let leaders = routes(of: partitions, in: topic)
         return state.withLock { state in
-            var places: [ObjectIdentifier?: Int] = [:]
+            var indexes: [ObjectIdentifier?: Int] = [:]
             var groups: [Group] = []
             for partition in partitions {
                 let leader = leaders[partition]
-                if let place = places[leader.map(ObjectIdentifier.init)] {
-                    groups[place].partitions.append(partition)
+                if let index = indexes[leader.map(ObjectIdentifier.init)] {
+                    groups[index].partitions.append(partition)
                 } else {
-                    places[leader.map(ObjectIdentifier.init)] = groups.count
+                    indexes[leader.map(ObjectIdentifier.init)] = groups.count
                     groups.append(
                         (leader ?? state.answering, leader != nil, [partition]))
                 }

@@ -47,7 +47,7 @@ struct Accumulator {
         var ready: Deque<SealedBatch> = []
         var inFlight: Deque<SealedBatch> = []
 
-        /// Puts a batch back in its place.
+        /// Puts a batch back at its position in the queue.
         mutating func requeue(_ batch: SealedBatch) {
             ready.insert(batch, at: ready.firstIndex { $0.number > batch.number } ?? ready.endIndex)
         }

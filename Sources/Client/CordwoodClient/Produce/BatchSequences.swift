@@ -2,7 +2,7 @@
 
 internal import Records
 
-/// The place of an idempotent producer's batch, by which a server recognizes a repeated one.
+/// The position of a batch in its producer's sequence, by which a server recognizes a duplicate.
 struct BatchSequence: Sendable, Hashable {
     let producerID: Int64
     let epoch: Int16

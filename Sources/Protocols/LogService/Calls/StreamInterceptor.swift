@@ -68,7 +68,7 @@ struct StreamInterceptor: ServerInterceptor {
         }
     }
 
-    /// A place among the server's streams, which is free again when the result is released.
+    /// Reserves one of the server's streams until the result is released.
     private func takeSlot() throws(RPCError) -> Reservation {
         let streams = serviceContext.broker.memory.streams
         guard streams.takeIfFree(1) else {

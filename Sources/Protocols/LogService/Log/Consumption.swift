@@ -31,7 +31,7 @@ struct Consumption: Sendable {
                 group.addTask {
                     guard let leader = part.leader else { return try await run(part.positions) }
                     var request = request
-                    request.positions = part.places.map { request.positions[$0] }
+                    request.positions = part.indexes.map { request.positions[$0] }
                     try await relay.copy(request, call, from: leader, to: writer, in: flow)
                 }
             }

@@ -141,20 +141,20 @@ struct LogServiceProvider: Cordwood_V1_LogService.ServiceProtocol {
             for part in parts {
                 group.addTask {
                     guard let leader = part.leader else {
-                        return (part.places, try await part.positions.list())
+                        return (part.indexes, try await part.positions.list())
                     }
                     var request = request
-                    request.message.positions = part.places.map { request.message.positions[$0] }
+                    request.message.positions = part.indexes.map { request.message.positions[$0] }
                     let answer: ServerResponse<Cordwood_V1_ListOffsetsResponse> =
                         try await relay.pass(request, context, in: scope, to: leader)
-                    return (part.places, try answer.message)
+                    return (part.indexes, try answer.message)
                 }
             }
             var response = Cordwood_V1_ListOffsetsResponse()
             response.results = Array(repeating: .init(), count: request.message.positions.count)
-            for try await (places, answer) in group {
-                for (place, result) in zip(places, answer.results) {
-                    response.results[place] = result
+            for try await (indexes, answer) in group {
+                for (index, result) in zip(indexes, answer.results) {
+                    response.results[index] = result
                 }
             }
             return response

@@ -65,8 +65,8 @@ struct StartPositions: Sendable {
         /// `nil` for this server.
         var leader: ServerDescription?
         var positions: StartPositions
-        /// The places of the positions in the request.
-        var places: [Int]
+        /// The indexes of the positions in the request.
+        var indexes: [Int]
     }
 
     /// Divides the positions by the leaders of their partitions.
@@ -75,17 +75,17 @@ struct StartPositions: Sendable {
     ///   passed on.
     func byLeader(for metadata: Metadata) throws(RPCError) -> [Part] {
         var parts: [Part] = []
-        for (place, position) in positions.enumerated() {
+        for (index, position) in positions.enumerated() {
             let leader = try broker.leader(of: position.partition, for: metadata)
             if let known = parts.firstIndex(where: { $0.leader?.number == leader?.number }) {
-                parts[known].places.append(place)
+                parts[known].indexes.append(index)
             } else {
-                parts.append(Part(leader: leader, positions: self, places: [place]))
+                parts.append(Part(leader: leader, positions: self, indexes: [index]))
             }
         }
         guard parts.count > 1 else { return parts }
         for part in parts.indices {
-            parts[part].positions.positions = parts[part].places.map { positions[$0] }
+            parts[part].positions.positions = parts[part].indexes.map { positions[$0] }
         }
         return parts
     }

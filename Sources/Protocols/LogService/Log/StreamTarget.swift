@@ -103,36 +103,36 @@ final class StreamTarget: @unchecked Sendable {
 
 /// A batch of ProduceStream, which this server appends or another one.
 struct PendingProduce: PendingAnswer {
-    enum Place {
+    enum Destination {
         case here(PendingBatch)
         case elsewhere(PassedRequest<Cordwood_V1_ProduceStreamResponse>)
     }
 
-    private let place: Place
+    private let destination: Destination
     /// Whether a change of the leader ends the stream, for clients that do not follow leaders.
     private let endsWithLeader: Bool
 
-    init(_ place: Place, endsWithLeader: Bool) {
-        self.place = place
+    init(_ destination: Destination, endsWithLeader: Bool) {
+        self.destination = destination
         self.endsWithLeader = endsWithLeader
     }
 
     var bytes: Int {
-        switch place {
+        switch destination {
         case .here(let batch): batch.bytes
         case .elsewhere(let request): request.bytes
         }
     }
 
     func answerNow() throws -> Cordwood_V1_ProduceStreamResponse? {
-        switch place {
+        switch destination {
         case .here(let batch): try batch.answerNow().map(check)
         case .elsewhere(let request): try request.answerNow().map(check)
         }
     }
 
     func answer() async throws -> Cordwood_V1_ProduceStreamResponse {
-        switch place {
+        switch destination {
         case .here(let batch): try check(await batch.answer())
         case .elsewhere(let request): try check(try await request.answer())
         }

@@ -60,13 +60,13 @@ final class ServerConnections: Sendable {
 
         /// Counts a call on a connection that has room for it.
         mutating func take(_ address: String, isEncrypted: Bool) -> Connection? {
-            let place = connections.firstIndex {
+            let index = connections.firstIndex {
                 $0.connection.address == address && $0.connection.isEncrypted == isEncrypted
                     && $0.callCount < callsMax && !$0.isLost
             }
-            guard let place else { return nil }
-            connections[place].callCount += 1
-            return connections[place].connection
+            guard let index else { return nil }
+            connections[index].callCount += 1
+            return connections[index].connection
         }
     }
 
@@ -127,18 +127,18 @@ final class ServerConnections: Sendable {
     ///   once, while the transport would refuse calls for a while.
     func giveBack(_ connection: Connection, isLost: Bool) {
         let isUseless = state.withLock { state in
-            guard let place = state.connections.firstIndex(where: { $0.connection === connection })
+            guard let index = state.connections.firstIndex(where: { $0.connection === connection })
             else { return false }
-            state.connections[place].callCount -= 1
-            if isLost { state.connections[place].isLost = true }
+            state.connections[index].callCount -= 1
+            if isLost { state.connections[index].isLost = true }
             // A shutdown would fail the calls that have the connection, but no stream yet.
-            guard state.connections[place].callCount == 0 else { return false }
+            guard state.connections[index].callCount == 0 else { return false }
             let isSpare = state.connections.contains {
                 $0.connection !== connection && $0.connection.address == connection.address
                     && !$0.isLost
             }
-            guard isSpare || state.connections[place].isLost else { return false }
-            state.connections.remove(at: place)
+            guard isSpare || state.connections[index].isLost else { return false }
+            state.connections.remove(at: index)
             return true
         }
         if isUseless { connection.client.beginGracefulShutdown() }

@@ -53,21 +53,21 @@ extension Cordwood_V1_ServerFigures {
         ].map { Cordwood_V1_Durations($0, $1.counts) }
         topics = broker.topicFigures.map(Cordwood_V1_TopicFigures.init)
         // Keyed by bytes, because `String` equality would merge two spellings of a group's id.
-        var places: [[[UInt8]]: Int] = [:]
+        var indexes: [[[UInt8]]: Int] = [:]
         for lag in await broker.groupLags() {
             let key = [Array(lag.group.utf8), Array(lag.topic.utf8)]
-            let place = places[key] ?? groups.count
-            if place == groups.count {
-                places[key] = place
+            let index = indexes[key] ?? groups.count
+            if index == groups.count {
+                indexes[key] = index
                 groups.append(
                     .with {
                         $0.group = lag.group
                         $0.topic = lag.topic
                     })
             }
-            groups[place].partitions += 1
-            groups[place].lagRecords += lag.lagRecords
-            groups[place].lagMs = max(groups[place].lagMs, lag.lagMilliseconds)
+            groups[index].partitions += 1
+            groups[index].lagRecords += lag.lagRecords
+            groups[index].lagMs = max(groups[index].lagMs, lag.lagMilliseconds)
         }
     }
 }

@@ -50,10 +50,10 @@ enum OpenAPI {
         var paths: [JSON.Member] = []
         for route in Route.all {
             let operation = JSON.Member(route.method.rawValue.lowercased(), operation(of: route))
-            if let place = paths.firstIndex(where: { $0.name == route.path }),
-                case .object(let others) = paths[place].value
+            if let index = paths.firstIndex(where: { $0.name == route.path }),
+                case .object(let others) = paths[index].value
             {
-                paths[place].value = .object(others + [operation])
+                paths[index].value = .object(others + [operation])
             } else {
                 paths.append(.init(route.path, .object([operation])))
             }

@@ -65,8 +65,8 @@ enum MessageJSON {
             guard case .bytes(let bytes) = entry else { continue }
             if number > 0 { text.append(UInt8(ascii: ",")) }
             let parts = values(in: bytes)
-            for (place, field) in schema.fields.enumerated() {
-                if place > 0 { text.append(UInt8(ascii: ":")) }
+            for (index, field) in schema.fields.enumerated() {
+                if index > 0 { text.append(UInt8(ascii: ":")) }
                 append(parts[field.number]?.last ?? defaultValue(of: field), field, to: &text)
             }
         }

@@ -44,10 +44,10 @@ enum RequestFields {
                 members.append(.init(name, json))
                 continue
             }
-            if let place = members.firstIndex(where: { $0.name == name }),
-                case .array(let earlier) = members[place].value
+            if let index = members.firstIndex(where: { $0.name == name }),
+                case .array(let earlier) = members[index].value
             {
-                members[place].value = .array(earlier + [json])
+                members[index].value = .array(earlier + [json])
             } else {
                 members.append(.init(name, .array([json])))
             }
@@ -62,13 +62,13 @@ enum RequestFields {
     }
 
     private static func parse<Value: Message>(
-        _ json: [UInt8], _ place: String
+        _ json: [UInt8], _ source: String
     ) throws(Fault) -> Value {
         do {
             return try Value(jsonUTF8Bytes: json)
         } catch {
             throw Fault(
-                .invalidArgument, "\(place) is not a valid \(Value.protoMessageName): \(error)")
+                .invalidArgument, "\(source) is not a valid \(Value.protoMessageName): \(error)")
         }
     }
 }

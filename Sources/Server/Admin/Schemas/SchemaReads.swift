@@ -49,13 +49,13 @@ struct SchemaReads {
     }
 
     /// The subjects that have a schema, or their versions.
-    func places(withVersions: Bool) async throws -> JSON {
+    func subjects(withVersions: Bool) async throws -> JSON {
         let tag = try call.tag
-        let places = try await call.schemas.read(.latest) { reader throws(RegistryError) in
+        let uses = try await call.schemas.read(.latest) { reader throws(RegistryError) in
             reader.places(of: try reader.entry(tag), includingDeleted: includesDeleted)
         }
         var seen: Set<[UInt8]> = []
-        let listed = places.filter { withVersions || seen.insert(Array($0.subject.utf8)).inserted }
+        let listed = uses.filter { withVersions || seen.insert(Array($0.subject.utf8)).inserted }
         return .array(
             try call.page(listed).map {
                 withVersions
