@@ -45,16 +45,17 @@ extension CordwoodClient {
     /// The connection to a server that froze, or lost its network, stays open for a while.
     ///
     /// - Parameters:
-    ///   - patience: How long the server may be silent before another one is asked.
+    ///   - silenceTimeout: How long the server may be silent before another one is asked.
     ///   - lastSign: Returns when the server was last heard of, or nothing was expected of it.
     func watchLeader(
-        of partitions: [Int], in topic: String, at server: ServerConnection, patience: Duration,
+        of partitions: [Int], in topic: String, at server: ServerConnection,
+        silenceTimeout: Duration,
         lastSign: @Sendable () -> ContinuousClock.Instant
     ) async throws {
         while true {
             // A server that freezes closes nothing: only the time tells.
-            try await Task.sleep(for: patience)
-            guard !servers.isSingle, .now - lastSign() > patience else { continue }
+            try await Task.sleep(for: silenceTimeout)
+            guard !servers.isSingle, .now - lastSign() > silenceTimeout else { continue }
             var request = Cordwood_V1_DescribeTopicRequest()
             request.name = topic
             let other = servers.other(than: server)

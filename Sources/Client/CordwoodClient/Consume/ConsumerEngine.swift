@@ -103,7 +103,7 @@ final class ConsumerEngine: Sendable {
             try await server.stream {
                 try await self.client.watchLeader(
                     of: request.positions.map { Int($0.partition.partition) }, in: self.topic,
-                    at: server, patience: .seconds(5)
+                    at: server, silenceTimeout: .seconds(5)
                 ) { max(started, progress.lastChange) }
             } _: { options, acceptance in
                 try await server.log.consume(request, options: options) {

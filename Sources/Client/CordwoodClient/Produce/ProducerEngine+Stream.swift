@@ -79,7 +79,7 @@ extension ProducerEngine {
             try await server.stream {
                 try await self.client.watchLeader(
                     of: self.state.withLock { $0.accumulator.partitions(in: lane.number) },
-                    in: self.topic, at: server, patience: .seconds(1)
+                    in: self.topic, at: server, silenceTimeout: .seconds(1)
                 ) {
                     let isWaiting = self.state.withLock {
                         $0.accumulator.oldestInFlight(in: lane.number) != nil
