@@ -52,7 +52,8 @@ public final class AdminServer: Sendable {
         var quiet = logger
         quiet.logLevel = max(logger.logLevel, .warning)
         let (ports, bound) = AsyncStream<Int>.makeStream()
-        let (tls, prepare) = (listener.tls, listener.prepare)
+        let tls = listener.tls
+        let prepare = listener.prepare
         let application = Application(
             responder: responder,
             server: HTTPServerBuilder { responder in

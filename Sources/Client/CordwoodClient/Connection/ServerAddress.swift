@@ -22,7 +22,8 @@ struct ServerAddress: Equatable, CustomStringConvertible {
             hint: "Specify host:port, such as 127.0.0.1:8400 or [::1]:8400.")
         // Without a slash it is a host with this name.
         if text.hasPrefix(Self.socketScheme), text.contains("/") {
-            (host, port) = ("localhost", 0)
+            host = "localhost"
+            port = 0
             socket = String(text.dropFirst(Self.socketScheme.count))
             return
         }

@@ -239,8 +239,11 @@ final class ServerConnection: Sendable {
         switch (configuration.credentials, configuration.tokenProvider) {
         case (nil, nil): return [route]
         case (let credentials?, nil):
-            (login, secret) = (try PasswordInterceptor(credentials), "password")
-        case (nil, let provider?): (login, secret) = (TokenInterceptor(provider: provider), "token")
+            login = try PasswordInterceptor(credentials)
+            secret = "password"
+        case (nil, let provider?):
+            login = TokenInterceptor(provider: provider)
+            secret = "token"
         default: throw CordwoodError(.invalidArgument, "set credentials or tokenProvider, not both")
         }
         guard isEncrypted || address.isLoopback else {

@@ -68,7 +68,10 @@ public final class TokenProvider: Sendable, Equatable, CustomReflectable {
 
     func noteAcceptance(of token: String) {
         state.update {
-            if $0.wasRefused, $0.token == token { ($0.wasRefused, $0.isSecondTry) = (false, false) }
+            if $0.wasRefused, $0.token == token {
+                $0.wasRefused = false
+                $0.isSecondTry = false
+            }
         }
     }
 
@@ -78,13 +81,16 @@ public final class TokenProvider: Sendable, Equatable, CustomReflectable {
     func noteRefusal(of token: String) -> Bool {
         state.update { state in
             guard state.token == token else { return true }
-            (state.renewal, state.end, state.wasRefused) = (0, 0, true)
+            state.renewal = 0
+            state.end = 0
+            state.wasRefused = true
             return !state.isSecondTry
         }
     }
 
     private func renew() async {
-        var (token, failure): (String, CordwoodError?) = ("", nil)
+        var token = ""
+        var failure: CordwoodError?
         do {
             // Files end with a line break.
             token = try await fetch().filter { !$0.isNewline }
@@ -100,10 +106,13 @@ public final class TokenProvider: Sendable, Equatable, CustomReflectable {
         let end = (try? WebToken(token))?.time("exp") ?? 0
         state.update { state in
             if failure == nil {
-                (state.token, state.end, state.isSecondTry) = (token, end, state.wasRefused)
+                state.token = token
+                state.end = end
+                state.isSecondTry = state.wasRefused
             }
             state.renewal = state.end - max(0, state.end - Timestamp.now().rawValue) / 5
-            (state.failure, state.isFetching) = (failure, false)
+            state.failure = failure
+            state.isFetching = false
             state.fetchCount += 1
         }
     }

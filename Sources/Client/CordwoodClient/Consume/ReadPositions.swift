@@ -51,7 +51,8 @@ struct ReadPositions {
 
     /// Joins the positions of different partitions.
     init(joining parts: [ReadPositions]) {
-        (bounds, end) = (parts.flatMap(\.bounds), parts.first?.end ?? .initial)
+        bounds = parts.flatMap(\.bounds)
+        end = parts.first?.end ?? .initial
     }
 
     /// The positions of some of the partitions.

@@ -153,8 +153,11 @@ struct GroupMembership: Sendable {
     private mutating func endSession() -> [GroupPartition] {
         queue.apply(.init(stopped: Set(ownership.grants.keys)))
         session += 1
-        (lease, delivered) = (nil, nil)
-        (epoch, hasNews, processed) = (0, true, [:])
+        lease = nil
+        delivered = nil
+        epoch = 0
+        hasNews = true
+        processed = [:]
         return ownership.removeAll()
     }
 

@@ -79,8 +79,11 @@ struct PartitionOwnership: Sendable {
     /// Gives up all partitions, and returns those that the application believes it owns.
     mutating func removeAll() -> [GroupPartition] {
         let known = Set(grants.keys).subtracting(unannounced).subtracting(releasing)
-        (grants, assignment) = ([:], [:])
-        (unannounced, revoked, releasing) = ([], [], [])
+        grants = [:]
+        assignment = [:]
+        unannounced = []
+        revoked = []
+        releasing = []
         return known.sorted()
     }
 }

@@ -84,7 +84,8 @@ struct PartitionRouter: Sendable {
     /// Routes partitions of one topic.
     private func route(_ unrouted: Cursors) async throws(CordwoodError) {
         guard let first = unrouted.first else { return }
-        let (topic, topicID) = (first.key.topic, first.value.grant.id.topicID)
+        let topic = first.key.topic
+        let topicID = first.value.grant.id.topicID
         var request = Cordwood_V1_DescribeTopicRequest()
         request.name = topic
         let description = try await client.servers.read { server, options in

@@ -51,7 +51,8 @@ extension CordwoodClient {
             pages.append(answer)
             // Page tokens must increase, or a faulty server could keep this loop running for ever.
             // Two spellings of one name are equal as strings, and are ordered by their bytes.
-            let (last, next) = (request.pageToken, answer.nextPageToken)
+            let last = request.pageToken
+            let next = answer.nextPageToken
             let isLater =
                 last == next ? last.utf8.lexicographicallyPrecedes(next.utf8) : last < next
             guard next.isEmpty || isLater else {

@@ -18,7 +18,8 @@ extension CordwoodClient {
         -> TraceList
     {
         var request = Cordwood_V1_ListTracesRequest()
-        (request.user, request.limit) = (user ?? "", Int32(clamping: limit))
+        request.user = user ?? ""
+        request.limit = Int32(clamping: limit)
         let response = try await read(request)
         return TraceList(
             requests: response.spans.map { ($0.traceID, TraceSpan($0)) },

@@ -15,12 +15,15 @@ extension CordwoodClient {
             do {
                 guard let topic else {
                     var request = Cordwood_V1_PreviewTopicDefaultsRequest()
-                    (request.set, request.reset) = (set, reset)
+                    request.set = set
+                    request.reset = reset
                     return try await server.send(request, options: options)
                         .removals
                 }
                 var request = Cordwood_V1_PreviewTopicSettingsRequest()
-                (request.name, request.set, request.reset) = (topic, set, reset)
+                request.name = topic
+                request.set = set
+                request.reset = reset
                 let answer = try await server.send(request, options: options)
                 return answer.hasRemoval ? [answer.removal] : []
             } catch let error as RPCError where error.code == .unimplemented {

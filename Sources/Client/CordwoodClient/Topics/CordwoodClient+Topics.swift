@@ -38,7 +38,8 @@ extension CordwoodClient {
     /// Creates a topic for a producer that has not asked for it, unless a mirror covers the name.
     package func createTopic(automatically name: String) async throws(CordwoodError) -> Topic {
         var request = Cordwood_V1_CreateTopicRequest()
-        (request.name, request.automatic) = (name, true)
+        request.name = name
+        request.automatic = true
         return try await create(request)
     }
 
@@ -99,7 +100,8 @@ extension CordwoodClient {
                 .invalidPartitionCount, "the partition count must be 1 to 1024, not \(total)")
         }
         var request = Cordwood_V1_ConfigureTopicRequest()
-        (request.name, request.partitionCount) = (name, count)
+        request.name = name
+        request.partitionCount = count
         let answer = try await call(request)
         guard answer.topic.partitionCount >= count else {
             throw CordwoodError(

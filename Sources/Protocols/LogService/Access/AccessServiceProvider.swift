@@ -50,7 +50,8 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
             let admin = try scope.accessAdmin(for: .describe)
             let filter = try request.message.filter.filter()
             // Rules may be stored with either spelling of a user.
-            var (plain, typed) = (filter, filter)
+            var plain = filter
+            var typed = filter
             plain.principal = filter.principal.map(scope.principalName)
             plain.isForGroup = Principal.namesGroup(filter.principal ?? "")
             typed.principal = plain.principal.map { Principal.typePrefix + $0 }
@@ -115,12 +116,14 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
             let operation = try word(request.operation, "operation", Operation.init(kafkaName:))
             let kind = try word(
                 request.resourceType, "resource type", ResourceKind.init(kafkaName:))
-            let (rules, name) = (admin.accessRules, scope.principalName(request.principal))
+            let rules = admin.accessRules
+            let name = scope.principalName(request.principal)
             // Administrators are named with a proof, so a name alone is none.
             var principal = Principal(name: name, proof: .nothing)
             var warnings: [String]
             if let group = request.principal.removingBytes(prefix: Principal.groupPrefix) {
-                (principal.name, principal.groups) = ("", [group])
+                principal.name = ""
+                principal.groups = [group]
                 warnings = admin.ruleReview().warnings(forCheckOfGroup: group, from: request.host)
             } else {
                 warnings = admin.ruleReview().warnings(forCheckOf: name, from: request.host)

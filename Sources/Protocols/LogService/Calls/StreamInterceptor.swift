@@ -29,10 +29,10 @@ struct StreamInterceptor: ServerInterceptor {
         let method = context.descriptor
         guard Self.streams[method.service.fullyQualifiedService]?.contains(method.method) == true
         else { return try await next(request, context) }
-        let (broker, scope) = (
-            serviceContext.broker, serviceContext.scope(of: request.metadata, context)
-        )
-        let (caller, right) = (scope.caller, right(for: method))
+        let broker = serviceContext.broker
+        let scope = serviceContext.scope(of: request.metadata, context)
+        let caller = scope.caller
+        let right = right(for: method)
         let hasPassword = caller.credential != nil
         let slot = try takeSlot()
         // A producer's stream ends by its lifetime instead, which lets it answer what it has taken.

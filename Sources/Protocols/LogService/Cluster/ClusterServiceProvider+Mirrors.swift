@@ -60,7 +60,8 @@ extension ClusterServiceProvider {
         request: ServerRequest<Cordwood_V1_ResumeMirrorRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_ResumeMirrorResponse> {
         try await answer {
-            let (name, accepts) = (request.message.name, request.message.accept)
+            let name = request.message.name
+            let accepts = request.message.accept
             let change = AuditChange("resume mirror \(name)" + (accepts ? ", accept losses" : ""))
             try await broker(for: change, request.metadata, context)
                 .operateMirrors { $0.resume(name, accepts: accepts, then: $1) }
@@ -72,7 +73,8 @@ extension ClusterServiceProvider {
         request: ServerRequest<Cordwood_V1_RemoveMirrorRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_RemoveMirrorResponse> {
         try await answer {
-            let (name, confirmed) = (request.message.name, request.message.confirmedTopics)
+            let name = request.message.name
+            let confirmed = request.message.confirmedTopics
             guard request.message.deleteTopics else {
                 try await broker(
                     for: AuditChange("remove mirror \(name)"), request.metadata, context
@@ -90,7 +92,8 @@ extension ClusterServiceProvider {
         request: ServerRequest<Cordwood_V1_SyncMirrorRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_SyncMirrorResponse> {
         try await answer {
-            let (name, groups) = (request.message.name, request.message.groups)
+            let name = request.message.name
+            let groups = request.message.groups
             let change = AuditChange("sync mirror \(name)" + Self.clause("for groups", groups))
             let synced = try await broker(for: change, request.metadata, context)
                 .operateMirrors { $0.sync(name, groups: groups, then: $1) }

@@ -10,8 +10,10 @@ internal import SwiftProtobuf
 
 /// cordwood.v1.ClusterService: shows the state of the cluster, and operates its servers.
 struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
-    /// The restore points of each cluster that a request gets by default, and at most.
-    private static let (pointCount, pointsMax) = (10, 1000)
+    /// The number of restore points of each cluster that a request gets by default.
+    private static let pointCount = 10
+    /// The largest number of restore points of each cluster that a request gets.
+    private static let pointsMax = 1000
 
     let serviceContext: ServiceContext
 
@@ -212,7 +214,8 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
     ) async throws -> ServerResponse<Cordwood_V1_ListRestorePointsResponse> {
         try await answer {
             let broker = try broker(for: .describe, request.metadata, context)
-            let (text, limit) = (request.message.cluster, Int(request.message.limit))
+            let text = request.message.cluster
+            let limit = Int(request.message.limit)
             guard 0...Self.pointsMax ~= limit else {
                 throw Fault(
                     .invalidArgument, "the limit must be 1 to \(Self.pointsMax), not \(limit)")
@@ -238,9 +241,8 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
             var restore = RestoreRequest(
                 try await admin.otherCluster(message.cluster), point: point,
                 isConfirmed: message.confirmed)
-            (restore.skipsMissing, restore.checkStart) = (
-                message.skipMissing, Int(message.checkStart)
-            )
+            restore.skipsMissing = message.skipMissing
+            restore.checkStart = Int(message.checkStart)
             return Cordwood_V1_RestoreClusterResponse(
                 try await admin.restore(restore), at: admin.wallTime)
         }

@@ -20,12 +20,15 @@ extension MirroredTopic.Phase {
 extension Cordwood_V1_AddMirrorResponse {
     init(_ plan: MirrorPlan) {
         self.init()
-        (clusterID, bytesPerSecond) = (plan.clusterID, plan.bytesPerSecond)
-        (missingRights, warnings) = (plan.missingRights, plan.warnings)
+        clusterID = plan.clusterID
+        bytesPerSecond = plan.bytesPerSecond
+        missingRights = plan.missingRights
+        warnings = plan.warnings
         if let time = plan.seconds { seconds = time }
         topics = plan.topics.map { topic in
             .with {
-                ($0.name, $0.refusedSettings) = (topic.name, topic.refusedSettings)
+                $0.name = topic.name
+                $0.refusedSettings = topic.refusedSettings
                 $0.partitions = Int32(clamping: topic.partitionCount)
                 if let count = topic.offsetCount { $0.offsets = count }
                 if let bytes = topic.bytes { $0.bytes = bytes }
@@ -33,7 +36,10 @@ extension Cordwood_V1_AddMirrorResponse {
             }
         }
         groups = plan.groups.map { group in
-            .with { ($0.id, $0.partitions) = (group.id, Int32(clamping: group.partitionCount)) }
+            .with {
+                $0.id = group.id
+                $0.partitions = Int32(clamping: group.partitionCount)
+            }
         }
     }
 }
@@ -42,9 +48,13 @@ extension Cordwood_V1_MirrorProgress {
     init(_ status: MirrorStatus) {
         self.init()
         let mirror = status.mirror
-        (name, clusterID, paused) = (mirror.name, mirror.clusterID, mirror.isPaused)
-        (topicPatterns, groupPatterns) = (mirror.topics, mirror.groups)
-        (failures, groups) = (status.failures, Int32(clamping: status.groupCount))
+        name = mirror.name
+        clusterID = mirror.clusterID
+        paused = mirror.isPaused
+        topicPatterns = mirror.topics
+        groupPatterns = mirror.groups
+        failures = status.failures
+        groups = Int32(clamping: status.groupCount)
         if let age = status.importAge { importAgeMs = age }
         skipped = status.skipped.map { entry in .with { ($0.topic, $0.reason) = entry } }
         topics = status.topics.map(Cordwood_V1_MirrorTopic.init)
@@ -54,8 +64,10 @@ extension Cordwood_V1_MirrorProgress {
 extension Cordwood_V1_MirrorTopic {
     init(_ topic: MirrorStatus.Topic) {
         self.init()
-        (name, phase) = (topic.name, topic.phase.word)
-        (refusedSettings, sourceSurplus) = (topic.refusedSettings, topic.sourceSurplus)
+        name = topic.name
+        phase = topic.phase.word
+        refusedSettings = topic.refusedSettings
+        sourceSurplus = topic.sourceSurplus
         partitions = topic.partitions.map(Cordwood_V1_MirrorPartition.init)
     }
 }
@@ -64,13 +76,19 @@ extension Cordwood_V1_MirrorPartition {
     init(_ found: MirrorStatus.Partition) {
         self.init()
         partition = Int32(clamping: found.number)
-        (state, reason) = (found.state.rawValue, found.reason)
-        (start, end, lagMs) = (found.start, found.end, found.lagMilliseconds)
+        state = found.state.rawValue
+        reason = found.reason
+        start = found.start
+        end = found.end
+        lagMs = found.lagMilliseconds
         if let server = found.leader { leader = Int32(clamping: server) }
         if let offset = found.sourceEnd { sourceEnd = offset }
         if let lag = found.lagOffsets { lagOffsets = lag }
         guard !found.missed.isEmpty else { return }
-        missed = .with { ($0.first, $0.end) = (found.missed.lowerBound, found.missed.upperBound) }
+        missed = .with {
+            $0.first = found.missed.lowerBound
+            $0.end = found.missed.upperBound
+        }
     }
 }
 
@@ -80,9 +98,11 @@ extension Cordwood_V1_SyncMirrorResponse {
         activeGroups = synced.activeGroups
         offsets = synced.offsets.map { entry in
             .with {
-                ($0.group, $0.topic) = (entry.group, entry.topic)
+                $0.group = entry.group
+                $0.topic = entry.topic
                 $0.partition = Int32(clamping: entry.partition)
-                ($0.offset, $0.imported) = (entry.offset, entry.isImported)
+                $0.offset = entry.offset
+                $0.imported = entry.isImported
             }
         }
     }

@@ -9,8 +9,11 @@ internal import SwiftProtobuf
 extension Cordwood_V1_RestorePoint {
     init(_ point: RemoteState.Point, at now: Int64) {
         self.init()
-        (number, timeMs, oldestTimeMs) = (point.name.number, point.time, point.oldestTime)
-        (ageMs, lossWindowMs) = (point.age(at: now), point.lossWindow(at: now))
+        number = point.name.number
+        timeMs = point.time
+        oldestTimeMs = point.oldestTime
+        ageMs = point.age(at: now)
+        lossWindowMs = point.lossWindow(at: now)
     }
 }
 
@@ -23,7 +26,8 @@ extension Cordwood_V1_RemoteStatus {
             answer.report.bucket.map { report in
                 .with {
                     $0.server = Int32(clamping: server)
-                    ($0.backlogBytes, $0.failures) = (report.backlog, report.failures)
+                    $0.backlogBytes = report.backlog
+                    $0.failures = report.failures
                 }
             }
         }
@@ -31,14 +35,16 @@ extension Cordwood_V1_RemoteStatus {
         cluster = broker.bucketFolder
         if let point = state.points.last { newestPoint = .init(point, at: broker.wallTime) }
         pointCount = Int32(clamping: state.points.count)
-        (disputed, ownsAncestors) = (state.isDisputed, state.ownsAncestors)
+        disputed = state.isDisputed
+        ownsAncestors = state.ownsAncestors
         ancestors = state.ancestors.map(\.text)
         takenBy = state.ownership.takenBy?.text ?? ""
         heldPoints = state.isHolding ? state.ownership.holdEnd - state.lastNumber : 0
         released = state.ownership.releases.map(\.cluster.text)
         topicsNotUploaded = broker.topicsNotUploaded
         guard let restoration = state.restoration else { return }
-        (restore.cluster, restore.point) = (restoration.source.text, restoration.point.number)
+        restore.cluster = restoration.source.text
+        restore.point = restoration.point.number
         restore.builtPartitions = Int32(clamping: restoration.builtCount)
         restore.partitions = Int32(clamping: restoration.seeds.count)
         restore.obstacle = restoration.obstacle ?? ""
@@ -50,7 +56,8 @@ extension Cordwood_V1_StoredCluster {
         self.init()
         cluster = listing.cluster.text
         current = listing.isOwn
-        (name, claimedBy) = (listing.name ?? "", listing.claimant?.text ?? "")
+        name = listing.name ?? ""
+        claimedBy = listing.claimant?.text ?? ""
         pointCount = Int32(clamping: listing.count)
         points = listing.points.map { .init($0, at: broker.wallTime) }
         heirs = listing.heirs.map(\.text)
@@ -61,17 +68,22 @@ extension Cordwood_V1_RestoreClusterResponse {
     init(_ plan: RestorePlan, at now: Int64) {
         self.init()
         point = .init(plan.point, at: now)
-        (deletedTopics, lacksDefaults) = (plan.deletedTopics, plan.lacksDefaults)
+        deletedTopics = plan.deletedTopics
+        lacksDefaults = plan.lacksDefaults
         if let next = plan.nextCheck { nextCheck = Int32(clamping: next) }
         missing = plan.losses.map { loss in
             .with {
-                ($0.partition, $0.reason, $0.offsets) = (loss.log, loss.reason, loss.offsetCount)
-                ($0.startOffset, $0.endOffset) = (loss.offsets.lowerBound, loss.offsets.upperBound)
+                $0.partition = loss.log
+                $0.reason = loss.reason
+                $0.offsets = loss.offsetCount
+                $0.startOffset = loss.offsets.lowerBound
+                $0.endOffset = loss.offsets.upperBound
             }
         }
         topics = plan.topics.map { topic in
             .with {
-                ($0.name, $0.offsets) = (topic.name, topic.offsetCount)
+                $0.name = topic.name
+                $0.offsets = topic.offsetCount
                 $0.partitions = Int32(clamping: topic.partitionCount)
                 if let time = topic.time { $0.timeMs = time }
             }
@@ -82,14 +94,16 @@ extension Cordwood_V1_RestoreClusterResponse {
 extension Cordwood_V1_VerifyObjectsResponse {
     init(_ report: ArchiveVerifier.Report) {
         self.init()
-        (partitions, objects) = (Int32(clamping: report.logCount), Int64(report.objectCount))
-        (readBytes, leaderless, lostPoints) = (
-            report.readSize, report.leaderless, report.pointFlaws
-        )
+        partitions = Int32(clamping: report.logCount)
+        objects = Int64(report.objectCount)
+        readBytes = report.readSize
+        leaderless = report.leaderless
+        lostPoints = report.pointFlaws
         cursor = report.next?.text ?? ""
         lost = report.losses.map { name, loss in
             .with {
-                ($0.partition, $0.reason) = (name, loss.reason)
+                $0.partition = name
+                $0.reason = loss.reason
                 $0.unreadableStartOffset = loss.unreadable?.lowerBound ?? 0
                 $0.unreadableEndOffset = loss.unreadable?.upperBound ?? 0
             }
@@ -100,11 +114,14 @@ extension Cordwood_V1_VerifyObjectsResponse {
 extension Cordwood_V1_BucketPlan {
     init(_ plan: BucketPlan) {
         self.init()
-        (effects, watchMs) = (plan.effects, plan.watchTime)
+        effects = plan.effects
+        watchMs = plan.watchTime
         losses = plan.losses.map { loss in
             .with {
-                ($0.topic, $0.partition) = (loss.topic, Int32(clamping: loss.partition))
-                ($0.startOffset, $0.endOffset) = (loss.offsets.lowerBound, loss.offsets.upperBound)
+                $0.topic = loss.topic
+                $0.partition = Int32(clamping: loss.partition)
+                $0.startOffset = loss.offsets.lowerBound
+                $0.endOffset = loss.offsets.upperBound
             }
         }
     }

@@ -154,7 +154,8 @@ struct Consumption: Sendable {
                 if BatchHeader(reading: batch).baseOffset < end { append(batch) }
             }
         }
-        (content.messages, content.size) = ([response], fetched.byteCount)
+        content.messages = [response]
+        content.size = fetched.byteCount
         return content
     }
 
@@ -165,7 +166,8 @@ struct Consumption: Sendable {
         _ fetched: FetchedBatches, from start: Offset, as empty: Cordwood_V1_ConsumeResponse,
         within limits: DecodingLimits
     ) throws(Fault) -> ReadMessages<Cordwood_V1_ConsumeResponse> {
-        var (message, size) = (empty, 0)
+        var message = empty
+        var size = 0
         var content = try ReadMessages<Cordwood_V1_ConsumeResponse>(
             decoding: fetched, from: start, within: limits
         ) { view, records, header, messages in
@@ -175,7 +177,8 @@ struct Consumption: Sendable {
             if size + recordSize > bytesMax, !message.records.isEmpty {
                 message.nextOffset = record.offset
                 messages.append(message)
-                (message, size) = (empty, 0)
+                message = empty
+                size = 0
             }
             message.records.append(record)
             size += recordSize

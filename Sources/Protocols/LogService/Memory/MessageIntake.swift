@@ -15,7 +15,8 @@ final class MessageIntake: Sendable {
         let size: Int
 
         fileprivate init(_ size: Int, of intake: Intake) {
-            (self.size, self.intake) = (size, intake)
+            self.size = size
+            self.intake = intake
         }
 
         deinit { intake.remove(size) }

@@ -23,12 +23,14 @@ package struct MessageScanner: Sendable {
             if partial >= Self.prefixSize {
                 let count = min(missing, bytes.readableBytes)
                 bytes.moveReaderIndex(forwardBy: count)
-                (partial, missing) = (partial + count, missing - count)
+                partial += count
+                missing -= count
             } else if let byte = bytes.readInteger(as: UInt8.self) {
                 length = partial == 0 ? 0 : length << 8 | Int(byte)
                 partial += 1
                 guard partial == Self.prefixSize else { continue }
-                (missing, lengthMax) = (length, max(lengthMax, length))
+                missing = length
+                lengthMax = max(lengthMax, length)
             }
             guard missing == 0 else { continue }
             end(partial)

@@ -36,12 +36,14 @@ struct ReadMessages<Message: Sendable>: Sendable {
         decoding fetched: FetchedBatches, from start: Offset, within limits: DecodingLimits,
         add: (RecordView, UnsafeRawBufferPointer, BatchHeader, inout [Message]) -> Int?
     ) throws(Fault) {
-        var (storedSize, goesOn) = (0, true)
+        var storedSize = 0
+        var goesOn = true
         try fetched.forEachBatch { batch throws(Fault) in
             guard goesOn else { return }
             let base = BatchHeader(reading: batch).baseOffset
             guard recordCount == 0 || memorySize < limits.memory else {
-                (rest, goesOn) = ((base, storedSize), false)
+                rest = (base, storedSize)
+                goesOn = false
                 return
             }
             let memoryMax = memorySize + limits.memory
@@ -50,17 +52,22 @@ struct ReadMessages<Message: Sendable>: Sendable {
             ) { view, records, header in
                 // Decoded, tiny records take many times their size, so their batch is read again.
                 guard memorySize < memoryMax + 2 * records.count else {
-                    (rest, goesOn) = ((base.advanced(by: Int(view.offsetDelta)), storedSize), false)
+                    rest = (base.advanced(by: Int(view.offsetDelta)), storedSize)
+                    goesOn = false
                     return false
                 }
                 guard let added = add(view, records, header, &messages) else {
                     goesOn = false
                     return false
                 }
-                (size, recordCount) = (size + added, recordCount + 1)
+                size += added
+                recordCount += 1
                 return true
             }
-            if !fits { (rest, goesOn) = ((base, storedSize), false) }
+            if !fits {
+                rest = (base, storedSize)
+                goesOn = false
+            }
             storedSize += batch.count
         }
     }

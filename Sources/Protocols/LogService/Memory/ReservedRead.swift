@@ -23,7 +23,8 @@ struct ReservedRead<Message: Sendable>: Sendable {
         convert: (FetchedBatches, DecodingLimits) throws -> ReadMessages<Message>
     ) async throws {
         try await flow.waitForRoom()
-        let (size, storedMax) = (min(bytesMax, flow.responseSize), flow.storedMax)
+        let size = min(bytesMax, flow.responseSize)
+        let storedMax = flow.storedMax
         var limits = DecodingLimits(
             memory: 4 * max(size, ResponsePace.sizeMin),
             batchSize: max(2 << 20, flow.budget.limit / 16))
@@ -47,9 +48,10 @@ struct ReservedRead<Message: Sendable>: Sendable {
                 continue
             }
             if let claim = memory.claim(content.memorySize) {
-                (self.fetched, self.content, self.claim, self.flow) = (
-                    fetched, content, claim, flow
-                )
+                self.fetched = fetched
+                self.content = content
+                self.claim = claim
+                self.flow = flow
                 flow.storedMax = max(1024, content.rest?.storedSize ?? 2 * storedMax)
                 return
             }

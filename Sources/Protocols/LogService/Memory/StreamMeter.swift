@@ -128,7 +128,8 @@ final class StreamMeter: ChannelDuplexHandler {
         if size > 0 { memory.responses.take(size) }
         unsentCount += 1
         written.assumeIsolated().whenComplete { [self] _ in
-            (unsentCount, idleChecks) = (unsentCount - 1, 0)
+            unsentCount -= 1
+            idleChecks = 0
             memory.responses.giveBack(size)
             if endCount > 0 { flow?.value.noteSent(endCount) }
         }

@@ -160,7 +160,8 @@ final class ServerConnections: Sendable {
         guard let parsed = HostPort(address) else {
             throw Fault(.unreachable, "invalid address \"\(address)\"")
         }
-        let (host, port) = (parsed.host, Int(parsed.port))
+        let host = parsed.host
+        let port = Int(parsed.port)
         if host.contains(":") { return .ipv6(address: host, port: port) }
         let parts = host.split(separator: ".", omittingEmptySubsequences: false)
         let isIPv4 = parts.count == 4 && parts.allSatisfy { UInt8($0) != nil }

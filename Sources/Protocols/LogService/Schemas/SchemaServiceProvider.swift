@@ -84,14 +84,18 @@ struct SchemaServiceProvider: Cordwood_V1_SchemaService.ServiceProtocol {
                     let version = try reader.version(
                         isLatest ? .latest : .number(asked.version), of: asked.subject,
                         includingDeleted: !isLatest)
-                    (entry, response.version) = (reader.state[version.id], version.number)
+                    entry = reader.state[version.id]
+                    response.version = version.number
                 }
                 response.schema = try Cordwood_V1_Schema(entry)
                 for dependency in try reader.dependencies(
                     of: asked.resolve ? entry.schema.references : [])
                 {
                     response.dependencies.append(
-                        .with { ($0.name, $0.text) = (dependency.name, dependency.text) })
+                        .with {
+                            $0.name = dependency.name
+                            $0.text = dependency.text
+                        })
                 }
                 return response
             }
@@ -107,7 +111,11 @@ struct SchemaServiceProvider: Cordwood_V1_SchemaService.ServiceProtocol {
             let (version, _, isNew) = try await schemas.register(
                 SchemaRequest(asked.schema, version: asked.version), in: asked.subject,
                 normalizes: asked.normalize)
-            return .with { ($0.version, $0.id, $0.isNew) = (version.number, version.id, isNew) }
+            return .with {
+                $0.version = version.number
+                $0.id = version.id
+                $0.isNew = isNew
+            }
         }
     }
 
@@ -177,13 +185,16 @@ extension Cordwood_V1_Subject {
     {
         self.init()
         let settings = state.effectiveSettings(of: name)
-        (self.name, level, normalize, mode) = (
-            name, settings.level.name, settings.normalizes, settings.mode.name
-        )
+        self.name = name
+        level = settings.level.name
+        normalize = settings.normalizes
+        mode = settings.mode.name
         isLevelSet = state.subject(name).settings.level != nil
         self.versions = try versions.map { version in
             try .with {
-                ($0.version, $0.id, $0.deleted) = (version.number, version.id, version.isDeleted)
+                $0.version = version.number
+                $0.id = version.id
+                $0.deleted = version.isDeleted
                 $0.type = try state[version.id].schema.schemaType.name
             }
         }
@@ -194,13 +205,16 @@ extension Cordwood_V1_Schema {
     fileprivate init(_ entry: RegistryState.Entry) throws(RegistryError) {
         self.init()
         let schema = entry.schema
-        (type, text, metadata) = (try schema.schemaType.name, try schema.plainText, schema.metadata)
-        (id, guid) = (entry.id, SchemaTag.guid(schema.guid).description)
+        type = try schema.schemaType.name
+        text = try schema.plainText
+        metadata = schema.metadata
+        id = entry.id
+        guid = SchemaTag.guid(schema.guid).description
         references = schema.references.map { reference in
             .with {
-                ($0.name, $0.subject, $0.version) = (
-                    reference.name, reference.subject, reference.version
-                )
+                $0.name = reference.name
+                $0.subject = reference.subject
+                $0.version = reference.version
             }
         }
     }

@@ -26,7 +26,8 @@ extension Cordwood_V1_ServerFigures {
         budgets = broker.limits.budgets.map { budget in
             .with {
                 $0.setting = budget.setting
-                ($0.sizeBytes, $0.usedBytes) = (UInt64(budget.size), UInt64(budget.used))
+                $0.sizeBytes = UInt64(budget.size)
+                $0.usedBytes = UInt64(budget.used)
                 $0.waiting = Int32(clamping: budget.waitingCount)
             }
         }

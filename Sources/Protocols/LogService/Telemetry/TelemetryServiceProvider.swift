@@ -62,7 +62,8 @@ struct TelemetryServiceProvider: Cordwood_V1_TelemetryService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_SetLogLevelRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_SetLogLevelResponse> {
         try await answer {
-            let (level, server) = (request.message.level, request.message.server)
+            let level = request.message.level
+            let server = request.message.server
             let target = server.isEmpty ? "all servers" : "server \(server)"
             let scope = serviceContext.scope(of: request.metadata, context)
             let broker = try scope.recording(AuditChange("set log level of \(target) to \(level)"))

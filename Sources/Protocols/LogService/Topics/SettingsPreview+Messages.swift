@@ -8,7 +8,9 @@ internal import LogAPI
 extension Cordwood_V1_KeptSetting {
     init(_ kept: KeptSetting, named topic: String) {
         self.init()
-        (self.topic, name, value) = (topic, kept.setting.name, kept.setting.value)
+        self.topic = topic
+        name = kept.setting.name
+        value = kept.setting.value
     }
 }
 

@@ -80,7 +80,8 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
                 response.newestPoint = .init(point, at: now)
             }
             if let (mirror, phase) = broker.mirror(of: topic) {
-                (response.mirror, response.mirrorPhase) = (mirror, phase.word)
+                response.mirror = mirror
+                response.mirrorPhase = phase.word
             }
             return response
         }

@@ -88,7 +88,10 @@ struct TransactionServiceProvider: Cordwood_V1_TransactionService.ServiceProtoco
         message.ageMs = max(
             0, serviceContext.broker.clusterTime.rawValue - current.startTime.rawValue)
         message.topics = scope.partitions(among: current.participants).map { topic, partitions in
-            Cordwood_V1_TopicPartitions.with { ($0.topic, $0.partitions) = (topic, partitions) }
+            Cordwood_V1_TopicPartitions.with {
+                $0.topic = topic
+                $0.partitions = partitions
+            }
         }
         message.groups = scope.groups(among: current.participants)
         return message

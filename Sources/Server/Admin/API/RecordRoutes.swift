@@ -71,7 +71,8 @@ struct RecordRoutes: Sendable {
         try await services.read(
             Route.consume,
             Cordwood_V1_ConsumeRequest.with {
-                ($0.positions, $0.isolation) = ([position], isolation)
+                $0.positions = [position]
+                $0.isolation = isolation
             },
             for: reader
         ) { (message: Cordwood_V1_ConsumeResponse) in
@@ -124,7 +125,8 @@ struct RecordRoutes: Sendable {
     ) async throws -> Cordwood_V1_ListOffsetsResponse {
         try await services.call(
             Cordwood_V1_ListOffsetsRequest.with {
-                ($0.positions, $0.isolation) = (positions, isolation)
+                $0.positions = positions
+                $0.isolation = isolation
             },
             for: caller)
     }
@@ -160,7 +162,9 @@ struct RecordRoutes: Sendable {
             isolation,
             for: context.caller)
         let topic = context.parameter("topic")
-        let (services, caller, channel) = (services, context.caller, context.channel)
+        let services = services
+        let caller = context.caller
+        let channel = context.channel
         return Response(
             status: .ok,
             headers: [.contentType: "text/event-stream; charset=utf-8", .cacheControl: "no-store"],

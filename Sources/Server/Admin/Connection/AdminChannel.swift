@@ -36,7 +36,8 @@ struct AdminChannel: ServerChildChannel {
     }
 
     func setup(channel: any Channel, logger: Logger) -> EventLoopFuture<Value> {
-        let (tls, prepare) = (tls, prepare)
+        let tls = tls
+        let prepare = prepare
         return channel.eventLoop.makeCompletedFuture {
             try prepare(channel)
             try channel.pipeline.syncOperations.addHandler(ByteWatch())

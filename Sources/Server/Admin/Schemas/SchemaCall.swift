@@ -60,7 +60,8 @@ struct SchemaCall: Sendable {
         of schema: StoredSchema, id: Int32,
         as version: (subject: String, SchemaSubject.Version)? = nil
     ) async throws(RegistryError) -> JSON {
-        let (type, format) = (try schema.schemaType, values("format").last ?? "")
+        let type = try schema.schemaType
+        let format = values("format").last ?? ""
         let formatted =
             format.isEmpty || type == .json
             ? nil : try await schemas.text(of: schema, inFormat: format)

@@ -35,7 +35,8 @@ struct SchemaReads {
             (includesDeleted ? subject.versions : subject.liveVersions)
                 .suffix(call.flag("latestOnly") ? 1 : .max).map { (subject: subject.name, $0) }
         }
-        var (list, size) = ([JSON](), 0)
+        var list = [JSON]()
+        var size = 0
         for version in try call.page(all) {
             let id = version.1.id
             list.append(try await call.json(of: reader.state[id].schema, id: id, as: version))
@@ -49,7 +50,7 @@ struct SchemaReads {
     }
 
     /// The subjects that have a schema, or their versions.
-    func subjects(withVersions: Bool) async throws -> JSON {
+    func subjectsWithSchema(withVersions: Bool) async throws -> JSON {
         let tag = try call.tag
         let uses = try await call.schemas.read(.latest) { reader throws(RegistryError) in
             reader.places(of: try reader.entry(tag), includingDeleted: includesDeleted)

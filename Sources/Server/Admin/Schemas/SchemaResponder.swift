@@ -43,7 +43,8 @@ struct SchemaResponder: HTTPResponder {
     }
 
     private func measure(_ request: Request, _ context: AdminContext) async -> Response {
-        let (start, requests) = (Moment.now, parts.broker.requests)
+        let start = Moment.now
+        let requests = parts.broker.requests
         let segments = request.uri.path.split(separator: "/").map {
             PercentEncoding.decode(String($0))
         }
@@ -101,7 +102,8 @@ struct SchemaResponder: HTTPResponder {
     private func answer(
         _ request: Request, _ route: SchemaRoute, _ segments: [String], _ context: AdminContext
     ) async throws -> Response {
-        var (request, body) = (request, JSON.null)
+        var request = request
+        var body = JSON.null
         var reservation: Reservation?
         defer { withExtendedLifetime(reservation) {} }
         if [.post, .put].contains(request.method) {
@@ -140,9 +142,15 @@ struct SchemaResponder: HTTPResponder {
         switch error is NIOTooManyBytesError
             ? tooLarge : (error as? Fault).map(RegistryError.init) ?? error
         {
-        case let error as RegistryError: (code, message) = (error.code.rawValue, error.message)
-        case let error as HTTPFault: (code, message) = (Int(error.status.code), error.fault.message)
-        default: (code, message) = (500, "\(error)")
+        case let error as RegistryError:
+            code = error.code.rawValue
+            message = error.message
+        case let error as HTTPFault:
+            code = Int(error.status.code)
+            message = error.fault.message
+        default:
+            code = 500
+            message = "\(error)"
         }
         if code == 401
             || code == RegistryError.Code.denied.rawValue && caller.principal.proof == .nothing

@@ -29,10 +29,10 @@ struct SchemaRoute: Sendable {
         SchemaRoute(.get, "/schemas/guids/{guid}") { try await SchemaReads($0).schema() },
         SchemaRoute(textOf: "/schemas/ids/{id}/schema") { try await SchemaReads($0).schema() },
         SchemaRoute(.get, "/schemas/ids/{id}/subjects") {
-            try await SchemaReads($0).subjects(withVersions: false)
+            try await SchemaReads($0).subjectsWithSchema(withVersions: false)
         },
         SchemaRoute(.get, "/schemas/ids/{id}/versions") {
-            try await SchemaReads($0).subjects(withVersions: true)
+            try await SchemaReads($0).subjectsWithSchema(withVersions: true)
         },
     ]
 

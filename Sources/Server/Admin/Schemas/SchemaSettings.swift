@@ -43,7 +43,8 @@ struct SchemaSettings {
 
     func resetConfig() async throws -> JSON {
         var update = SubjectChanges.Update()
-        (update.level, update.normalizes) = (.some(nil), .some(nil))
+        update.level = .some(nil)
+        update.normalizes = .some(nil)
         return config(in: try await reset(update) { $0.level != nil || $0.normalizes != nil })
     }
 
