@@ -166,6 +166,7 @@ package struct PeerHandlers {
 extension ByteReader {
     /// Reads an i64 that is not negative.
     package mutating func size() throws(Malformed) -> UInt64 {
-        try required(UInt64(exactly: integer(Int64.self)))
+        guard let size = UInt64(exactly: try integer(Int64.self)) else { throw Malformed() }
+        return size
     }
 }

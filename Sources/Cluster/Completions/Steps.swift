@@ -52,5 +52,7 @@ package struct Steps<Value> {
     package func discardingValue() -> Steps<Void> { map { _ in } }
 
     /// Starts the sequence; `completion` gets the value of the last step, or the first failure.
-    package func run(then completion: @escaping Completion<Value>) { start(completion) }
+    package func run(then completion: @escaping (Result<Value, Fault>) -> Void) {
+        start(completion)
+    }
 }
