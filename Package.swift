@@ -159,6 +159,7 @@ let package = Package(
         module("Base/Compression", ["CZlib", "CCodecs"], settings: pure),
         module("Base/Repeats"),
         module("Base/Threading", ["Sharing", "Faults", deque]),
+        module("Base/Budgets", ["Threading", "Faults", deque]),
         module("Base/Sockets", [nioCore, logging]),
         .target(name: "CX509", dependencies: [tls], path: "Sources/Base/CX509"),
         module(
@@ -277,7 +278,7 @@ let package = Package(
         module(
             "Server/PartitionRuntime",
             [
-                "ArchiveCore", "Buckets", "Participation",
+                "ArchiveCore", "Buckets", "Budgets", "Participation",
                 "HostCore", "Threading", "Traces", "Meters", "ClusterCore", "Replication",
                 "RaftCore", "CommitLog", "Disk", "Records", "Repeats", "Faults", "Sharing", "Bytes",
                 deque,
@@ -346,7 +347,7 @@ let package = Package(
         module(
             "Protocols/KafkaClient",
             [
-                "MirrorCore", "PartitionRuntime", "KafkaProtocol", "Sasl", "AccessCore",
+                "MirrorCore", "Budgets", "KafkaProtocol", "Sasl", "AccessCore",
                 "Encryption", "Faults", "Bytes", nioCore, nioPosix, deque,
             ]),
         module(
@@ -473,6 +474,7 @@ let package = Package(
             exclude: ["Golden"]),
         tests("Base/EncryptionTests", ["TestSupport", "SecuritySupport", nioEmbedded, nioPosix]),
         tests("Base/ThreadingTests"),
+        tests("Base/BudgetsTests"),
         tests("Storage/DiskTests", ["SimulatedDisk", "PosixDisk"]),
         tests(
             "Storage/CommitLogTests", ["TestSupport", "SimulatedDisk", "PosixDisk"],

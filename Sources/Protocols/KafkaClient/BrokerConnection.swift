@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Budgets
 internal import DequeModule
 internal import Encryption
 internal import Faults
 internal import KafkaProtocol
 internal import MirrorCore
 internal import NIOCore
-internal import PartitionRuntime
 
 /// One connection to a broker: writes requests at once, and reads their responses in the same order.
 ///

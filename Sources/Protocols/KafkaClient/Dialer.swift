@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import AccessCore
+internal import Budgets
 internal import Bytes
 internal import Dispatch
 internal import Encryption
@@ -9,7 +10,6 @@ internal import KafkaProtocol
 internal import MirrorCore
 internal import NIOCore
 internal import NIOPosix
-internal import PartitionRuntime
 internal import Sasl
 
 /// Makes connections that are ready for requests: TCP, TLS, ApiVersions, then SASL.

@@ -13,3 +13,5 @@
 // a `BackgroundJob`. The `DiskContext` has the pools and refuses appends before the space runs out.
 // These parts log nothing themselves: they report each `StorageEvent`. They know nothing of the
 // cluster's state.
+
+@_exported public import Budgets

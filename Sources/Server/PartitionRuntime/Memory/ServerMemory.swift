@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import Budgets
 internal import Synchronization
 
 /// The budgets that all connections of a server share; any thread may call.

@@ -4,7 +4,7 @@ import Faults
 import Synchronization
 import Testing
 
-@testable import PartitionRuntime
+@testable import Budgets
 
 @Suite("Budgets of memory")
 struct MemoryBudgetTests {

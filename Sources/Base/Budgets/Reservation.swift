@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import CommitLog
 package import Faults
 internal import Synchronization
 internal import Threading
@@ -107,16 +106,6 @@ package final class Reservation: Sendable {
         state.withLock { state in
             defer { state.shortage = 0 }
             return state.shortage
-        }
-    }
-
-    /// A source that claims the memory of reads first; a refused read returns no batches.
-    package func claiming(_ source: @escaping BatchMemory.Source) -> BatchMemory.Source {
-        { count in
-            guard let claim = self.claim(count) else { return .refused }
-            var memory = source(count)
-            memory.claim = claim
-            return memory
         }
     }
 
