@@ -273,6 +273,8 @@ let package = Package(
 
         // The broker's threads, and the program around them.
         module("Server/Telemetry", ["Faults", "Bytes", logging]),
+        module(
+            "Server/Conventions", ["ClusterCore", "Faults", "Bytes", nioCore, yams, logging]),
         module("Server/Meters", [metrics]),
         module("Server/Traces", ["Meters", "Bytes", tracing]),
         module(
@@ -332,11 +334,11 @@ let package = Package(
                 "Admin", "LogService", "KafkaService", "Sasl", "BrokerRuntime", "Telemetry",
                 "TransactionCore", "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore",
                 "Issuers", "Tokens", "Peers", "HostCore", "ObjectStore", "Buckets",
-                "KafkaClient", "MirrorCore", "WebClient",
+                "KafkaClient", "MirrorCore", "WebClient", "Conventions",
                 "Replication", "Membership", "SerfCore", "SwimCore", "SerfWire", "PosixDisk",
                 "CSystemCalls", "Disk", "Encryption", "Sockets", "Records", "Faults", "Bytes",
                 grpcCore, grpcInProcess, grpcTransport, httpClient, nioCore, nioPosix,
-                nioHTTP1, http2, hpack, tls, lifecycle, crypto, yams, logging,
+                nioHTTP1, http2, hpack, tls, lifecycle, crypto, logging,
             ]),
 
         // Kafka's protocol and gRPC.
@@ -398,7 +400,7 @@ let package = Package(
                 "Traces", "ClusterCore", "AccessCore", "Membership", "SerfCore", "SerfWire",
                 "HostCore", "Replication", "CommitLog", "PosixDisk", "Disk", "Records", "Faults",
                 "Bytes", "LogAPI", "Schemas", arguments, httpClient, nioCore, nioHTTP1, tls,
-                "Issuers", "Tokens", "Encryption", "WebClient", logging,
+                "Issuers", "Tokens", "Encryption", "WebClient", "Conventions", logging,
             ]),
         program("Client/cordwood", ["Commands"]),
 
@@ -512,6 +514,7 @@ let package = Package(
         tests("Cluster/ShareCoreTests", ["TestSupport", "SimulatedDisk", "Disk"]),
         tests("Cluster/MirrorCoreTests", ["TestSupport"]),
         tests("Server/TelemetryTests"),
+        tests("Server/ConventionsTests"),
         tests("Server/MetersTests"),
         tests("Server/AdminTests"),
         tests("Server/TracesTests"),

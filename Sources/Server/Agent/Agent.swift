@@ -14,3 +14,5 @@
 // gives the node its place in a cluster and connects it to the other servers.
 //
 // Main types: `Settings`, `SettingsLoader`, `Node`.
+
+@_exported public import Conventions

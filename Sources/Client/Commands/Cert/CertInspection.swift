@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Agent
 internal import ArgumentParser
 internal import Bytes
 internal import Certificates
+internal import Conventions
 internal import Faults
 internal import Records
 

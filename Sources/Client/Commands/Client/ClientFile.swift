@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Agent
 internal import Bytes
+internal import Conventions
 internal import CordwoodClient
 internal import Faults
 internal import Foundation
@@ -76,7 +76,10 @@ struct ClientFile {
         contexts = Set(file.keys.compactMap { Self.context(of: $0.name) }).sorted()
         prefix = context == Self.defaultContext ? "" : "contexts.\(context)."
         let known = contexts.flatMap { context in Self.names.map { "contexts.\(context).\($0)" } }
-        if let fault = file.unknownKeys(among: Self.names + known).first { throw fault }
+        let valid = Self.names + known
+        if let key = file.unknownKeys(among: valid).first {
+            throw .unknownKey(key.name, in: "\(key.source)", among: valid)
+        }
         guard !contexts.contains(Self.defaultContext) else {
             throw Fault(
                 .invalidValue, "\(path): the context 'default' is the top level of the file",

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Agent
 internal import ArgumentParser
+internal import Conventions
 internal import CordwoodClient
 internal import Faults
 internal import Logging
@@ -17,7 +17,7 @@ struct ClientOptions: ParsableArguments {
             """
             Server address, or a comma-separated list for a cluster. The prefix https:// selects \
             TLS, http:// plaintext. (default: CORDWOOD_SERVER; else server in client.yaml; else \
-            the socket in CORDWOOD_DATA_DIR or \(Settings().dataDirectory), if a server listens \
+            the socket in CORDWOOD_DATA_DIR or \(DefaultPaths.dataDirectory), if a server listens \
             there; else \(defaultServer))
             """,
             valueName: "host:port"))
@@ -232,7 +232,7 @@ extension ClientOptions {
     /// The server of commands that nothing tells another one.
     static func localServer(in session: Session) -> String {
         let socket = LocalSocket(
-            in: session.variable("CORDWOOD_DATA_DIR") ?? Settings().dataDirectory)
+            in: session.variable("CORDWOOD_DATA_DIR") ?? DefaultPaths.dataDirectory)
         return socket.isOpen ? socketScheme + socket.path : defaultServer
     }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Agent
+internal import Conventions
 internal import Faults
 internal import Glibc
 

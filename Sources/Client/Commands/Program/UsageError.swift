@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Agent
 internal import ArgumentParser
+internal import Conventions
 internal import Faults
 
 /// Reports invalid command lines, with more help than the parser gives.

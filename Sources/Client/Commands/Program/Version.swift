@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Agent
+internal import Conventions
 
 /// The version of this program.
 public enum Version {

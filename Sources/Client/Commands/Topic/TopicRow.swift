@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Agent
 internal import ArgumentParser
 internal import Bytes
+internal import Conventions
 internal import CordwoodClient
 
 /// A topic as a row of a listing.

@@ -18,7 +18,7 @@ public struct Settings: Sendable, Equatable {
     /// The node's name in logs and responses.
     public var nodeID = "cordwood-1"
     /// The path of the data directory.
-    public var dataDirectory = "/var/lib/cordwood"
+    public var dataDirectory = DefaultPaths.dataDirectory
     /// The rack or zone of the node; empty if it has none.
     public var rack = ""
     /// The name of the node's cluster; members of another cluster are refused.

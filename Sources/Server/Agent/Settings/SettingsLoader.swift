@@ -252,7 +252,9 @@ extension SettingsLoader {
         -> [Fault]
     {
         let names = definitions.map(\.key)
-        var faults = file?.unknownKeys(among: names) ?? []
+        var faults = (file?.unknownKeys(among: names) ?? []).map { key in
+            Self.unknown(key.name, "\(key.source)", among: names)
+        }
         let variables = definitions.map(\.variable)
         for variable in environment.keys.sorted() {
             guard !variables.contains(variable), !Self.commandVariables.contains(variable),
@@ -270,10 +272,7 @@ extension SettingsLoader {
         if let hint = NamedSection.all.compactMap({ $0.hint(for: name) }).first {
             return Fault(.unknownKey, "\(place): unknown key \(name)", hint: hint)
         }
-        let nearest = NearestName.find(name, among: names)
-        return Fault(
-            .unknownKey, "\(place): unknown key \(name)",
-            hint: nearest.map { "Did you mean \($0)?" })
+        return .unknownKey(name, in: place, among: names)
     }
 
     /// Whether Kubernetes set a variable for a Service whose name begins with cordwood.

@@ -21,7 +21,7 @@ public struct SettingsFile {
     }
 
     /// The largest size in bytes; a larger file was named by mistake.
-    static let sizeMax = 1 << 20
+    package static let sizeMax = 1 << 20
     /// The most keys; only aliases that multiply themselves lead to more.
     private static let keysMax = 1000
 
@@ -34,7 +34,7 @@ public struct SettingsFile {
 
     /// Reads a file in which keys with these names may stand.
     ///
-    /// Other keys are no errors here, but ``unknownKeys``.
+    /// Other keys are no errors here; ``unknownKeys(among:)`` lists them.
     public init(path: String, names: [String]) throws(Fault) {
         self.path = path
         self.names = names
@@ -55,20 +55,14 @@ public struct SettingsFile {
         }
     }
 
-    /// A fault for each key whose name does not exist.
-    public var unknownKeys: [Fault] { unknownKeys(among: names) }
-
-    /// The same for names that depend on the file's content.
-    package func unknownKeys(among names: [String]) -> [Fault] {
+    /// The keys that are not among some valid names, each with its source, such as `cordwood.yaml:3`.
+    package func unknownKeys(among names: [String]) -> [(name: String, source: SettingSource)] {
         keys.filter { key in
             !names.contains { $0 == key.name || key.isNull && $0.hasPrefix("\(key.name).") }
-        }.map { key in
-            let source = SettingSource.file(path: path, line: key.line)
-            return SettingsLoader.unknown(key.name, "\(source)", among: names)
-        }
+        }.map { ($0.name, .file(path: path, line: $0.line)) }
     }
 
-    func line(of name: String) -> Int? {
+    package func line(of name: String) -> Int? {
         keys.first { $0.name == name }?.line
     }
 
@@ -126,7 +120,7 @@ public struct SettingsFile {
     }
 
     /// Reads a file; follows symbolic links, since a container's settings file is one.
-    static func read(_ path: String) throws(Fault) -> String {
+    package static func read(_ path: String) throws(Fault) -> String {
         let data: Data
         do {
             data = try Data(contentsOf: URL(filePath: path))

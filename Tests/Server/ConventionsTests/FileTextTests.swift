@@ -2,7 +2,7 @@
 
 import Testing
 
-@testable import Agent
+@testable import Conventions
 
 @Suite("Texts of files")
 struct FileTextTests {

@@ -3,15 +3,15 @@
 /// Decodes text files in UTF-8, or in UTF-16 as some editors and shells of Windows save them.
 ///
 /// A byte-order mark is optional.
-enum FileText {
+package enum FileText {
     /// The bytes are neither UTF-8 nor UTF-16.
-    struct Unreadable: Error, Equatable {
+    package struct Unreadable: Error, Equatable {
         /// The first line that cannot be decoded; `nil` if the lines cannot be told apart.
         var line: Int?
     }
 
     /// The text without its byte-order mark.
-    static func decode(_ bytes: [UInt8]) throws(Unreadable) -> String {
+    package static func decode(_ bytes: [UInt8]) throws(Unreadable) -> String {
         switch (bytes.first ?? 1, bytes.dropFirst().first ?? 1) {
         case (0xFF, 0xFE): return try decodeUTF16(bytes.dropFirst(2), highByte: 1)
         case (0xFE, 0xFF): return try decodeUTF16(bytes.dropFirst(2), highByte: 0)

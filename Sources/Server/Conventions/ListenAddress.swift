@@ -25,7 +25,7 @@ public struct ListenAddress: Sendable, Equatable, CustomStringConvertible {
     }
 
     /// Parses an address to listen on, where `:8400` stands for all IPv4 addresses.
-    init?(listening text: String) {
+    package init?(listening text: String) {
         self.init(text.hasPrefix(":") ? "0.0.0.0\(text)" : text)
     }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Glibc
-internal import Logging
+package import Logging
 internal import NIOCore
 
 /// The Unix socket in a data directory, for the administrator.
@@ -9,7 +9,7 @@ internal import NIOCore
 /// Only the directory's owner can open it, so its clients may do everything.
 public struct LocalSocket: Sendable, Equatable {
     /// The longest path that SwiftNIO takes for a socket, in bytes.
-    static let pathSizeMax = 103
+    package static let pathSizeMax = 103
 
     /// The path of the socket.
     public let path: String
@@ -31,7 +31,7 @@ public struct LocalSocket: Sendable, Equatable {
     /// Makes the socket's directory, which only its owner may enter.
     ///
     /// - Returns: Whether the server can listen on the socket; the log says why not.
-    func prepare(logger: Logger) -> Bool {
+    package func prepare(logger: Logger) -> Bool {
         let directory = String(path.dropLast("/socket".count))
         let problem: String
         if path.utf8.count > Self.pathSizeMax {
@@ -46,7 +46,7 @@ public struct LocalSocket: Sendable, Equatable {
     }
 
     /// Logs that the socket is not served.
-    func note(_ problem: String, in logger: Logger) {
+    package func note(_ problem: String, in logger: Logger) {
         logger.warning(
             "cannot open the local administration socket",
             metadata: ["path": "\(path)", "reason": "\(problem)"])

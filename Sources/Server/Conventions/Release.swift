@@ -7,5 +7,5 @@ public enum Release {
     /// The release's number.
     public static let number = "0.1.0"
     /// The highest feature level of clusters that this release knows.
-    static let featureLevel = ClusterState.knownLevel
+    package static let featureLevel = ClusterState.knownLevel
 }
