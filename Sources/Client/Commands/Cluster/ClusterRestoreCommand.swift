@@ -64,7 +64,7 @@ struct ClusterRestoreCommand: Verb {
     func perform(in session: Session) async throws {
         guard let cluster else { return try await abortRestore(in: session) }
         let id = try await connection.withClient(in: session) { client in
-            try await RemoteCommand.clusterID(cluster, client)
+            try await RemoteVerbs.clusterID(cluster, client)
         }
         try await restore(id, in: session)
     }
@@ -72,7 +72,7 @@ struct ClusterRestoreCommand: Verb {
     private func restore(_ cluster: String, in session: Session) async throws {
         var text = RestoreText(cluster: cluster)
         try await connection.withClient(in: session) { client in
-            guard try await RemoteCommand.status(client).ancestors.last != cluster else { return }
+            guard try await RemoteVerbs.status(client).ancestors.last != cluster else { return }
             var request = Cordwood_V1_RestoreClusterRequest()
             (request.cluster, request.skipMissing) = (cluster, skipMissing)
             if let point { request.point = point }

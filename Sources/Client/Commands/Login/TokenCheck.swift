@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import AccessCore
-internal import Agent
 internal import Bytes
 internal import CordwoodClient
 internal import Faults
@@ -13,6 +12,7 @@ internal import Tokens
 struct TokenCheck {
     let token: String
     let session: Session
+    let readIssuers: LoginOptions.IssuerReader
 
     /// Checks the token with a file of server settings, or else at a server.
     func run(_ settingsFile: String?, _ connection: ClientOptions) async throws {
@@ -39,11 +39,9 @@ struct TokenCheck {
     }
 
     private func verify(with file: String) async throws -> Principal {
-        // A server would refuse this variable.
-        let environment = session.environment.filter { $0.key != "CORDWOOD_CONTEXT" }
-        let settings = try SettingsLoader(environment: environment, file: file).load().settings
+        let settings = try readIssuers(file)
         let issuers = TrustedIssuers(
-            settings.tokens.issuers,
+            settings,
             logger: Logger(label: "check") { _ in SwiftLogNoOpLogHandler() })
         let identity: TokenIdentity
         do {
@@ -54,7 +52,7 @@ struct TokenCheck {
             throw error
         }
         _ = try identity.sessionEnd(at: session.now().rawValue)
-        let issuer = settings.tokens.issuers.first { $0.name == identity.issuer }
+        let issuer = settings.first { $0.name == identity.issuer }
         if let issuer, !issuer.groupsClaim.isEmpty, identity.principal.groups.isEmpty {
             session.console.say(
                 "warning: the token has no groups in the claim \(issuer.groupsClaim)")

@@ -83,8 +83,3 @@ public enum Program {
         return .success
     }
 }
-
-/// Ends a verb that has reported everything itself, with this status.
-struct Outcome: Error {
-    var status: ProgramStatus
-}

@@ -28,7 +28,7 @@ struct RemoteAdoptCommand: Verb {
 
     func perform(in session: Session) async throws {
         let (cluster, plan) = try await connection.withClient(in: session) { client in
-            let cluster = try await RemoteCommand.status(client).cluster
+            let cluster = try await RemoteVerbs.status(client).cluster
             return (cluster, try await consent.carryOut(.adopt, "adopt", with: client, session))
         }
         guard output.format == .table else {
@@ -69,7 +69,7 @@ struct RemoteReleaseCommand: Verb {
 
     func perform(in session: Session) async throws {
         let id = try await connection.withClient(in: session) { client in
-            let id = try await RemoteCommand.clusterID(cluster, client)
+            let id = try await RemoteVerbs.clusterID(cluster, client)
             _ = try await consent.carryOut(.release(id), "release", with: client, session)
             return id
         }

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArgumentParser
+internal import CordwoodClient
+
+/// `cordwood logout`.
+struct LogoutCommand: Verb {
+    static let configuration = CommandConfiguration(
+        commandName: "logout", abstract: "Delete the tokens that cordwood login has stored.",
+        discussion: examples(
+            "cordwood logout", "cordwood logout --context production",
+            "Does not revoke them, nor end the session at the issuer."))
+
+    @OptionGroup var connection: ClientOptions
+
+    func perform(in session: Session) async throws {
+        guard let store = try connection.sources(in: session).store, store.login != nil else {
+            return session.console.say("not logged in")
+        }
+        try await store.save(nil)
+        session.console.say("logged out of \(store.servers)")
+    }
+}
