@@ -396,13 +396,21 @@ let package = Package(
         module(
             "Client/Commands",
             [
-                "CordwoodClient", "Certificates", "KafkaProtocol", "Sasl", "Agent", "Telemetry",
-                "Traces", "ClusterCore", "AccessCore", "Membership", "SerfCore", "SerfWire",
-                "HostCore", "Replication", "CommitLog", "PosixDisk", "Disk", "Records", "Faults",
-                "Bytes", "LogAPI", "Schemas", arguments, httpClient, nioCore, nioHTTP1, tls,
-                "Issuers", "Tokens", "Encryption", "WebClient", "Conventions", logging,
+                "CordwoodClient", "Certificates", "Conventions", "Sasl", "Telemetry", "Traces",
+                "ClusterCore", "AccessCore", "HostCore", "CommitLog", "PosixDisk", "Disk",
+                "Records", "Faults",
+                "Bytes", "LogAPI", "Schemas", "Issuers", "Tokens", "Encryption", "WebClient",
+                arguments, httpClient, nioCore, nioHTTP1, tls, logging,
             ]),
-        program("Client/cordwood", ["Commands"]),
+        module(
+            "Client/ServerCommands",
+            [
+                "Commands", "Agent", "CordwoodClient", "Certificates", "Conventions",
+                "KafkaProtocol", "Telemetry", "ClusterCore", "Membership", "SerfCore", "SerfWire",
+                "HostCore", "Replication", "CommitLog", "PosixDisk", "Disk", "Records", "Faults",
+                "Bytes", arguments, logging,
+            ]),
+        program("Client/cordwood", ["ServerCommands"]),
 
         // Seeded clusters, with oracles that check them.
         module("Simulation/SimulationCore", ["Bytes"], settings: pure),
@@ -554,9 +562,10 @@ let package = Package(
         tests("Client/CordwoodClientTests", ["CordwoodTesting", nioEmbedded]),
         tests("Client/CordwoodTestingTests"),
         tests("Client/CertificatesTests"),
+        tests("Client/CommandsTests", [swiftProtobuf]),
         tests(
-            "Client/CommandsTests",
-            ["CordwoodTesting", "SwimCore", "TestSupport", swiftProtobuf]),
+            "Client/ServerCommandsTests",
+            ["CordwoodTesting", "SwimCore", "LogAPI", "TestSupport", swiftProtobuf]),
         tests("Simulation/SimulationCoreTests"),
         tests("Simulation/SimulationTests", ["TestSupport", "Bytes"]),
         tests("Simulation/ServerSimulationTests"),

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import AccessCore
-internal import ArgumentParser
+package import ArgumentParser
 internal import Bytes
 internal import CordwoodClient
 internal import Faults
 
 /// `cordwood acl`.
-struct AclCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct AclCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "acl", abstract: "Manage access rules (ACLs).",
         discussion: examples(
             "cordwood acl allow bob read --topic orders --group billing",
@@ -21,6 +21,8 @@ struct AclCommand: ParsableCommand {
             AclAllowCommand.self, AclDenyCommand.self, AclListCommand.self, AclRemoveCommand.self,
             AclCheckCommand.self, AclModeCommand.self,
         ])
+
+    package init() {}
 }
 
 /// `cordwood acl allow`.

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import AccessCore
-internal import ArgumentParser
+package import ArgumentParser
 internal import CordwoodClient
 internal import Faults
 
 /// `cordwood quota`.
-struct QuotaCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct QuotaCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "quota", abstract: "Manage client quotas.",
         discussion: examples(
             "cordwood quota set --user bob --write 10MB", "cordwood quota list",
@@ -16,6 +16,8 @@ struct QuotaCommand: ParsableCommand {
             client of three servers can use three times its quota.
             """),
         subcommands: [QuotaSetCommand.self, QuotaListCommand.self, QuotaRemoveCommand.self])
+
+    package init() {}
 }
 
 /// `cordwood quota set`.

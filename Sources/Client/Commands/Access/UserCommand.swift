@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import AccessCore
-internal import ArgumentParser
+package import ArgumentParser
 internal import CordwoodClient
 internal import Faults
 internal import Sasl
 
 /// `cordwood user`.
-struct UserCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct UserCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "user", abstract: "Manage users and passwords.",
         discussion: examples(
             "cordwood user add bob --password-file bob.txt", "cordwood user list",
@@ -21,6 +21,8 @@ struct UserCommand: ParsableCommand {
             UserAddCommand.self, UserListCommand.self, UserPasswdCommand.self,
             UserRemoveCommand.self,
         ])
+
+    package init() {}
 }
 
 /// `cordwood user add`.

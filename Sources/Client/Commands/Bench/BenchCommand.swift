@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ArgumentParser
+package import ArgumentParser
 internal import CordwoodClient
 internal import Faults
 
 /// `cordwood bench`.
-struct BenchCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct BenchCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "bench", abstract: "Measure produce and consume performance.",
         discussion: examples(
             "cordwood bench produce", "cordwood bench consume --records 5000000 --size 200"),
         subcommands: [BenchProduceCommand.self, BenchConsumeCommand.self])
+
+    package init() {}
 }
 
 /// The common options of both measurements.

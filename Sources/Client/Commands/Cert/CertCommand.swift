@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ArgumentParser
+package import ArgumentParser
 internal import Certificates
 internal import Faults
 internal import Records
 
 /// `cordwood cert`.
-struct CertCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct CertCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "cert", abstract: "Create, inspect and revoke TLS certificates.",
         discussion: examples(
             "cordwood cert server db1.example.org 10.0.0.7",
@@ -22,6 +22,8 @@ struct CertCommand: ParsableCommand {
             CertShowCommand.self, CertCheckCommand.self, CertRefuseCommand.self,
             CertAcceptCommand.self, CertRefusedCommand.self,
         ])
+
+    package init() {}
 }
 
 /// `cordwood cert ca`.

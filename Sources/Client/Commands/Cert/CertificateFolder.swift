@@ -2,7 +2,7 @@
 
 internal import ArgumentParser
 internal import Bytes
-internal import Certificates
+package import Certificates
 internal import CordwoodClient
 internal import Disk
 internal import Faults
@@ -10,7 +10,7 @@ internal import Foundation
 internal import PosixDisk
 
 /// The options for the directory with certificates and keys.
-struct CertificateFolder: ParsableArguments {
+package struct CertificateFolder: ParsableArguments {
     @Option(
         name: .customLong("dir"),
         help: ArgumentHelp(
@@ -22,10 +22,12 @@ struct CertificateFolder: ParsableArguments {
     var named: String?
 
     @Flag(help: "Overwrite existing files.")
-    var replace = false
+    package var replace = false
+
+    package init() {}
 
     /// The directory that is named, else the one that has a CA.
-    var dir: String {
+    package var dir: String {
         get {
             if let named { return named }
             let isHere = Self.exists("ca.pem") && Self.exists("ca-key.pem")
@@ -52,7 +54,7 @@ struct CertificateFolder: ParsableArguments {
     }
 
     /// Issues a certificate with the CA in the directory, and writes it there.
-    func issue(
+    package func issue(
         _ request: CertificateRequest, as name: String, in session: Session
     ) async throws {
         let authority = try CertificateAuthority(
@@ -61,7 +63,9 @@ struct CertificateFolder: ParsableArguments {
     }
 
     /// Writes `NAME.pem` and `NAME-key.pem`.
-    func write(_ issued: IssuedCertificate, as name: String, in session: Session) async throws {
+    package func write(_ issued: IssuedCertificate, as name: String, in session: Session)
+        async throws
+    {
         let certificate = path("\(name).pem")
         let key = path("\(name)-key.pem")
         try await BlockingCalls(label: "certificates").run { [dir, replace] in
@@ -105,11 +109,11 @@ struct CertificateFolder: ParsableArguments {
 }
 
 /// Files with certificates or keys.
-enum CertificateFile {
+package enum CertificateFile {
     /// More than any file of certificates needs, in bytes.
     private static let sizeMax = 4 << 20
 
-    static func read(_ path: String) async throws -> String {
+    package static func read(_ path: String) async throws -> String {
         String(decoding: try await Input.file(path).readAll(limit: sizeMax), as: UTF8.self)
     }
 }

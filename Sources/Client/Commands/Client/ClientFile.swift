@@ -11,7 +11,7 @@ internal import PosixDisk
 /// `client.yaml`: the user's servers, files for TLS, and login.
 ///
 /// The keys at the top level are the context `default`, and those below `contexts.NAME` are further ones.
-struct ClientFile {
+package struct ClientFile {
     typealias TLS = CordwoodClient.Configuration.TLS
 
     private static let names = [
@@ -47,7 +47,7 @@ struct ClientFile {
     }
 
     /// Whether the user has a file.
-    static func exists(in session: Session) -> Bool {
+    package static func exists(in session: Session) -> Bool {
         path(in: session).map { FileManager.default.fileExists(atPath: $0) } ?? false
     }
 

@@ -8,8 +8,8 @@ internal import Logging
 internal import Telemetry
 
 /// The options for connecting to a server.
-struct ClientOptions: ParsableArguments {
-    static let defaultServer = "127.0.0.1:8400"
+package struct ClientOptions: ParsableArguments {
+    package static let defaultServer = "127.0.0.1:8400"
     private static let socketScheme = "unix:"
 
     @Option(
@@ -85,6 +85,8 @@ struct ClientOptions: ParsableArguments {
 
     @Flag(help: "Print diagnostic messages.")
     var verbose = false
+
+    package init() {}
 
     /// The client's servers, files for TLS, credentials and timeouts.
     func configuration(in session: Session) throws(Fault) -> CordwoodClient.Configuration {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ArgumentParser
+package import ArgumentParser
 internal import Faults
 
 /// `cordwood context`.
-struct ContextCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct ContextCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "context", abstract: "Choose among the clusters in client.yaml.",
         discussion: examples(
             "cordwood context list", "cordwood context use production",
@@ -14,6 +14,8 @@ struct ContextCommand: ParsableCommand {
             and auth. The keys at the top level are the context `default`.
             """),
         subcommands: [ContextListCommand.self, ContextUseCommand.self])
+
+    package init() {}
 }
 
 /// `cordwood context list`.

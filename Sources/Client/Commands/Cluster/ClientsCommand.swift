@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ArgumentParser
+package import ArgumentParser
 internal import Bytes
 internal import CordwoodClient
-internal import Faults
+package import Faults
 internal import Records
 
 /// `cordwood clients`.
-struct ClientsCommand: Verb {
-    static let configuration = CommandConfiguration(
+package struct ClientsCommand: Verb {
+    package static let configuration = CommandConfiguration(
         commandName: "clients", abstract: "List the clients that are connected to the cluster.",
         discussion: examples(
             "cordwood clients --plaintext", "cordwood clients --expires 30d -o json",
@@ -35,14 +35,16 @@ struct ClientsCommand: Verb {
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ClientOptions
 
-    func check() throws(Fault) {
+    package init() {}
+
+    package func check() throws(Fault) {
         guard refused, plaintext || expires != nil else { return }
         throw Fault(
             .invalidUsage, "--refused cannot be combined with connection filters",
             hint: "Omit --plaintext and --expires.")
     }
 
-    func perform(in session: Session) async throws {
+    package func perform(in session: Session) async throws {
         let clients = try await connection.withClient(in: session) { client in
             try await client.listClients()
         }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ArgumentParser
+package import ArgumentParser
 
 /// `cordwood cluster`.
-struct ClusterCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct ClusterCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "cluster",
         abstract: "Check cluster health and manage servers.",
         discussion: examples(
@@ -17,4 +17,6 @@ struct ClusterCommand: ParsableCommand {
             ClusterBalanceCommand.self,
             ClusterRecoverCommand.self, ClusterRestoreCommand.self,
         ])
+
+    package init() {}
 }

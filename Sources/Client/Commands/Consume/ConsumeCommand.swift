@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ArgumentParser
+package import ArgumentParser
 internal import CordwoodClient
-internal import Faults
+package import Faults
 
 /// `cordwood consume`: prints a topic's records to standard output.
-struct ConsumeCommand: Verb {
-    static let configuration = CommandConfiguration(
+package struct ConsumeCommand: Verb {
+    package static let configuration = CommandConfiguration(
         commandName: "consume",
         abstract: "Print the records of a topic.",
         usage: "cordwood consume TOPIC [options]",
@@ -80,7 +80,9 @@ struct ConsumeCommand: Verb {
     @OptionGroup var format: RecordFormatOptions
     @OptionGroup var connection: ClientOptions
 
-    func check() throws(Fault) {
+    package init() {}
+
+    package func check() throws(Fault) {
         if let count, count < 1 {
             throw Fault(.invalidUsage, "--count must be positive, not \(count)", hint: "-n 10")
         }
@@ -104,7 +106,7 @@ struct ConsumeCommand: Verb {
         _ = try format.form(isTerminal: false)
     }
 
-    func perform(in session: Session) async throws {
+    package func perform(in session: Session) async throws {
         let printer = RecordPrinter(
             try format.form(isTerminal: session.output.isTerminal), decodes: format.decode)
         var run = Run(printer: printer, session: session, remaining: count ?? .max)

@@ -3,7 +3,7 @@
 internal import ArgumentParser
 
 /// The output formats for data.
-enum OutputFormat: String, Sendable, CaseIterable, ExpressibleByArgument {
+package enum OutputFormat: String, Sendable, CaseIterable, ExpressibleByArgument {
     /// Aligned columns, for people.
     case table
     /// One JSON value.
@@ -13,9 +13,11 @@ enum OutputFormat: String, Sendable, CaseIterable, ExpressibleByArgument {
 }
 
 /// The option `-o` of the commands that print data.
-struct OutputOptions: ParsableArguments {
+package struct OutputOptions: ParsableArguments {
     @Option(
         name: [.customShort("o"), .customLong("output")],
         help: ArgumentHelp("Output format.", valueName: "format"))
-    var format = OutputFormat.table
+    package var format = OutputFormat.table
+
+    package init() {}
 }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 internal import CordwoodClient
 internal import Records
 
 /// A record as a JSON object.
-enum RecordJSON {
+package enum RecordJSON {
     /// Appends a record as a JSON object.
     ///
     /// Keys and values that are not UTF-8 are written as base64, under another name. Those that name
@@ -38,7 +38,7 @@ enum RecordJSON {
     }
 
     /// Bytes as a string, or as base64 under another name if they are not UTF-8.
-    static func content(_ name: String, _ bytes: [UInt8]?) -> JSON.Member {
+    package static func content(_ name: String, _ bytes: [UInt8]?) -> JSON.Member {
         guard let bytes else { return .init(name, .null) }
         if let text = String(validating: bytes, as: UTF8.self) { return .init(name, .string(text)) }
         return .init("\(name)_base64", .string(ByteEncoding.base64.encode(bytes)))

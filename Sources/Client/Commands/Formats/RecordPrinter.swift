@@ -11,7 +11,7 @@ struct RecordPlace {
 }
 
 /// Formats records for the output.
-struct RecordPrinter: Sendable {
+package struct RecordPrinter: Sendable {
     /// The output formats for records.
     enum Form: Sendable, Equatable {
         /// The value's bytes and a delimiter; reproduces a file that was produced line by line.
@@ -31,7 +31,7 @@ struct RecordPrinter: Sendable {
     /// The header that marks the last record of a file without a final newline.
     ///
     /// With it `consume` reproduces the file exactly.
-    static let unterminatedHeader = "cordwood.unterminated"
+    package static let unterminatedHeader = "cordwood.unterminated"
 
     private var form: Form
     private var printed = 0

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ArgumentParser
+package import ArgumentParser
 internal import Bytes
 internal import CordwoodClient
 internal import Faults
 
 /// `cordwood group`.
-struct GroupCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct GroupCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "group",
         abstract: "Inspect, join, configure, reset and delete groups.",
         discussion: examples(
@@ -19,6 +19,8 @@ struct GroupCommand: ParsableCommand {
             GroupConsumeCommand.self, GroupConfigCommand.self, GroupResetCommand.self,
             GroupDeleteCommand.self,
         ])
+
+    package init() {}
 }
 
 /// `cordwood group list`.

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ArgumentParser
+package import ArgumentParser
 internal import Bytes
 internal import Faults
 
 /// `cordwood errors`.
-struct ErrorsCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct ErrorsCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "errors", abstract: "Explain error codes.",
         discussion: examples("cordwood errors explain CW-1007", "cordwood errors list"),
         subcommands: [ErrorsExplainCommand.self, ErrorsListCommand.self])
+
+    package init() {}
 }
 
 /// `cordwood errors explain`.

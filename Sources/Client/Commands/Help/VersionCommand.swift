@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ArgumentParser
+package import ArgumentParser
 internal import Bytes
 
 /// `cordwood version`.
-struct VersionCommand: Verb {
-    static let configuration = CommandConfiguration(
+package struct VersionCommand: Verb {
+    package static let configuration = CommandConfiguration(
         commandName: "version", abstract: "Print the version.",
         discussion: examples("cordwood version", "cordwood version --json"))
 
     @Flag(help: "Print JSON, including the supported protocols.")
     var json = false
 
-    func perform(in session: Session) async throws {
+    package init() {}
+
+    package func perform(in session: Session) async throws {
         guard json else { return try await session.output.write("cordwood \(Version.number)\n") }
         let object = JSON.object([
             .init("version", .string(Version.number)),

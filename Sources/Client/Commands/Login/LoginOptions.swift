@@ -2,14 +2,15 @@
 
 internal import ArgumentParser
 internal import CordwoodClient
-internal import Faults
+package import Faults
 internal import Foundation
 internal import Issuers
+package import Tokens
 
 /// The options of `cordwood login`, and the login that they describe.
-struct LoginOptions: ParsableArguments {
+package struct LoginOptions: ParsableArguments {
     /// Reads the trusted issuers from a file of server settings.
-    typealias IssuerReader = (_ file: String) throws -> [IssuerSettings]
+    package typealias IssuerReader = (_ file: String) throws -> [IssuerSettings]
 
     @Option(help: ArgumentHelp("URL of the issuer.", valueName: "url"))
     var issuer: String?
@@ -49,13 +50,17 @@ struct LoginOptions: ParsableArguments {
 
     @OptionGroup var connection: ClientOptions
 
-    func check() throws(Fault) {
+    package init() {}
+
+    package func check() throws(Fault) {
         guard config == nil || isCheck else {
             throw Fault(.invalidUsage, "--config requires --check")
         }
     }
 
-    func perform(in session: Session, readingIssuersWith readIssuers: @escaping IssuerReader)
+    package func perform(
+        in session: Session, readingIssuersWith readIssuers: @escaping IssuerReader
+    )
         async throws
     {
         let (_, login, store) = try connection.sources(in: session)

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ArgumentParser
+package import ArgumentParser
 internal import CordwoodClient
 
 /// `cordwood logout`.
-struct LogoutCommand: Verb {
-    static let configuration = CommandConfiguration(
+package struct LogoutCommand: Verb {
+    package static let configuration = CommandConfiguration(
         commandName: "logout", abstract: "Delete the tokens that cordwood login has stored.",
         discussion: examples(
             "cordwood logout", "cordwood logout --context production",
@@ -13,7 +13,9 @@ struct LogoutCommand: Verb {
 
     @OptionGroup var connection: ClientOptions
 
-    func perform(in session: Session) async throws {
+    package init() {}
+
+    package func perform(in session: Session) async throws {
         guard let store = try connection.sources(in: session).store, store.login != nil else {
             return session.console.say("not logged in")
         }

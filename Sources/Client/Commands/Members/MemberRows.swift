@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 internal import CordwoodClient
 
 /// Formats members and their responses as rows.
-enum MemberRows {
+package enum MemberRows {
     static func fields(of member: ClusterMember, now: Timestamp) -> [Listing.Field] {
         let age = Duration.milliseconds(max(0, now.milliseconds(since: member.since)))
         return [
@@ -42,7 +42,7 @@ enum MemberRows {
     }
 
     /// Tags as a JSON object, sorted by name.
-    static func tags(_ tags: [String: String]) -> JSON {
+    package static func tags(_ tags: [String: String]) -> JSON {
         .object(tags.sorted { $0.key < $1.key }.map { .init($0.key, .string($0.value)) })
     }
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ArgumentParser
+package import ArgumentParser
 internal import Bytes
 internal import CordwoodClient
 internal import Faults
 
 /// `cordwood members`.
-struct MembersCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct MembersCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "members",
         abstract: "Manage gossip members, and send events and queries.",
         discussion: examples(
@@ -24,6 +24,8 @@ struct MembersCommand: ParsableCommand {
             MembersKeysCommand.self, MembersRoundTripCommand.self,
             MembersReachabilityCommand.self,
         ])
+
+    package init() {}
 }
 
 /// `cordwood members join`.

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ArgumentParser
+package import ArgumentParser
 internal import Bytes
 internal import CordwoodClient
 internal import Faults
 internal import LogAPI
 
 /// `cordwood mirror`.
-struct MirrorCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct MirrorCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "mirror", abstract: "Copy topics and group offsets from another cluster.",
         discussion: examples(
             "cordwood mirror add old --topics 'orders*' --groups '*' --dry-run",
@@ -24,6 +24,8 @@ struct MirrorCommand: ParsableCommand {
             MirrorResumeCommand.self, MirrorSyncCommand.self, MirrorPromoteCommand.self,
             MirrorRulesCommand.self, MirrorRemoveCommand.self,
         ])
+
+    package init() {}
 
     /// Reports a change: as a sentence for people, or as an object.
     static func report(

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ArgumentParser
+package import ArgumentParser
 internal import Bytes
 internal import CordwoodClient
-internal import Faults
+package import Faults
 
 /// `cordwood produce`: appends lines or a file to a topic.
-struct ProduceCommand: Verb {
-    static let configuration = CommandConfiguration(
+package struct ProduceCommand: Verb {
+    package static let configuration = CommandConfiguration(
         commandName: "produce",
         abstract: "Produce records from standard input or a file, one per line.",
         usage: "cordwood produce TOPIC [options]",
@@ -70,7 +70,9 @@ struct ProduceCommand: Verb {
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ClientOptions
 
-    func check() throws(Fault) {
+    package init() {}
+
+    package func check() throws(Fault) {
         try encoding.check()
         let form = try reading.form(hasKey: key != nil)
         if form.hasKey, key != nil {
@@ -90,7 +92,7 @@ struct ProduceCommand: Verb {
         }
     }
 
-    func perform(in session: Session) async throws {
+    package func perform(in session: Session) async throws {
         let input = try openInput(in: session)
         let form = try reading.form(hasKey: key != nil)
         let began = ContinuousClock.now

@@ -2,20 +2,20 @@
 
 internal import CommitLog
 internal import CordwoodClient
-internal import Disk
-internal import Faults
+package import Disk
+package import Faults
 internal import HostCore
 
 /// An error report for users: the failure, its cause and a remedy.
-struct ErrorReport: Equatable {
+package struct ErrorReport: Equatable {
     var message: String
     /// The stable code, such as `CW-1002`.
     var code: String
-    var why: String
-    var remedy: String
-    var status: ProgramStatus
+    package var why: String
+    package var remedy: String
+    package var status: ProgramStatus
 
-    init(_ fault: Fault) {
+    package init(_ fault: Fault) {
         message = fault.message
         code = fault.code.text
         why = fault.code.cause
@@ -38,19 +38,19 @@ struct ErrorReport: Equatable {
     }
 
     /// Creates a report for any error of a verb.
-    init(_ error: any Error) {
+    package init(_ error: any Error) {
         switch error {
         case let fault as Fault: self.init(fault)
         case let error as CordwoodError: self.init(error)
         case let error as LogError: self.init(Fault(error))
-        case let error as FileError: self.init(Fault(error))
+        case let error as FileError: self.init(Fault(offline: error))
         case is CancellationError: self.init(Fault(.cancelled, "interrupted"))
         default: self.init(Fault(.internalError, "\(error)"))
         }
     }
 
     /// The report in three lines.
-    func text(isColoured: Bool) -> String {
+    package func text(isColoured: Bool) -> String {
         let style = Style(isColoured: isColoured)
         return """
             \(style.red("error:")) \(Listing.printable(lines: message))  \(style.dim("[\(code)]"))
@@ -70,15 +70,15 @@ extension Fault {
         case .readOnly: self.init(.partitionReadOnly, "\(error)")
         case .diskFull: self.init(.diskFull, "\(error)")
         case .failed: self.init(.storageFailed, "\(error)")
-        case .file(let error): self.init(error)
+        case .file(let error): self.init(offline: error)
         case .unsupportedFormat: self.init(.unsupportedFormat, "\(error)")
         case .unusable: self.init(.dataDirectoryUnusable, "\(error)")
         case .closed: self.init(.internalError, "\(error)")
         }
     }
 
-    /// Converts an error of the disk.
-    init(_ error: FileError) {
+    /// Converts an error of files that no server has open.
+    package init(offline error: FileError) {
         self.init(error.reason == .noSpace ? .diskFull : .dataDirectoryUnusable, "\(error)")
     }
 }

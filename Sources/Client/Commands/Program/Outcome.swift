@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Ends a verb that has reported everything itself, with this status.
-struct Outcome: Error {
-    var status: ProgramStatus
+package struct Outcome: Error {
+    package var status: ProgramStatus
+
+    package init(status: ProgramStatus) { self.status = status }
 }

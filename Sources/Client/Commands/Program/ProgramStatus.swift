@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CordwoodClient
-internal import Faults
+package import Faults
 
 /// The exit status of the process.
 ///
@@ -25,7 +25,7 @@ public enum ProgramStatus: Int32, Sendable, CaseIterable {
     case interrupted = 130
 
     /// The status for an error code.
-    init(_ code: ErrorCode) {
+    package init(_ code: ErrorCode) {
         switch code {
         case .invalidUsage, .notConfirmed: self = .usage
         case .topicNotFound, .partitionNotFound, .groupNotFound, .memberNotFound,
@@ -50,7 +50,7 @@ public enum ProgramStatus: Int32, Sendable, CaseIterable {
     }
 
     /// The description for the reference page.
-    var summary: String {
+    package var summary: String {
         switch self {
         case .success: "done"
         case .failed: "failed"

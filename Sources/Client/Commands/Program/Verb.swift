@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ArgumentParser
-internal import Faults
+package import ArgumentParser
+package import Faults
 
 /// A runnable command with its parsed arguments.
-protocol Verb: ParsableCommand, Sendable {
+package protocol Verb: ParsableCommand, Sendable {
     /// Whether the verb handles SIGINT and SIGTERM itself, as servers do.
     static var handlesSignals: Bool { get }
 
@@ -18,12 +18,12 @@ protocol Verb: ParsableCommand, Sendable {
 }
 
 extension Verb {
-    static var handlesSignals: Bool { false }
-    func check() throws(Fault) {}
+    package static var handlesSignals: Bool { false }
+    package func check() throws(Fault) {}
 }
 
 /// The discussion in a command's help: two examples, then further text.
-func examples(_ first: String, _ second: String, _ more: String = "") -> String {
+package func examples(_ first: String, _ second: String, _ more: String = "") -> String {
     "  \(first)\n  \(second)" + (more.isEmpty ? "" : "\n\n\(more)")
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ArgumentParser
+package import ArgumentParser
 internal import Bytes
 internal import CordwoodClient
 internal import Faults
@@ -9,8 +9,8 @@ internal import LogAPI
 internal import struct ClusterCore.StoreID
 
 /// The subcommands of `cordwood remote` that call a cluster, and the queries that they share.
-enum RemoteVerbs {
-    static let all: [any ParsableCommand.Type] = [
+package enum RemoteVerbs {
+    package static let all: [any ParsableCommand.Type] = [
         RemoteStatusCommand.self, RemotePointsCommand.self, RemoteVerifyCommand.self,
         RemoteAdoptCommand.self, RemoteReleaseCommand.self, RemoteReplaceCommand.self,
         RemoteAbandonCommand.self,

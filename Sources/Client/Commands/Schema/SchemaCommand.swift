@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ArgumentParser
+package import ArgumentParser
 internal import Bytes
 internal import CordwoodClient
 internal import Faults
 internal import LogAPI
 
 /// `cordwood schema`.
-struct SchemaCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct SchemaCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "schema", abstract: "Manage the schemas of the schema registry.",
         discussion: examples(
             "cordwood schema add orders-value order.avsc", "cordwood schema show orders-value",
@@ -18,6 +18,8 @@ struct SchemaCommand: ParsableCommand {
             SchemaCheckCommand.self, SchemaDeleteCommand.self, SchemaLevelCommand.self,
             SchemaImportCommand.self,
         ])
+
+    package init() {}
 }
 
 /// `cordwood schema list`.

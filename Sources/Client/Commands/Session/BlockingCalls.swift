@@ -4,16 +4,16 @@ internal import Dispatch
 internal import Synchronization
 
 /// Runs blocking calls in order, on a thread outside the cooperative pool.
-final class BlockingCalls: Sendable {
+package final class BlockingCalls: Sendable {
     private let queue: DispatchQueue
 
-    init(label: String) { queue = DispatchQueue(label: "cordwood.\(label)") }
+    package init(label: String) { queue = DispatchQueue(label: "cordwood.\(label)") }
 
     /// Runs a call and returns its result.
     ///
     /// - Throws: Errors of `body`; `CancellationError` as soon as the task is cancelled. The call
     ///   then finishes in the background, and its result is dropped.
-    func run<Value: Sendable>(
+    package func run<Value: Sendable>(
         _ body: @escaping @Sendable () throws -> Value
     ) async throws -> Value {
         let answer = Answer<Value>()

@@ -8,7 +8,7 @@ public final class Console: Sendable {
     /// Whether the output is a terminal, which can show progress.
     let isTerminal: Bool
     /// Whether to use colours.
-    let isColoured: Bool
+    package let isColoured: Bool
     private let width: @Sendable () -> Int
     private let lineCount: @Sendable () -> Int
     private let sink: @Sendable (String) -> Void
@@ -39,13 +39,13 @@ public final class Console: Sendable {
     var height: Int { lineCount() }
 
     /// The style for highlighted text.
-    var style: Style { Style(isColoured: isColoured) }
+    package var style: Style { Style(isColoured: isColoured) }
 
     /// Writes lines, without characters that could control the terminal: they may have clients' names.
-    func say(_ text: String) { write(Listing.printable(lines: text) + "\n") }
+    package func say(_ text: String) { write(Listing.printable(lines: text) + "\n") }
 
     /// Writes text, after clearing the progress.
-    func write(_ text: String) {
+    package func write(_ text: String) {
         endProgress()
         sink(text)
     }
@@ -56,7 +56,7 @@ public final class Console: Sendable {
     }
 
     /// Shows the progress on a terminal, at most ten times a second.
-    func show(_ line: @autoclosure () -> ProgressLine) {
+    package func show(_ line: @autoclosure () -> ProgressLine) {
         guard isTerminal else { return }
         let isDue = progress.withLock { state in
             let now = ContinuousClock.now
@@ -70,7 +70,7 @@ public final class Console: Sendable {
     }
 
     /// Clears the progress.
-    func endProgress() {
+    package func endProgress() {
         let wasShown = progress.withLock { state in
             defer { state.isShown = false }
             return state.isShown
@@ -107,12 +107,12 @@ public final class Console: Sendable {
 }
 
 /// Formats text for a terminal.
-struct Style {
+package struct Style {
     var isColoured: Bool
 
     func red(_ text: String) -> String { wrap(text, "31;1") }
-    func green(_ text: String) -> String { wrap(text, "32") }
-    func bold(_ text: String) -> String { wrap(text, "1") }
+    package func green(_ text: String) -> String { wrap(text, "32") }
+    package func bold(_ text: String) -> String { wrap(text, "1") }
     func dim(_ text: String) -> String { wrap(text, "2") }
 
     private func wrap(_ text: String, _ code: String) -> String {

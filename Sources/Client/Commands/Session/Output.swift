@@ -6,7 +6,7 @@ internal import Glibc
 /// Standard output, for data only.
 public final class Output: Sendable {
     /// The error when the reader has closed the output, which ends the verb without a failure.
-    struct ReaderIsGone: Error {}
+    package struct ReaderIsGone: Error {}
 
     /// Whether the output is a terminal.
     let isTerminal: Bool
@@ -42,10 +42,10 @@ public final class Output: Sendable {
         try await calls.run { try sink(bytes) }
     }
 
-    func write(_ text: String) async throws { try await write(Array(text.utf8)) }
+    package func write(_ text: String) async throws { try await write(Array(text.utf8)) }
 
     /// Writes text synchronously, for callers that cannot await.
-    func writeNow(_ text: String) {
+    package func writeNow(_ text: String) {
         // The only caller is a server, which continues even if its output is closed.
         try? sink(Array(text.utf8))
     }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// The progress of a long operation, shown as one line.
-struct ProgressLine: Equatable {
+package struct ProgressLine: Equatable {
     /// The unit of the amounts.
-    enum Unit {
+    package enum Unit {
         case bytes
         case records
     }
@@ -13,6 +13,13 @@ struct ProgressLine: Equatable {
     var total: Int?
     var unit: Unit
     var elapsed: Duration
+
+    package init(done: Int, total: Int? = nil, unit: Unit, elapsed: Duration) {
+        self.done = done
+        self.total = total
+        self.unit = unit
+        self.elapsed = elapsed
+    }
 
     /// The line, truncated to the given number of columns.
     func text(width: Int) -> String {

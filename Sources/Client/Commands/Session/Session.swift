@@ -34,7 +34,7 @@ public struct Session: Sendable {
     }
 
     /// The session of this process.
-    static func process() -> Session {
+    package static func process() -> Session {
         let environment = ProcessInfo.processInfo.environment
         var session = Session(
             output: .descriptor(STDOUT_FILENO), console: .standardError(environment: environment),
@@ -54,7 +54,7 @@ public struct Session: Sendable {
     }
 
     /// The width of help texts, in columns.
-    var helpWidth: Int { 88 }
+    package var helpWidth: Int { 88 }
 
     /// Whether the user can answer questions.
     var isInteractive: Bool { input.isTerminal && console.isTerminal }

@@ -3,9 +3,9 @@
 internal import Records
 
 /// Formats numbers for people.
-enum HumanText {
+package enum HumanText {
     /// Bytes in powers of 1000, such as `1.2 GB`.
-    static func bytes(_ count: Double) -> String {
+    package static func bytes(_ count: Double) -> String {
         scaled(count, ["B", "kB", "MB", "GB", "TB"])
     }
 
@@ -16,7 +16,7 @@ enum HumanText {
     }
 
     /// A duration, such as `1.2 ms` or `3 min 20 s`.
-    static func duration(_ duration: Duration) -> String {
+    package static func duration(_ duration: Duration) -> String {
         let seconds = duration.seconds
         switch seconds {
         case ..<0.001: return "\(Int(seconds * 1e6)) µs"
@@ -29,7 +29,7 @@ enum HumanText {
     }
 
     /// A count with its noun, in the plural if necessary.
-    static func noun(_ count: Int, _ noun: String) -> String {
+    package static func noun(_ count: Int, _ noun: String) -> String {
         "\(count) \(noun)\(count == 1 ? "" : "s")"
     }
 
@@ -44,7 +44,7 @@ enum HumanText {
     }
 
     /// The lines that are present, safe for a terminal.
-    static func lines(_ lines: [String?]) -> String {
+    package static func lines(_ lines: [String?]) -> String {
         lines.compactMap { $0.map { Listing.printable($0) + "\n" } }.joined()
     }
 
@@ -68,7 +68,7 @@ enum HumanText {
 
 extension Duration {
     /// The duration in seconds.
-    var seconds: Double {
+    package var seconds: Double {
         Double(components.seconds) + Double(components.attoseconds) * 1e-18
     }
 }
@@ -80,7 +80,7 @@ extension String {
     }
 
     /// Pads the text with spaces on the right, up to a length.
-    func rightPadded(to length: Int) -> String {
+    package func rightPadded(to length: Int) -> String {
         self + String(repeating: " ", count: max(0, length - count))
     }
 }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 
 /// Rows of named values, printed as a table or as JSON.
-struct Listing: Sendable, Equatable {
+package struct Listing: Sendable, Equatable {
     /// A value in a row.
-    struct Field: Sendable, Equatable {
+    package struct Field: Sendable, Equatable {
         /// The name in JSON; in capitals the title of the table's column.
         var name: String
         var json: JSON
@@ -13,34 +13,41 @@ struct Listing: Sendable, Equatable {
         var text: String?
         var isNumber: Bool
 
-        static func text(_ name: String, _ value: String?) -> Field {
+        package init(name: String, json: JSON, text: String?, isNumber: Bool) {
+            self.name = name
+            self.json = json
+            self.text = text
+            self.isNumber = isNumber
+        }
+
+        package static func text(_ name: String, _ value: String?) -> Field {
             Field(name: name, json: .text(value), text: value ?? "-", isNumber: false)
         }
 
-        static func count(_ name: String, _ value: Int) -> Field {
+        package static func count(_ name: String, _ value: Int) -> Field {
             Field(name: name, json: .number(value), text: "\(value)", isNumber: true)
         }
 
-        static func bytes(_ name: String, _ value: Int64) -> Field {
+        package static func bytes(_ name: String, _ value: Int64) -> Field {
             Field(
                 name: name, json: .number(value), text: HumanText.bytes(Double(value)),
                 isNumber: true)
         }
 
-        static func flag(_ name: String, _ value: Bool) -> Field {
+        package static func flag(_ name: String, _ value: Bool) -> Field {
             Field(name: name, json: .bool(value), text: value ? "yes" : "no", isNumber: false)
         }
 
         /// A value that is too long for a table, and appears only in JSON.
-        static func hidden(_ name: String, _ json: JSON) -> Field {
+        package static func hidden(_ name: String, _ json: JSON) -> Field {
             Field(name: name, json: json, text: nil, isNumber: false)
         }
     }
 
     /// All rows have the same names in the same order.
-    var rows: [[Field]]
+    package var rows: [[Field]]
 
-    init(_ rows: [[Field]]) { self.rows = rows }
+    package init(_ rows: [[Field]]) { self.rows = rows }
 
     /// The rows as aligned columns with a line of titles.
     func table() -> String {
@@ -75,7 +82,7 @@ struct Listing: Sendable, Equatable {
     }
 
     /// The rows in a format.
-    func text(as format: OutputFormat) -> String {
+    package func text(as format: OutputFormat) -> String {
         switch format {
         case .table: table()
         case .json: Self.array(objects)
@@ -90,13 +97,13 @@ struct Listing: Sendable, Equatable {
     }
 
     /// Escapes like ``printable(_:)``, but keeps the ends of lines.
-    static func printable(lines text: String) -> String {
+    package static func printable(lines text: String) -> String {
         text.unicodeScalars.split(separator: "\n", omittingEmptySubsequences: false)
             .map { printable(String($0)) }.joined(separator: "\n")
     }
 
     /// Escapes characters that could control the terminal.
-    static func printable(_ text: String) -> String {
+    package static func printable(_ text: String) -> String {
         guard text.unicodeScalars.contains(where: \.isHarmful) else { return text }
         var result = ""
         for scalar in text.unicodeScalars {

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ArgumentParser
+package import ArgumentParser
 internal import Bytes
 internal import CordwoodClient
-internal import Faults
+package import Faults
 
 /// `cordwood top`.
-struct TopCommand: Verb {
-    static let configuration = CommandConfiguration(
+package struct TopCommand: Verb {
+    package static let configuration = CommandConfiguration(
         commandName: "top", abstract: "Show live cluster activity.",
         discussion: examples(
             "cordwood top", "cordwood top -n 1 -o json",
@@ -31,14 +31,16 @@ struct TopCommand: Verb {
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ClientOptions
 
-    func check() throws(Fault) {
+    package init() {}
+
+    package func check() throws(Fault) {
         guard interval >= .milliseconds(100) else {
             throw Fault(.invalidUsage, "--interval must be at least 100ms")
         }
         guard count ?? 1 > 0 else { throw Fault(.invalidUsage, "--count must be at least 1") }
     }
 
-    func perform(in session: Session) async throws {
+    package func perform(in session: Session) async throws {
         let isLive = session.output.isTerminal && output.format == .table && count != 1
         let screen = isLive ? Screen(session) : nil
         defer { screen?.close() }

@@ -3,7 +3,7 @@
 internal import Faults
 
 /// Asks for confirmation before a destructive operation.
-enum Confirmation {
+package enum Confirmation {
     /// Asks the user to type a name.
     ///
     /// - Parameters:
@@ -11,7 +11,7 @@ enum Confirmation {
     ///   - name: The name to type.
     ///   - repeated: The hint for sessions without a user.
     /// - Throws: ``Faults/ErrorCode/notConfirmed`` unless the name was typed.
-    static func ask(
+    package static func ask(
         _ question: String, name: String, repeated: String, _ session: Session
     ) async throws {
         guard session.isInteractive else {

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ArgumentParser
+package import ArgumentParser
 internal import Bytes
 internal import CordwoodClient
 internal import Faults
 
 /// `cordwood topic`.
-struct TopicCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct TopicCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "topic", abstract: "Create, describe, configure and delete topics.",
         discussion: examples(
             "cordwood topic create orders -p 3 --set retention.ms=7d", "cordwood topic list"),
@@ -17,6 +17,8 @@ struct TopicCommand: ParsableCommand {
             TopicDeleteCommand.self,
             TopicTrimCommand.self,
         ])
+
+    package init() {}
 }
 
 /// `cordwood topic create`.

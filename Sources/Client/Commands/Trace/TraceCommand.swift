@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ArgumentParser
+package import ArgumentParser
 internal import CordwoodClient
 internal import Faults
 internal import Records
 internal import Traces
 
 /// `cordwood trace`.
-struct TraceCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct TraceCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "trace",
         abstract: "Trace a request through the cluster, without a collector.",
         discussion: examples(
@@ -16,6 +16,8 @@ struct TraceCommand: ParsableCommand {
             "cordwood trace show 0af7651916cd43dd8448eb211c80319c",
             "Each server keeps its last 10,000 spans."),
         subcommands: [TraceProduceCommand.self, TraceListCommand.self, TraceShowCommand.self])
+
+    package init() {}
 }
 
 /// `cordwood trace produce`.

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ArgumentParser
+package import ArgumentParser
 internal import Bytes
 internal import CordwoodClient
 
 /// `cordwood transaction`.
-struct TransactionCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct TransactionCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "transaction", abstract: "List, describe and abort transactions.",
         discussion: examples(
             "cordwood transaction list", "cordwood transaction abort billing-1",
@@ -15,6 +15,8 @@ struct TransactionCommand: ParsableCommand {
             TransactionListCommand.self, TransactionDescribeCommand.self,
             TransactionAbortCommand.self,
         ])
+
+    package init() {}
 }
 
 /// `cordwood transaction list`.

@@ -6,12 +6,14 @@ import Testing
 
 @testable import Commands
 
+private let now = Timestamp(milliseconds: 1_769_853_600_000)  // 2026-01-31T10:00:00Z
+
 @Suite("Formats of records")
 struct FormatTests {
     private let record = Record(
         key: Array("u42".utf8), value: Array("{}".utf8),
         headers: [.init("type", Array("created".utf8)), .init("n", nil)],
-        timestamp: CapturedSession.now, offset: Offset(7))
+        timestamp: now, offset: Offset(7))
     private let place = RecordPlace(topic: "orders", partition: 3)
 
     private func print(_ form: RecordPrinter.Form, _ records: [Record]) -> String {
@@ -84,7 +86,7 @@ struct FormatTests {
         #expect(format.delimiter == [0x0a])
         let parts = try format.parts(of: Array("2/1769853600000 a=1,b=x=y;key\tva;l\tue".utf8))
         #expect(parts.partition == 2)
-        #expect(parts.timestamp == CapturedSession.now)
+        #expect(parts.timestamp == now)
         #expect(parts.headers == [.init("a", [0x31]), .init("b", Array("x=y".utf8))])
         #expect(parts.key == Array("key".utf8))
         #expect(parts.value == Array("va;l\tue".utf8))
@@ -149,7 +151,6 @@ struct FormatTests {
 
     @Test("places in a log are read")
     func places() throws {
-        let now = CapturedSession.now
         func place(_ text: String) throws -> StartPosition {
             try StartText(text).position(now: now)
         }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import CordwoodTesting
 import LogAPI
 import SwiftProtobuf
 import Testing
@@ -83,19 +82,5 @@ struct TopTests {
         #expect(now.quantile(0.5, since: before) == 2)
         #expect(now.quantile(1, since: before) == 4)
         #expect(before.quantile(0.5, since: before) == nil)
-    }
-
-    @Test("without a terminal there is one report")
-    func verb() async throws {
-        try await withCordwood(topics: [TestTopic("orders")]) { server in
-            let captured = CapturedSession(environment: ["CORDWOOD_SERVER": server.address])
-            let status = await Program.run(
-                ["top", "--interval", "100ms", "-o", "json"], in: captured.session)
-            #expect(status == .success, "\(captured.console)")
-            let report = try #require(try captured.json() as? [String: Any])
-            #expect((report["servers"] as? [[String: Any]])?.count == 1)
-            let topics = try #require(report["topics"] as? [[String: Any]])
-            #expect(topics.contains { $0["topic"] as? String == "orders" })
-        }
     }
 }
