@@ -12,18 +12,17 @@ internal import SimulatedDisk
 internal import SimulationCore
 
 /// The owner of a server's ``MirrorCore/MirrorNode``: takes its inputs after a delay, and does its I/O.
-final class MirrorPort: MirrorHost {
+final class MirrorPort: MirrorHost, SimulatedNodeHost {
     static let callKinds = MirrorNode.callKinds.map(\.rawValue)
 
     private(set) var time: NodeTime
     private unowned let process: ServerProcess
     private var node: MirrorNode?
-    private var inputs: [(MirrorNode) -> Void] = []
-    private let (waker, timer): (Alarm, Alarm)
+    private lazy var thread = SimulatedNodeThread(of: self, in: process, delaysTimers: false)
 
     init(_ process: ServerProcess) {
-        (self.process, time) = (process, process.time)
-        (waker, timer) = (Alarm(process), Alarm(process))
+        self.process = process
+        time = process.time
         var (settings, source) = (MirrorSettings(), MirrorSettings.Source())
         (source.topicInterval, source.offsetInterval, settings.quietTime) = (2000, 700, 300)
         source.fetchBytes = process.random.pick([200, 1 << 20])
@@ -32,26 +31,16 @@ final class MirrorPort: MirrorHost {
         node = MirrorNode(self, settings: settings, own: process.number, hasPeers: process.hasPeers)
     }
 
-    func submit(_ input: @escaping (MirrorNode) -> Void) {
-        guard process.isAlive, node != nil else { return }
-        inputs.append(input)
-        waker.set(after: process.wakeTime()) { [self] in turn() }
-    }
-
-    private func turn() {
-        guard let node, process.control.node != nil else { return }
-        time = process.time
-        let taken = inputs
-        inputs = []
-        for input in taken { input(node) }
-        node.endTurn()
-        guard let deadline = node.nextDeadline else { return }
-        timer.set(after: max(0, deadline - time.milliseconds)) { [self] in turn() }
+    /// Passes the node to a step in a later turn.
+    func submit(_ step: @escaping (MirrorNode) -> Void) {
+        guard let node else { return }
+        thread.submit { step(node) }
     }
 
     func end() {
         node?.stop()
-        (node, inputs) = (nil, [])
+        node = nil
+        thread.stop()
     }
 
     /// Answers a call of a server; an import may have been long on its way.
@@ -65,9 +54,18 @@ final class MirrorPort: MirrorHost {
         }
     }
 
-    private func returning<Value>(_ completion: @escaping (Value) -> Void) -> (Value) -> Void {
-        { [self] value in submit { _ in completion(value) } }
+    // MARK: Turns
+
+    var acceptsSteps: Bool { process.isAlive && node != nil }
+    var nextDeadline: Int64? { node?.nextDeadline }
+
+    func beginTurn() -> Bool {
+        guard node != nil, process.control.node != nil else { return false }
+        time = process.time
+        return true
     }
+
+    func endTurn() { node?.endTurn() }
 
     // MARK: The host
 
@@ -82,7 +80,7 @@ final class MirrorPort: MirrorHost {
             process.hasPeers ? GroupID(topic: GroupsTopic.id, partition: part) : .consumerGroups
         guard let term = process.coordinators.term(serving: log) else { return nil }
         return { [self] request, completion in
-            let finish = returning(completion)
+            let finish = thread.returning(completion)
             guard process.coordinators.term(serving: log) == term else {
                 return finish(request.refused(.notCoordinator))
             }
@@ -96,22 +94,23 @@ final class MirrorPort: MirrorHost {
         _ request: SourceRequest, to source: String,
         then completion: @escaping Completion<SourceResponse>
     ) {
-        process.world.mirror?.brokers.send(request, then: returning(completion))
+        process.world.mirror?.brokers.send(request, then: thread.returning(completion))
     }
 
     func perform(_ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>) {
-        process.shards.ask(.mirror(steps), then: returning { completion($0.map(\.mirrored)) })
+        process.shards.ask(
+            .mirror(steps), then: thread.returning { completion($0.map(\.mirrored)) })
     }
 
     func confirmLeadership(of group: GroupID, then completion: @escaping Completion<Void>) {
         process.shards.thread(of: group).confirmLeadership(
-            of: group, then: returning(finishing(completion)))
+            of: group, then: thread.returning(finishing(completion)))
     }
 
     func control(
         _ operation: @escaping ControlNode.Operation, then completion: @escaping Completion<Void>
     ) {
-        let finish = returning(completion)
+        let finish = thread.returning(completion)
         // Not among the requests that have to end: a mirror always has some.
         process.control.submit { $0.request(operation, reply: finish) }
     }
@@ -121,10 +120,10 @@ final class MirrorPort: MirrorHost {
         then completion: @escaping Completion<[UInt8]>
     ) {
         guard server != process.number else {
-            return answer(kind.rawValue, payload, then: returning(completion))
+            return answer(kind.rawValue, payload, then: thread.returning(completion))
         }
         process.peers.call(
-            server, kind.rawValue, payload, timeout: timeout, then: returning(completion))
+            server, kind.rawValue, payload, timeout: timeout, then: thread.returning(completion))
     }
 
     func log(_ notice: ControlNotice) { process.trace("\(notice.message) \(notice.fields)") }

@@ -14,13 +14,12 @@ internal import ShareCore
 internal import SimulationCore
 
 /// The host of a server's ``ShareCore/ShareNode``; its calls arrive late, twice or never.
-final class SharePort: ShareHost {
+final class SharePort: ShareHost, SimulatedNodeHost {
     private(set) lazy var node = ShareNode(self, footprintMax: 1 << 20)
 
     private unowned let process: ServerProcess
-    private let (waker, timer): (Alarm, Alarm)
+    private lazy var thread = SimulatedNodeThread(of: self, in: process, delaysTimers: true)
     private var hasEnded = false
-    private var steps: [() -> Void] = []
     /// The partitions that this server leads, as their shards have published them.
     private var led: [GroupID: (term: Term, log: WholeLog)] = [:]
     private var watched: Set<GroupPartition> = []
@@ -28,27 +27,9 @@ final class SharePort: ShareHost {
     private var epochs: [GroupPartition: UInt64] = [:]
     private var sessions: [String: ShareLedger.Session] = [:]
 
-    init(_ process: ServerProcess) {
-        (self.process, waker, timer) = (process, Alarm(process), Alarm(process))
-    }
+    init(_ process: ServerProcess) { self.process = process }
 
     private var ledger: ShareLedger { process.world.shares }
-
-    /// Runs a step in a later turn of the node.
-    private func submit(_ step: @escaping () -> Void) {
-        guard !hasEnded else { return }
-        steps.append(step)
-        waker.set(after: process.wakeTime()) { [self] in
-            for step in exchange(&steps, with: []) { step() }
-            node.endTurn()
-            guard let deadline = node.nextDeadline else { return }
-            timer.set(after: max(0, deadline - time.milliseconds)) { [self] in submit {} }
-        }
-    }
-
-    private func returning<Value>(_ completion: @escaping (Value) -> Void) -> (Value) -> Void {
-        { [self] value in submit { completion(value) } }
-    }
 
     /// Takes a replica that has changed, and the term in which it leads.
     func note(_ replica: Replica, leading term: Term?) {
@@ -58,14 +39,25 @@ final class SharePort: ShareHost {
         let partition = GroupPartition(
             topicID: group.topic.number, partition: Int32(group.partition))
         if let term { ledger.noteStart(replica.log.logStartOffset, of: partition, in: term) }
-        if watched.contains(partition) { submit { [self] in node.noteChange(of: partition) } }
+        if watched.contains(partition) {
+            thread.submit { [self] in node.noteChange(of: partition) }
+        }
     }
 
     func end() {
         hasEnded = true
         node.stop()
-        (steps, led) = ([], [:])
+        thread.stop()
+        led = [:]
     }
+
+    // MARK: Turns
+
+    var acceptsSteps: Bool { !hasEnded }
+    var nextDeadline: Int64? { node.nextDeadline }
+
+    func beginTurn() -> Bool { true }
+    func endTurn() { node.endTurn() }
 
     // MARK: Clients
 
@@ -73,7 +65,7 @@ final class SharePort: ShareHost {
         _ request: ShareRequest, with outcomes: [ShareConsumer.Outcome],
         then respond: @escaping (ShareResponse) -> Void
     ) {
-        submit { [self] in
+        thread.submit { [self] in
             if request.epoch == ShareRequest.openingEpoch {
                 sessions.updateValue(.init(request.connection), forKey: request.member)?.isOpen =
                     false
@@ -90,7 +82,7 @@ final class SharePort: ShareHost {
     }
 
     func disconnect(_ connection: UInt64) {
-        submit { [self] in
+        thread.submit { [self] in
             for session in sessions.values where session.connection == connection {
                 session.isOpen = false
             }
@@ -122,14 +114,14 @@ final class SharePort: ShareHost {
 
     func catchUp(then completion: @escaping Completion<Void>) {
         process.control.request(
-            "catch up", { $0.proposals.catchUp(then: $1) }, reply: returning(completion))
+            "catch up", { $0.proposals.catchUp(then: $1) }, reply: thread.returning(completion))
     }
 
     func confirmLeadership(
         of partition: GroupPartition, then completion: @escaping Completion<Void>
     ) {
         process.shards.thread(of: partition.log).confirmLeadership(
-            of: partition.log, then: returning { completion($0.map { _ in }) })
+            of: partition.log, then: thread.returning { completion($0.map { _ in }) })
     }
 
     func read(
@@ -141,7 +133,7 @@ final class SharePort: ShareHost {
                     from: read.offset, bytesMax: read.bytesMax)
             }
         }
-        process.after(process.diskTime()) { [self] in submit { completion(results) } }
+        process.after(process.diskTime()) { [self] in thread.submit { completion(results) } }
     }
 
     func find(
@@ -150,7 +142,7 @@ final class SharePort: ShareHost {
         then completion: @escaping Completion<Offset>
     ) {
         process.after(process.diskTime()) { [self] in
-            returning(completion)(
+            thread.returning(completion)(
                 inspect(partition) { log throws(LogError) in try query(log, 1 << 20) })
         }
     }
@@ -174,11 +166,11 @@ final class SharePort: ShareHost {
                 send(call, to: process.shareLog) { _ in }
             }
         }
-        send(call, to: process.shareLog, then: returning(completion))
+        send(call, to: process.shareLog, then: thread.returning(completion))
     }
 
     func write(_ letters: DeadLetters, then completion: @escaping Completion<Int64>) {
-        let (source, finish) = (letters.key.partition, returning(completion))
+        let (source, finish) = (letters.key.partition, thread.returning(completion))
         // After the turn, in which a new leader also begins its first write.
         process.after(0) { [self] in
             guard let state = process.control.node?.view.state else { return }
@@ -258,7 +250,7 @@ final class SharePort: ShareHost {
             let call = ResumeShareCall(decoding: payload)
         {
             if !watched.contains(call.key.partition) { process.timeline.mark(.shareResumed) }
-            submit { [self] in node.resume(call.key) }
+            thread.submit { [self] in node.resume(call.key) }
             respond(.success([]))
         } else {
             process.timeline.fail("\(process.name) cannot decode a call of kind \(kind)")
