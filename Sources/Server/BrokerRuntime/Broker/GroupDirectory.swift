@@ -8,6 +8,7 @@ internal import HostCore
 internal import PartitionRuntime
 internal import Records
 internal import Replication
+internal import Threading
 
 /// Finds the coordinators of consumer groups in the cluster, and connects those here to it.
 struct GroupDirectory: Sendable {
@@ -49,7 +50,7 @@ struct GroupDirectory: Sendable {
         source.version = { catalog.version }
         source.callServers = { router.send($0, reply: $1) }
         source.allocateProducerID = { router.allocateProducerID(then: $0) }
-        source.resumeShare = { key in shares.run { $0.remind(of: key) } }
+        source.resumeShare = { key in shares.thread.submit { $0.remind(of: key) } }
         groups.start(replicas: queries.replicas, topics: source, areMoving: areMoving)
     }
 

@@ -3,7 +3,6 @@
 internal import Completions
 internal import ControlCore
 internal import Faults
-internal import Synchronization
 internal import Threading
 
 /// The way to a server's ``ControlCore/ControlNode`` from other threads.
@@ -45,23 +44,5 @@ final class ControlPlane: Sendable {
         let reply = Reply<Value>()
         guard queue.push(.request { begin($0, reply.deliver) }) else { throw .stopping }
         return try await reply.value()
-    }
-}
-
-/// The result of a request, on its way to the task that waits for it.
-final class Reply<Value: Sendable>: Sendable {
-    let waiter = Waiter()
-    private let stored = Mutex<Value?>(nil)
-
-    func deliver(_ result: Result<Value, Fault>) {
-        waiter.wake(result.map { value in stored.withLock { $0 = value } })
-    }
-
-    func value() async throws(Fault) -> Value {
-        try await waiter.wait()
-        guard let value = stored.withLock({ $0 }) else {
-            preconditionFailure("a reply without a value")
-        }
-        return value
     }
 }

@@ -6,6 +6,7 @@ package import Faults
 internal import Logging
 package import MirrorCore
 internal import Synchronization
+internal import Threading
 
 extension Broker {
     func startMirrors(of links: [String: any SourceLink], logger: Logger) {
@@ -28,7 +29,7 @@ extension Broker {
         _ command:
             @escaping @Sendable (MirrorCommands, @escaping (Result<Value, Fault>) -> Void) -> Void
     ) async throws(Fault) -> Value {
-        try await mirrors.request { command($0.commands, $1) }
+        try await mirrors.thread.request { command($0.node.commands, $1) }
     }
 
     /// The state of the mirrored partitions that this server leads.

@@ -8,6 +8,7 @@ package import Faults
 package import GroupCore
 internal import PartitionRuntime
 package import ShareCore
+internal import Threading
 
 // Share groups (KIP-932).
 extension RequestScope {
@@ -49,14 +50,14 @@ extension RequestScope {
 
     /// Ends the waiting fetches in the share sessions of the caller's connection.
     package func interruptShares(of connection: UInt64) {
-        broker.shares.run { $0.node.interrupt(connection) }
+        broker.shares.thread.submit { $0.node.interrupt(connection) }
     }
 
     /// Closes the share sessions of the caller's connection, and releases their records.
     ///
     /// - Parameter isDismissal: Whether the server has ended it, so that the deliveries do not count.
     package func closeShares(of connection: UInt64, isDismissal: Bool) {
-        broker.shares.run {
+        broker.shares.thread.submit {
             isDismissal ? $0.node.dismiss(connection) : $0.node.disconnect(connection)
         }
     }

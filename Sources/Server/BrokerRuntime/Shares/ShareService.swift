@@ -11,16 +11,10 @@ internal import ShareCore
 internal import Synchronization
 internal import Threading
 
-/// The way to a server's ``ShareThread``, which starts with the first command.
+/// The way to a server's ``ShareCore/ShareNode`` from other threads.
 ///
 /// Any thread may call.
 final class ShareService: Sendable {
-    enum Command: Sendable {
-        case request(ShareRequest, @Sendable (ShareResponse) -> Void)
-        case run(@Sendable (ShareThread) -> Void)
-        case stop
-    }
-
     /// The state of the node after its last turn.
     struct Figures {
         var footprint = 0
@@ -29,44 +23,28 @@ final class ShareService: Sendable {
     }
 
     let router: ShareRouter
-    let queue = BlockingQueue<Command>()
+    let thread = NodeThread<BrokerShareHost>()
     let figures = Mutex(Figures())
-    private let thread = Mutex<DedicatedThread?>(nil)
+
+    private var disk: DiskContext { router.queries.replicas.disk }
 
     init(_ router: ShareRouter) {
         self.router = router
         router.registerCalls()
-        router.queries.peers.register(ResumeShareCall.self) { [self] call in
-            run { $0.node.resume(call.key) }
+        router.queries.peers.register(ResumeShareCall.self) { [thread] call in
+            thread.submit { $0.node.resume(call.key) }
             return NoContent()
         }
+        thread.start(clock: disk.clock.monotonic) { [self] in BrokerShareHost(self) }
     }
 
     /// Handles a client's request, and responds once, on any thread.
     func perform(_ request: ShareRequest, then respond: @escaping @Sendable (ShareResponse) -> Void)
     {
-        if !push(.request(request, respond)) { respond(ShareResponse(error: .sessionNotFound)) }
-    }
-
-    /// Runs a step on the thread, unless the server is stopping.
-    func run(_ step: @escaping @Sendable (ShareThread) -> Void) { _ = push(.run(step)) }
-
-    private func push(_ command: Command) -> Bool {
-        thread.withLock { thread in
-            guard queue.push(command) else { return false }
-            if thread == nil { thread = DedicatedThread { ShareThread(self).run() } }
-            return true
-        }
+        let isQueued = thread.submit { $0.node.receive(request, then: respond) }
+        if !isQueued { respond(ShareResponse(error: .sessionNotFound)) }
     }
 
     /// Responds to the requests that wait, and ends the thread.
-    func stop() async {
-        let running = thread.withLock { thread in
-            queue.push(.stop)
-            queue.close()
-            return thread
-        }
-        // The pool refuses no job before the replicas are closed.
-        try? await router.queries.replicas.disk.readers.run { running?.join() }
-    }
+    func stop() async { await thread.stop(waitingOn: disk.readers) }
 }

@@ -15,10 +15,10 @@ internal import ShareCore
 internal import Synchronization
 internal import Threading
 
-/// The thread that owns the ``ShareCore/ShareNode``, and is its host.
+/// The owner and host of a server's ``ShareCore/ShareNode``, on the thread of the ``ShareService``.
 ///
-/// It never waits for the disk or for another server: results come back through the queue.
-final class ShareThread: ShareHost {
+/// It never waits for the disk or for another server: results come back in later turns.
+final class BrokerShareHost: ShareHost, NodeHost {
     /// Work of one kind, of which only a part runs at a time.
     ///
     /// A server takes 256 calls of another one, and thousands of partitions must leave it room.
@@ -52,34 +52,11 @@ final class ShareThread: ShareHost {
     private var freeSlots: [Int] = []
     private var lanes: [Lane: (runningCount: Int, waiting: Deque<() -> Void>)] = [:]
 
+    private var thread: NodeThread<BrokerShareHost> { service.thread }
+
     init(_ service: ShareService) {
         self.service = service
         router = service.router
-    }
-
-    /// Works until ``ShareService/Command/stop``.
-    func run() {
-        let (queue, clock) = (service.queue, router.queries.replicas.disk.clock)
-        defer { changes.close() }
-        while true {
-            let idle = node.nextDeadline.map { $0 - clock.monotonic() } ?? .max
-            let commands = queue.takeAll(waiting: Int(max(0, min(idle, 60_000))))
-            time = GroupTime(milliseconds: clock.monotonic(), wallTime: clock.now)
-            for slot in changes.take() { node.noteChange(of: slots[slot]) }
-            for command in commands {
-                switch command {
-                case .request(let request, let respond): node.receive(request, then: respond)
-                case .run(let step): step(self)
-                case .stop: return node.stop()
-                }
-            }
-            node.endTurn()
-            let figures = ShareService.Figures(
-                footprint: node.footprint, admittedFootprint: node.admittedFootprint,
-                failures: node.deadLetterFailures)
-            service.figures.withLock { $0 = figures }
-            changes.wait { queue.push(.run { _ in }) }
-        }
     }
 
     /// Passes a reminder of a coordinator here to the leader of its partition.
@@ -92,6 +69,30 @@ final class ShareThread: ShareHost {
         start(in: .server(server), then: ignore) { [router] () throws(Fault) in
             try await router.queries.peers.call(server, ResumeShareCall(key: key))
         }
+    }
+
+    // MARK: Turns
+
+    var nextDeadline: Int64? { node.nextDeadline }
+
+    func beginTurn() {
+        let clock = router.queries.replicas.disk.clock
+        time = GroupTime(milliseconds: clock.monotonic(), wallTime: clock.now)
+        for slot in changes.take() { node.noteChange(of: slots[slot]) }
+    }
+
+    func endTurn() {
+        node.endTurn()
+        let figures = ShareService.Figures(
+            footprint: node.footprint, admittedFootprint: node.admittedFootprint,
+            failures: node.deadLetterFailures)
+        service.figures.withLock { $0 = figures }
+        changes.wait { [thread] in thread.wake() }
+    }
+
+    func stop() {
+        node.stop()
+        changes.close()
     }
 
     // MARK: The host
@@ -132,9 +133,9 @@ final class ShareThread: ShareHost {
 
     func confirmLeadership(of key: GroupPartition, then completion: @escaping Completion<Void>) {
         guard let partition = watched[key]?.partition else {
-            return returning(completion)(.failure(.stopping))
+            return thread.returning(completion)(.failure(.stopping))
         }
-        partition.confirmLeadership(returning(completion))
+        partition.confirmLeadership(thread.returning(completion))
     }
 
     func read(
@@ -143,7 +144,7 @@ final class ShareThread: ShareHost {
         if let results = router.read(
             reads, in: Reservation(in: router.memory.responses), mayBlock: false)
         {
-            return returning(completion)(results)
+            return thread.returning(completion)(results)
         }
         let finish: Completion<[Result<FetchedBatches, Fault>]> = { all in
             completion(reads.indices.map { place in all.flatMap { $0[place] } })
@@ -169,7 +170,7 @@ final class ShareThread: ShareHost {
             server != router.queries.view.own
         else {
             return router.directory.groups.changeShares(
-                call.request, then: returning { completion(.success($0)) })
+                call.request, then: thread.returning { completion(.success($0)) })
         }
         start(in: .server(server), then: completion) { [router] () throws(Fault) in
             try await router.queries.peers.call(server, call)
@@ -184,21 +185,11 @@ final class ShareThread: ShareHost {
 
     // MARK: Other threads
 
-    /// A callback for any thread that runs a completion on this one.
-    private func returning<Value: Sendable>(_ completion: @escaping (Value) -> Void)
-        -> @Sendable (Value) -> Void
-    {
-        let ticket = CompletionTicket(completion)
-        return { [queue = service.queue] value in
-            queue.push(.run { _ in ticket.complete(value) })
-        }
-    }
-
     private func start<Value: Sendable>(
         in lane: Lane, then completion: @escaping Completion<Value>,
         _ work: @escaping @Sendable () async throws(Fault) -> Value
     ) {
-        let finish = returning { [unowned self] (result: Result<Value, Fault>) in
+        let finish = thread.returning { [unowned self] (result: Result<Value, Fault>) in
             lanes[lane]?.runningCount -= 1
             advance(lane)
             if lanes[lane]?.runningCount == 0 { lanes[lane] = nil }

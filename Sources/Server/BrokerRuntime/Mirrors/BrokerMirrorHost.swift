@@ -4,7 +4,6 @@ internal import ClusterCore
 internal import Completions
 internal import ControlCore
 internal import Coordinators
-internal import DequeModule
 internal import Faults
 internal import GroupCore
 internal import HostCore
@@ -16,10 +15,10 @@ internal import Replication
 internal import Synchronization
 internal import Threading
 
-/// The thread that owns the ``MirrorCore/MirrorNode``, and is its host.
+/// The owner and host of a server's ``MirrorCore/MirrorNode``, on the thread of the ``MirrorService``.
 ///
-/// It never waits for the disk or for the network: results come back through the queue.
-final class MirrorThread: MirrorHost {
+/// It never waits for the disk or for the network: results come back in later turns.
+final class BrokerMirrorHost: MirrorHost, NodeHost {
     private(set) lazy var node = MirrorNode(
         self, settings: parts.settings, own: queries.view.own, hasPeers: parts.hasPeers)
     private(set) var time: NodeTime
@@ -28,35 +27,26 @@ final class MirrorThread: MirrorHost {
     private let parts: MirrorService.Parts
 
     private var queries: PartitionQueries { parts.directory.queries }
+    private var thread: NodeThread<BrokerMirrorHost> { service.thread }
 
     init(_ service: MirrorService, _ parts: MirrorService.Parts) {
-        (self.service, self.parts) = (service, parts)
+        self.service = service
+        self.parts = parts
         time = parts.directory.queries.replicas.disk.clock.time
     }
 
-    /// Works until ``MirrorService/Command/stop``.
-    func run() {
-        let clock = queries.replicas.disk.clock
-        while true {
-            let idle = node.nextDeadline.map { max(0, $0 - clock.monotonic()) } ?? .max
-            let commands = service.queue.takeAll(waiting: Int(min(idle, 60_000)))
-            time = clock.time
-            for command in commands {
-                guard case .run(let step) = command else { return node.stop() }
-                step(self)
-            }
-            node.endTurn()
-            service.figures.withLock { [figures = node.figures] in $0 = figures }
-        }
+    // MARK: Turns
+
+    var nextDeadline: Int64? { node.nextDeadline }
+
+    func beginTurn() { time = queries.replicas.disk.clock.time }
+
+    func endTurn() {
+        node.endTurn()
+        service.figures.withLock { [figures = node.figures] in $0 = figures }
     }
 
-    /// A callback for any thread that runs a completion on this one.
-    private func returning<Value: Sendable>(_ completion: @escaping (Value) -> Void)
-        -> @Sendable (Value) -> Void
-    {
-        let ticket = CompletionTicket(completion)
-        return { [queue = service.queue] value in queue.push(.run { _ in ticket.complete(value) }) }
-    }
+    func stop() { node.stop() }
 
     // MARK: The host
 
@@ -68,7 +58,7 @@ final class MirrorThread: MirrorHost {
 
     func coordinator(ofPart part: Int) -> Coordinator? {
         guard let port = parts.directory.groups.port(ofPart: part) else { return nil }
-        return { [unowned self] in port($0, returning($1)) }
+        return { [unowned self] in port($0, thread.returning($1)) }
     }
 
     func send(
@@ -78,11 +68,11 @@ final class MirrorThread: MirrorHost {
         guard let link = parts.links[source] else {
             preconditionFailure("source \(source) has no link")
         }
-        link.send(request, then: returning(completion))
+        link.send(request, then: thread.returning(completion))
     }
 
     func perform(_ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>) {
-        let finish = returning { [unowned self] (result: Result<HostResponse, Fault>) in
+        let finish = thread.returning { [unowned self] (result: Result<HostResponse, Fault>) in
             if case .success(let response) = result { count(steps, response.mirrored) }
             completion(result.map(\.mirrored))
         }
@@ -113,16 +103,16 @@ final class MirrorThread: MirrorHost {
             let partition = group == .metadata
                 ? parts.metadata : queries.replicas.partition(of: group)
         else {
-            return returning(completion)(
+            return thread.returning(completion)(
                 .failure(Fault(.notLeader, "the partition is not on this server")))
         }
-        partition.confirmLeadership(returning(completion))
+        partition.confirmLeadership(thread.returning(completion))
     }
 
     func control(
         _ operation: @escaping ControlNode.Operation, then completion: @escaping Completion<Void>
     ) {
-        let finish = returning(completion)
+        let finish = thread.returning(completion)
         if !parts.directory.control.queue.push(.request { $0.request(operation, reply: finish) }) {
             finish(.failure(.stopping))
         }
@@ -133,7 +123,7 @@ final class MirrorThread: MirrorHost {
         then completion: @escaping Completion<[UInt8]>
     ) {
         // Unstructured: this thread never waits for another server.
-        Task { [peers = queries.peers, finish = returning(completion)] in
+        Task { [peers = queries.peers, finish = thread.returning(completion)] in
             finish(await peers.call(server, kind, payload, timeout: timeout))
         }
     }
