@@ -310,11 +310,18 @@ let package = Package(
             "Server/BrokerRuntime",
             [
                 "ArchiveCore", "Buckets", "TransactionCore", "Participation",
-                "MirrorCore", "ShareCore", "Callers", "Members", "Coordination", "Registry",
+                "ShareCore", "Callers", "Members", "Coordination", "Registry",
                 "Schemas", "Tokens", "Completions",
                 "Coordinators", "PartitionRuntime", "ControlCore", "HostCore", "Threading",
                 "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore", "Replication",
                 "CommitLog", "Disk", "Records", "Repeats", "Faults", "Bytes", deque, logging,
+            ]),
+        module(
+            "Server/MirrorRuntime",
+            [
+                "BrokerRuntime", "MirrorCore", "PartitionRuntime", "ControlCore", "HostCore",
+                "GroupCore", "ClusterCore", "AccessCore", "Completions", "Replication", "Threading",
+                "Meters", "Records", "Faults", logging,
             ]),
         module(
             "Server/Admin",
@@ -334,7 +341,7 @@ let package = Package(
                 "Admin", "LogService", "KafkaService", "Sasl", "BrokerRuntime", "Telemetry",
                 "TransactionCore", "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore",
                 "Issuers", "Tokens", "Peers", "HostCore", "ObjectStore", "Buckets",
-                "KafkaClient", "MirrorCore", "WebClient", "Conventions",
+                "KafkaClient", "MirrorRuntime", "MirrorCore", "WebClient", "Conventions",
                 "Replication", "Membership", "SerfCore", "SwimCore", "SerfWire", "PosixDisk",
                 "CSystemCalls", "Disk", "Encryption", "Sockets", "Records", "Faults", "Bytes",
                 grpcCore, grpcInProcess, grpcTransport, httpClient, nioCore, nioPosix,
@@ -370,7 +377,7 @@ let package = Package(
             "Protocols/LogService",
             [
                 "TransactionCore", "GoAway", "LogAPI", "BrokerRuntime", "Registry", "Schemas",
-                "Tokens", "Threading", "Traces", "MirrorCore",
+                "Tokens", "Threading", "Traces", "MirrorRuntime", "MirrorCore",
                 "Meters", "GroupCore", "ClusterCore", "AccessCore", "CommitLog", "Encryption",
                 "Records", "Faults", "Bytes", grpcCore, grpcTransport, grpcProtobuf, swiftProtobuf,
                 nioCore, http2, hpack, deque, logging,

@@ -6,6 +6,7 @@ internal import Faults
 internal import GRPCCore
 internal import LogAPI
 internal import MirrorCore
+internal import MirrorRuntime
 internal import SwiftProtobuf
 
 extension ClusterServiceProvider {

@@ -6,6 +6,7 @@ internal import Faults
 internal import Issuers
 internal import KafkaClient
 internal import Logging
+internal import MirrorRuntime
 internal import Sasl
 internal import Tokens
 

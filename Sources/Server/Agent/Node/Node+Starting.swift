@@ -11,6 +11,7 @@ internal import KafkaClient
 internal import LogService
 internal import Logging
 internal import Meters
+internal import MirrorRuntime
 internal import NIOCore
 internal import NIOPosix
 internal import PosixDisk
@@ -69,11 +70,12 @@ extension Node {
             var brokerSettings = settings.broker
             brokerSettings.plaintext = addresses.plaintext(settings.tls)
             remote = try RemoteStorage.Access(settings, logger: logger)
+            let mirrors = MirrorService(settings.mirrors, links: sources, logger: logger)
             let broker = try await BlockingWork.run { [brokerSettings, remote] () throws(Fault) in
                 try Broker.open(
                     store, settings: brokerSettings, logger: logger, link: links, gossip: gossip,
                     members: servers, meters: meters, traces: spans.recorder, remote: remote,
-                    sources: sources)
+                    mirrors: mirrors)
             }
             preparation.tls?.refuseKeys(of: broker)
             return NodeParts(

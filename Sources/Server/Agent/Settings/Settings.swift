@@ -324,7 +324,6 @@ extension Settings {
         broker.copyBytesPerSecond = copyBytesPerSecond
         broker.featureLevelMax = featureLevelMax
         broker.memory = memory
-        broker.mirrors = mirrors
         broker.points.interval = remoteValues.pointInterval.milliseconds
         broker.points.count = remoteValues.pointsKept
         broker.points.sweepCount = UInt64(remoteValues.sweepPoints)

@@ -152,7 +152,8 @@ public struct GuardedBroker: Sendable {
 
     /// Throws if a mirror would create the topic with a name, so that no client does it unasked.
     package func checkIsNotMirrored(_ name: String) throws(Fault) {
-        guard broker.isMirrored(name) else { return }
+        let mirrors = broker.clusterState.mirrors
+        guard mirrors.contains(where: { $0.covers(topic: name) }) else { return }
         throw Fault(
             .topicNotFound, "topic \(name) does not exist, and is left to a mirror",
             hint: "Create it at the mirror's source.")

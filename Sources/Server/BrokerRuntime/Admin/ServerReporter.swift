@@ -9,7 +9,6 @@ internal import Disk
 internal import Faults
 internal import HostCore
 internal import Members
-internal import MirrorCore
 internal import PartitionRuntime
 internal import Records
 internal import Replication
@@ -31,7 +30,7 @@ final class ServerReporter: Sendable {
     private let access: AccessDirectory
     private let groups: GroupCoordinator
     private let shares: ShareService
-    let mirrors: MirrorService
+    private let mirrors: (any BrokerMirrors)?
     private let limits: ServerLimits
     /// The server's gossip, and the members that it shows; `nil` where there is none.
     private let gossip: (any ServerGossip)?
@@ -44,7 +43,7 @@ final class ServerReporter: Sendable {
 
     init(
         _ settings: BrokerSettings, queries: PartitionQueries, access: AccessDirectory,
-        groups: GroupCoordinator, shares: ShareService, mirrors: MirrorService,
+        groups: GroupCoordinator, shares: ShareService, mirrors: (any BrokerMirrors)?,
         clients: ClientTable, limits: ServerLimits,
         gossip: (any ServerGossip)?,
         members: ServerRegistry?
@@ -154,7 +153,7 @@ final class ServerReporter: Sendable {
         report.deadLetterFailures = Array(
             shares.figures.withLock { $0.failures }.prefix(Self.groupsMax))
         report.bucket = bucketReport(of: replicas)
-        report.mirrorFailures = mirrors.figures.withLock { $0.failures }
+        report.mirrorFailures = mirrors?.failures ?? []
         return report
     }
 

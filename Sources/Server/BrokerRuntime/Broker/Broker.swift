@@ -13,7 +13,6 @@ internal import HostCore
 public import Logging
 public import Members
 public import Meters
-internal import MirrorCore
 public import PartitionRuntime
 public import Records
 internal import Replication
@@ -52,6 +51,8 @@ public final class Broker: Sendable {
     /// The budgets of the server's connections.
     package let memory: ServerMemory
     package let limits: ServerLimits
+    /// The mirrors of a server; `nil` for an embedded broker.
+    package let mirrors: (any BrokerMirrors)?
 
     let layout: StoreLayout
     let control: ControlPlane
@@ -67,7 +68,6 @@ public final class Broker: Sendable {
     let consumerProtocol: GroupProtocolGate
     let shareProtocol: GroupProtocolGate
     let shares: ShareService
-    let mirrors: MirrorService
     let patterns: PatternMatcher
     let schemaWorker: SchemaWorker
     let audit: Audit
@@ -117,16 +117,16 @@ public final class Broker: Sendable {
             members: members, meters: meters, traces: traces, remote: nil)
     }
 
-    /// Opens a locked data directory, of a server that may have a bucket.
+    /// Opens a locked data directory, of a server that may have a bucket and mirrors.
     ///
     /// - Parameter remote: Closed with the broker.
-    /// - Parameter sources: A link for each source of the settings, also closed with the broker.
+    /// - Parameter mirrors: Started once the broker is open, and stopped when it closes.
     package static func open(
         _ store: ServerStore, settings: BrokerSettings, logger: Logger,
         clock: BrokerClock = .system, link: (any ClusterLink)? = nil,
         gossip: (any ServerGossip)? = nil, members: ServerRegistry? = nil,
         meters: ServerMeters = ServerMeters(), traces: SpanRecorder = SpanRecorder(),
-        remote: RemoteStorage.Access?, sources: [String: any SourceLink] = [:]
+        remote: RemoteStorage.Access?, mirrors: (any BrokerMirrors)? = nil
     ) throws(Fault) -> Broker {
         let layout: StoreLayout = link == nil ? .standalone : .clustered
         let identity = NodeIdentity(
@@ -160,10 +160,10 @@ public final class Broker: Sendable {
                 metadata: try replicas.openInternal(spec, batchSizeMax: 64 << 20),
                 catalog: Catalog(view: view, hasPeers: layout.hasPeers),
                 access: AccessDirectory(settings, usage: ClientUsage(clock: clock), logger: logger),
-                groups: groups, peers: peers, logger: logger)
+                groups: groups, peers: peers, mirrors: mirrors, logger: logger)
             let broker = try Broker(
                 parts, settings, controlSettings, gossip: gossip, members: members)
-            broker.startMirrors(of: sources, logger: logger)
+            mirrors?.start(on: BrokerPort(broker))
             return broker
         } catch {
             replicas.abandon()
@@ -268,7 +268,7 @@ public final class Broker: Sendable {
     public func close() async {
         guard catalog.close() else { return }
         release()
-        await mirrors.stop()
+        await mirrors?.stop()
         await shares.stop()
         await groups.stop()
         control.queue.push(.stop)

@@ -6,7 +6,6 @@ internal import CommitLog
 package import ControlCore
 public import GroupCore
 internal import HostCore
-package import MirrorCore
 package import PartitionRuntime
 public import TransactionCore
 
@@ -80,9 +79,6 @@ public struct BrokerSettings: Sendable, Equatable {
     package var memory = MemorySettings()
     /// The settings of restore points, if the broker is opened with a bucket.
     package var points = PointSettings()
-
-    /// The settings of the sources that the broker is opened with.
-    package var mirrors = MirrorSettings()
 
     /// The default settings.
     public init() {}

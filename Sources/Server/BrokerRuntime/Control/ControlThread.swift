@@ -33,7 +33,7 @@ final class ControlThread: @unchecked Sendable {
         var access: AccessDirectory
         var groups: GroupCoordinator
         var peers: PeerRouter
-        let mirrors = MirrorService()
+        var mirrors: (any BrokerMirrors)?
         var logger: Logger
     }
 
@@ -116,7 +116,7 @@ final class ControlThread: @unchecked Sendable {
             guard case .state(let state) = change else { return }
             clock.setHasOthers(state.servers.count > 1)
             parts.access.follow(state)
-            if !state.mirrors.isEmpty { parts.mirrors.wake() }
+            if !state.mirrors.isEmpty { parts.mirrors?.wake() }
         case .topicsDeleted(let topics):
             parts.catalog.remove(topics)
             for topic in topics { parts.groups.topicDeleted(topic.id.number) }
@@ -168,19 +168,4 @@ final class ControlThread: @unchecked Sendable {
         }
     }
 
-}
-
-extension Logger {
-    func log(_ notice: ControlNotice) {
-        let level: Logger.Level =
-            switch notice.level {
-            case .debug: .debug
-            case .notice: .notice
-            case .warning: .warning
-            case .error: .error
-            }
-        let fields = notice.fields.map { ($0.key, Logger.MetadataValue.string($0.value)) }
-        log(
-            level: level, "\(notice.message)", metadata: Logger.Metadata(fields) { $1 })
-    }
 }

@@ -8,7 +8,6 @@ internal import Faults
 internal import GroupCore
 internal import HostCore
 public import Meters
-internal import MirrorCore
 internal import Records
 internal import Replication
 internal import Synchronization
@@ -22,7 +21,7 @@ extension Broker {
         meters.registry.add(to: &page)
         addPartitions(to: &page)
         await addReplicas(to: &page)
-        addMirrors(to: &page)
+        mirrors?.add(to: &page)
         limits.add(to: &page)
         await addTransactions(to: &page)
         await addDisk(to: &page)
@@ -135,19 +134,6 @@ extension Broker {
         page.add(.remoteFailedAttempts, Double(figures.failedAttempts))
         page.add(.remoteBytes, Double(figures.bytesSent), ["sent"])
         page.add(.remoteBytes, Double(figures.bytesReceived), ["received"])
-    }
-
-    private func addMirrors(to page: inout MetricPage) {
-        let figures = mirrorFigures
-        for topic in figures.topics {
-            let labels = [topic.mirror, topic.name]
-            page.add(.mirrorLagOffsets, Double(topic.lagOffsets), labels)
-            page.add(.mirrorLagSeconds, Double(topic.lagMilliseconds) / 1000, labels)
-            page.add(.mirrorStoppedPartitions, Double(topic.stoppedCount), labels)
-        }
-        for (mirror, milliseconds) in figures.importAges {
-            page.add(.mirrorImportAge, Double(milliseconds) / 1000, [mirror])
-        }
     }
 
     private func addGroups(to page: inout MetricPage) async {

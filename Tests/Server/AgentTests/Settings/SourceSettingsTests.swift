@@ -22,9 +22,9 @@ struct SourceSettingsTests {
 
     @Test("a source needs only its bootstrap servers")
     func defaults() throws {
-        #expect(Settings().broker.mirrors == MirrorSettings())
+        #expect(Settings().mirrors == MirrorSettings())
         let settings = try loader().load().settings
-        #expect(settings.broker.mirrors.sources == ["old": MirrorSettings.Source()])
+        #expect(settings.mirrors.sources == ["old": MirrorSettings.Source()])
         #expect(!settings[source: "old"].usesTLS)
         #expect(try loader([".tls.ca": "ca.pem"]).load().settings[source: "old"].usesTLS)
     }
@@ -44,7 +44,7 @@ struct SourceSettingsTests {
         (expected.bytesPerSecond, expected.topicInterval, expected.offsetInterval) = (
             1 << 20, 100, 1000
         )
-        #expect(settings.broker.mirrors.sources == ["my-old": expected])
+        #expect(settings.mirrors.sources == ["my-old": expected])
     }
 
     @Test(
@@ -79,7 +79,7 @@ struct SourceSettingsTests {
         let two = limit.merging(["mirror.sources.b.bootstrap": "b.example:1"]) { $1 }
         let settings = try loader(two).load().settings
         #expect(plain.mirrorBytes == 0 && settings.mirrorBytes == 64 << 20)
-        #expect(settings.broker.mirrors.sources["b"]?.fetchBytes == 4 << 20)
+        #expect(settings.mirrors.sources["b"]?.fetchBytes == 4 << 20)
         #expect(settings.memory.responseBytes < plain.memory.responseBytes)
         #expect(SettingsLoader(flags: ["memory.mirrors": "64MiB"]).check().count == 1)
     }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import BrokerRuntime
 internal import ClusterCore
 internal import Completions
 internal import ControlCore
-internal import Coordinators
 internal import Faults
 internal import GroupCore
 internal import HostCore
@@ -20,26 +20,27 @@ internal import Threading
 /// It never waits for the disk or for the network: results come back in later turns.
 final class BrokerMirrorHost: MirrorHost, NodeHost {
     private(set) lazy var node = MirrorNode(
-        self, settings: parts.settings, own: queries.view.own, hasPeers: parts.hasPeers)
+        self, settings: settings, own: broker.own, hasPeers: broker.hasPeers)
     private(set) var time: NodeTime
 
     private let service: MirrorService
-    private let parts: MirrorService.Parts
+    private let settings: MirrorSettings
+    private let broker: BrokerPort
 
-    private var queries: PartitionQueries { parts.directory.queries }
     private var thread: NodeThread<BrokerMirrorHost> { service.thread }
 
-    init(_ service: MirrorService, _ parts: MirrorService.Parts) {
+    init(_ service: MirrorService, settings: MirrorSettings, on broker: BrokerPort) {
         self.service = service
-        self.parts = parts
-        time = parts.directory.queries.replicas.disk.clock.time
+        self.settings = settings
+        self.broker = broker
+        time = broker.replicas.disk.clock.time
     }
 
     // MARK: Turns
 
     var nextDeadline: Int64? { node.nextDeadline }
 
-    func beginTurn() { time = queries.replicas.disk.clock.time }
+    func beginTurn() { time = broker.replicas.disk.clock.time }
 
     func endTurn() {
         node.endTurn()
@@ -50,14 +51,12 @@ final class BrokerMirrorHost: MirrorHost, NodeHost {
 
     // MARK: The host
 
-    var state: ClusterState { queries.view.read { $0.state } }
+    var state: ClusterState { broker.state }
 
-    func leader(of group: GroupID) -> ClusterView.Leader? {
-        queries.view.read { $0.leader(of: group) }
-    }
+    func leader(of group: GroupID) -> ClusterView.Leader? { broker.leader(of: group) }
 
     func coordinator(ofPart part: Int) -> Coordinator? {
-        guard let port = parts.directory.groups.port(ofPart: part) else { return nil }
+        guard let port = broker.coordinator(ofPart: part) else { return nil }
         return { [unowned self] in port($0, thread.returning($1)) }
     }
 
@@ -65,7 +64,7 @@ final class BrokerMirrorHost: MirrorHost, NodeHost {
         _ request: SourceRequest, to source: String,
         then completion: @escaping Completion<SourceResponse>
     ) {
-        guard let link = parts.links[source] else {
+        guard let link = service.links[source] else {
             preconditionFailure("source \(source) has no link")
         }
         link.send(request, then: thread.returning(completion))
@@ -76,7 +75,7 @@ final class BrokerMirrorHost: MirrorHost, NodeHost {
             if case .success(let response) = result { count(steps, response.mirrored) }
             completion(result.map(\.mirrored))
         }
-        queries.replicas.request(.mirror(steps), then: finish)
+        broker.replicas.request(.mirror(steps), then: finish)
     }
 
     /// Adds the appended batches to the traffic of their partitions.
@@ -88,12 +87,11 @@ final class BrokerMirrorHost: MirrorHost, NodeHost {
             for batch in step.append?.batches.prefix(taken[step.group] ?? 0) ?? [] {
                 guard let buffer = batch.buffer else { continue }
                 counts.recordsIn += Int(BatchHeader(reading: buffer.bytes).recordCount)
-                (counts.bytesIn, counts.batchesIn) = (
-                    counts.bytesIn + buffer.count, counts.batchesIn + 1
-                )
+                counts.bytesIn += buffer.count
+                counts.batchesIn += 1
             }
             if counts.batchesIn > 0 {
-                queries.replicas.partition(of: step.group)?.traffic.addAppended(counts)
+                broker.replicas.partition(of: step.group)?.traffic.addAppended(counts)
             }
         }
     }
@@ -101,7 +99,7 @@ final class BrokerMirrorHost: MirrorHost, NodeHost {
     func confirmLeadership(of group: GroupID, then completion: @escaping Completion<Void>) {
         guard
             let partition = group == .metadata
-                ? parts.metadata : queries.replicas.partition(of: group)
+                ? broker.metadata : broker.replicas.partition(of: group)
         else {
             return thread.returning(completion)(
                 .failure(Fault(.notLeader, "the partition is not on this server")))
@@ -112,10 +110,7 @@ final class BrokerMirrorHost: MirrorHost, NodeHost {
     func control(
         _ operation: @escaping ControlNode.Operation, then completion: @escaping Completion<Void>
     ) {
-        let finish = thread.returning(completion)
-        if !parts.directory.control.queue.push(.request { $0.request(operation, reply: finish) }) {
-            finish(.failure(.stopping))
-        }
+        broker.request(operation, then: thread.returning(completion))
     }
 
     func call(
@@ -123,10 +118,10 @@ final class BrokerMirrorHost: MirrorHost, NodeHost {
         then completion: @escaping Completion<[UInt8]>
     ) {
         // Unstructured: this thread never waits for another server.
-        Task { [peers = queries.peers, finish = thread.returning(completion)] in
-            finish(await peers.call(server, kind, payload, timeout: timeout))
+        Task { [broker, finish = thread.returning(completion)] in
+            finish(await broker.call(server, kind, payload, timeout: timeout))
         }
     }
 
-    func log(_ notice: ControlNotice) { parts.logger.log(notice) }
+    func log(_ notice: ControlNotice) { service.logger.log(notice) }
 }

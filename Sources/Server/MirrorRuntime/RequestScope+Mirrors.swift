@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import AccessCore
+package import BrokerRuntime
 internal import ClusterCore
 package import Faults
 internal import MirrorCore
