@@ -7,5 +7,6 @@
 //           └──────────────────────────── ReplicaReport ◀───────────────────────┘
 //
 // `DataDirectory` names and writes the files beside the logs. A `ReplicaSpec` opens a replica. A
-// `ReplicaHost` runs the open ones and brings each group that it leads to its `GroupGoal`. A
-// `ShardLoop` orders its commands and jobs; the owner is a log thread of a server, or a simulated one.
+// `ReplicaHost` runs the open replicas and brings each group that it leads to its `GroupGoal`. A
+// `ShardLoop` orders the host's commands and jobs. Its owner is a server's log thread, or the
+// simulator.

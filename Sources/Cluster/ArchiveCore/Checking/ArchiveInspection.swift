@@ -5,18 +5,18 @@ package import ClusterCore
 package import CommitLog
 package import Records
 
-/// Compares one state of a log's archive with the bucket.
+/// Checks that the bucket has all objects of a log's archive state.
 ///
 /// ```
 /// read manifest and pages ─▶ list the folders ─▶ fill holes ─▶ check each object ─▶ find substitutes
 /// ```
 ///
-/// An object counts as lost only if a read of it fails for that reason; the listing just saves reads.
+/// An object counts as lost only if a read finds it missing or damaged. The listing only saves reads.
 package struct ArchiveInspection: Sendable {
-    /// The objects of which all bytes are checked.
+    /// Selects the objects whose content is read and verified in full.
     package struct Reading: Sendable {
         package var offsets: Range<Offset>
-        /// The bytes after which no further object is begun.
+        /// The number of bytes after which the inspection starts no further object.
         package var sizeMax: UInt64
 
         package init(_ offsets: Range<Offset>, sizeMax: UInt64 = .max) {
@@ -35,7 +35,7 @@ package struct ArchiveInspection: Sendable {
 
     private typealias LostRow = (row: Manifest.Row, reason: String)
 
-    /// The blocks of one request.
+    /// The number of blocks in one request to the bucket.
     private static let blockCount = 4
 
     private let log: LogID
@@ -43,17 +43,17 @@ package struct ArchiveInspection: Sendable {
     private let clusters: [StoreID]
     private let now: Timestamp
     package var reading: Reading?
-    /// The findings of earlier readings, which are checked again.
+    /// The objects that earlier inspections found damaged, which are verified again.
     package var damaged: [ArchiveLoss.DamagedObject] = []
 
     /// - Parameters:
-    ///   - state: Its start is the log start, before which no record is missed.
-    ///   - clusters: The cluster of the state and its ancestors, whose folders may have objects of it.
+    ///   - state: The archive state; records before its start are not checked.
+    ///   - clusters: The state's cluster and its ancestors, whose folders may contain the objects.
     package init(of log: LogID, _ state: ArchiveState, in clusters: [StoreID], now: Timestamp) {
         (self.log, self.state, self.clusters, self.now) = (log, state, clusters, now)
     }
 
-    /// Blocks; throws only errors that may pass.
+    /// Runs the inspection; blocks, and throws only transient errors.
     package func run(_ bucket: any Bucket) throws(BucketError) -> ArchiveInventory {
         var inventory = ArchiveInventory(log: log, state: state)
         try readManifest(into: &inventory, from: bucket)
@@ -69,7 +69,8 @@ package struct ArchiveInspection: Sendable {
             for row in try salvage.substitutes(for: lost.map(\.row), among: manifest.rows) {
                 inventory.manifest.rows.place(row)
             }
-            // No reader needs an object without records, and perhaps no disk has its entries.
+            // Drop lost objects without records: no reader needs them, and no replica may have
+            // their entries.
             let objects = Set(lost.map(\.row.object))
             inventory.manifest.rows.removeAll {
                 $0.first.offset == $0.end.offset && objects.contains($0.object)
@@ -86,7 +87,8 @@ package struct ArchiveInspection: Sendable {
         return inventory
     }
 
-    /// The entries of lost rows and of holes from an offset on, ascending.
+    /// The ranges of entries in lost objects and in the manifest's holes, ascending; clipped to
+    /// `start`.
     private func gaps(
         in rows: [Manifest.Row], _ lost: [LostRow], _ holes: [Range<LogPosition>],
         from start: Offset
@@ -108,7 +110,7 @@ package struct ArchiveInspection: Sendable {
         return gaps.sorted { $0.entries.lowerBound < $1.entries.lowerBound }
     }
 
-    /// Takes the rows of the manifest and its pages, as far as these can be read.
+    /// Reads the rows of the manifest and its pages into the inventory, skipping what is lost.
     private func readManifest(into inventory: inout ArchiveInventory, from bucket: any Bucket)
         throws(BucketError)
     {
@@ -150,7 +152,8 @@ package struct ArchiveInspection: Sendable {
         return lost
     }
 
-    /// Whether the reading includes an object and has room for it.
+    /// Whether to verify an object in full; records where the inspection stops once its byte limit
+    /// is reached.
     private func takeReading(of row: Manifest.Row, _ inventory: inout ArchiveInventory) -> Bool {
         guard let reading, reading.includes(row), inventory.unreadStart == nil else { return false }
         guard inventory.readSize >= reading.sizeMax, row.first.offset > reading.offsets.lowerBound
@@ -159,7 +162,7 @@ package struct ArchiveInspection: Sendable {
         return false
     }
 
-    /// Checks all blocks of an object; a block that was damaged comes first, which saves the others.
+    /// Verifies all blocks of an object, starting with a block that was damaged before, to fail early.
     private func read(
         _ file: ObjectFile, of row: Manifest.Row, first suspect: Int?, in bucket: any Bucket,
         into inventory: inout ArchiveInventory

@@ -4,12 +4,12 @@ package import ClusterCore
 package import CommitLog
 package import Records
 
-/// The result of an ``ArchiveInspection``: the objects that one state of a log has, and those it lacks.
+/// The result of an ``ArchiveInspection``: the intact and the lost objects of an archive state.
 package struct ArchiveInventory: Sendable {
-    /// Entries that no intact object has.
+    /// A range of entries that is in no intact object.
     package struct Gap: Sendable, Equatable {
         package var entries: Range<LogPosition>
-        /// One line, which names the object if that is known.
+        /// A one-line description, which names the lost object if it is known.
         package var reason: String
 
         package var offsets: Range<Offset> {
@@ -19,18 +19,18 @@ package struct ArchiveInventory: Sendable {
 
     package let log: LogID
     package let state: ArchiveState
-    /// All known objects, lost ones too, without pages.
+    /// All known objects, including lost objects; pages are expanded into their rows.
     package internal(set) var manifest = Manifest()
     /// The reason why the stored manifest has to be replaced, whether or not any records are lost.
     package internal(set) var manifestFlaw: String?
-    /// The retained records that segment objects should have; ascending.
+    /// The retained records that are missing from the segment objects; ascending.
     package internal(set) var segmentGaps: [Gap] = []
-    /// The entries that tail objects should have; ascending.
+    /// The entries that are missing from the tail objects; ascending.
     package internal(set) var tailGaps: [Gap] = []
     package internal(set) var damaged: [ArchiveLoss.DamagedObject] = []
     /// The bytes of the blocks that were read.
     package internal(set) var readSize: UInt64 = 0
-    /// The offset from which objects were not read, since the reading had reached its limit.
+    /// The offset at which verification stopped because of its byte limit; `nil` if it was complete.
     package internal(set) var unreadStart: Offset?
 
     package var objectCount: Int { 1 + manifest.rows.count + manifest.tail.count }

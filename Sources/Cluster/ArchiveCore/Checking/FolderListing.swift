@@ -7,16 +7,16 @@ internal import CommitLog
 /// The objects in the folders of one log.
 struct FolderListing {
     struct Entry {
-        /// Without the size and the checksum of its description.
+        /// Its size and checksum are unset, because a listing does not include them.
         var object: ObjectReference
         var kind: ObjectKeys.Kind
         var size: Int
     }
 
-    /// The entries by the random numbers of their keys.
+    /// The entries, indexed by the random number in their keys.
     private var entries: [UInt64: Entry] = [:]
 
-    /// Lists the log's folder in each of some clusters; blocks.
+    /// Lists the log's folder in each of the given clusters; blocks.
     init(of log: LogID, in clusters: [StoreID], of bucket: any Bucket) throws(BucketError) {
         var found: [UInt64: Entry] = [:]
         for keys in clusters.map(ObjectKeys.init) {

@@ -5,15 +5,16 @@ internal import Bytes
 internal import CommitLog
 internal import Records
 
-// A cluster that was rolled back uses its terms and offsets again. Until a sweep has deleted the objects
-// of the history that it has left, only their content tells them from its own.
+// A cluster that was rolled back reuses terms and offsets. Until a sweep has deleted the objects of
+// the abandoned history, only their content distinguishes them from the objects of the current
+// history.
 extension LogArchive {
     private enum Content: Equatable {
         /// A checksum of the entries.
         case entries(UInt32)
         /// The object has no entries at these positions.
         case misfit
-        /// Compaction or damage leaves nothing to compare.
+        /// The entries cannot be compared, because they were compacted or are damaged.
         case unknown
     }
 
@@ -48,7 +49,7 @@ extension LogArchive {
                 }
                 guard !read.isEmpty else { return .entries(checksum) }
                 guard !read.contains(where: \.isCleaned) else { return .unknown }
-                // A restore has replaced other entries by no-ops.
+                // Compare only batches: a restore replaces other entries with no-ops.
                 for entry in read where entry.kind == .batch {
                     var bytes: [UInt8] = []
                     bytes.appendBigEndian(checksum)

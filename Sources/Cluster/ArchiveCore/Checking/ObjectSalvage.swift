@@ -5,16 +5,17 @@ internal import ClusterCore
 internal import CommitLog
 internal import Records
 
-/// Finds objects for the entries that a manifest does not list, such as all those of a lost manifest.
+/// Finds objects for the entries that a manifest does not list, for example because the manifest is
+/// lost.
 ///
-/// An object has only committed entries and describes itself, so any object of the log's history will do.
-/// A ``Sweep`` deletes none while a manifest has holes.
+/// Objects contain only committed entries and describe themselves, so any object of the log's
+/// history can fill a hole. A ``Sweep`` deletes no object of a log while its manifest has holes.
 struct ObjectSalvage {
-    /// The bytes at the end of an object in which its footer is looked for, in turn.
+    /// The numbers of bytes to read from the end of an object, in turn, until they contain its footer.
     private static let footerSizes = [1 << 17, 1 << 22, ObjectReference.sizeMax]
-    /// The terms by which a restore or a recovery leads the history that it leaves.
+    /// The number of terms that a restore or a recovery skips, which separates two histories.
     private static let termGap: UInt64 = 1000
-    /// Milliseconds by which a clock can be wrong; stores refuse a larger error.
+    /// The largest clock error in milliseconds; object stores reject requests with a larger error.
     private static let clockErrorMax: Int64 = 86_400_000
 
     private let log: LogID
@@ -31,7 +32,7 @@ struct ObjectSalvage {
         self.now = now
     }
 
-    /// Adds rows for the holes of a manifest, as far as there are objects; blocks.
+    /// Fills the holes of a manifest with rows for the objects that exist; blocks.
     func fillHoles(of manifest: inout Manifest) throws(BucketError) {
         try fillHoles(of: &manifest.rows, as: .segment) {
             Manifest(rows: $0).segmentHoles(in: state)
@@ -39,7 +40,8 @@ struct ObjectSalvage {
         try fillHoles(of: &manifest.tail, as: .tail) { Manifest(tail: $0).tailHoles(in: state) }
     }
 
-    /// Leaves a hole where two objects contradict each other, since either may be of another history.
+    /// Leaves a hole where two objects contradict each other, since either may belong to an
+    /// abandoned history.
     private func fillHoles(
         of rows: inout [Manifest.Row], as kind: ObjectKeys.Kind,
         holes: ([Manifest.Row]) -> [Range<LogPosition>]
@@ -61,15 +63,16 @@ struct ObjectSalvage {
         }
     }
 
-    /// Whether no restore or recovery lies between two objects, which would tell their histories apart.
+    /// Whether two objects may conflict: no restore or recovery separates their terms.
     private static func mayBeRivals(_ left: ObjectReference, _ right: ObjectReference) -> Bool {
         let terms = [left.serial.term.rawValue, right.serial.term.rawValue].sorted()
         return left != right && left.cluster == right.cluster && terms[1] - terms[0] < termGap
     }
 
-    /// Returns the rows that stand in for lost segment objects; blocks.
+    /// Returns rows that replace lost segment objects; blocks.
     ///
-    /// Only a follower's rescue, or a failed attempt of the same upload with the same footer, will do.
+    /// A replacement is either a follower's rescue upload, or an object with the same footer from a
+    /// failed attempt of the same upload.
     func substitutes(for lost: [Manifest.Row], among rows: [Manifest.Row]) throws(BucketError)
         -> [Manifest.Row]
     {
@@ -89,7 +92,7 @@ struct ObjectSalvage {
         return filled.filter { !known.contains($0.object) }
     }
 
-    /// The objects that no row names and that may be of the state's history, the latest upload first.
+    /// The unreferenced objects that may belong to the state's history, newest first.
     private func spare(_ kind: ObjectKeys.Kind, besides rows: [Manifest.Row]) -> [FolderListing
         .Entry]
     {
@@ -110,7 +113,8 @@ struct ObjectSalvage {
     ) {
         var open = holes(rows)
         guard !open.isEmpty else { return }
-        // The objects of one upload come in any order, and one may fit only once its successor does.
+        // Keep candidates that do not fit yet: an object may fit only after the following object
+        // was added.
         var waiting: [Manifest.Row] = []
         for row in candidates where !open.isEmpty {
             waiting.append(row)
@@ -127,8 +131,8 @@ struct ObjectSalvage {
 
     /// The part of a row that fills a hole; `nil` if there is none.
     ///
-    /// An object from before a restore or a recovery may continue the history that was left. It is taken
-    /// only if the next object begins exactly at its end.
+    /// An object from before a restore or a recovery may extend into the abandoned history. It is
+    /// used only if the next object begins exactly at its end.
     private func part(
         of row: Manifest.Row, in holes: [Range<LogPosition>], between rows: [Manifest.Row]
     ) -> Manifest.Row? {
@@ -145,7 +149,8 @@ struct ObjectSalvage {
         return fits ? part : nil
     }
 
-    /// The row of an object, from its footer and its last frames; `nil` if it is damaged or gone.
+    /// Rebuilds an object's row from its footer and last frames; `nil` if the object is damaged or
+    /// missing.
     private func describe(_ entry: FolderListing.Entry) throws(BucketError) -> Manifest.Row? {
         let key = ObjectKeys.key(of: entry.object, entry.kind, in: log)
         do throws(BucketError) {
@@ -159,8 +164,9 @@ struct ObjectSalvage {
             guard extent.first < extent.end, size <= UInt32.max else { return nil }
             var object = entry.object
             object.describe(bytes)
-            // The time of the upload is unknown. Records from the near future may only show that this
-            // clock is behind, and an earlier time would let retention delete them too soon.
+            // The upload time is unknown, so use the highest timestamp. Trust timestamps in the
+            // near future too: this clock may be behind, and an earlier time would let retention
+            // delete the records too soon.
             let isDated =
                 extent.maxTimestamp > .none
                 && extent.maxTimestamp.milliseconds(since: now) <= Self.clockErrorMax

@@ -21,7 +21,7 @@ package final class Download: @unchecked Sendable {
 
     private enum Phase {
         case listing
-        /// Open the first of these objects.
+        /// The objects that remain to be copied; the next step opens the first.
         case opening(ArraySlice<Manifest.Row>)
         case copying(SliceEntries, ObjectFile, then: ArraySlice<Manifest.Row>)
         case finished
@@ -44,9 +44,9 @@ package final class Download: @unchecked Sendable {
     /// Whether the log can install the segment.
     package var isFinished: Bool { if case .finished = phase { true } else { false } }
 
-    /// Takes the next step; blocks on the bucket and on the disk.
+    /// Runs the next step; blocks on the bucket and on the disk.
     ///
-    /// No step follows a failure.
+    /// A failure ends the download.
     package func step() throws(Failure) {
         var size = 0
         while size < Self.stepSize {
@@ -64,7 +64,7 @@ package final class Download: @unchecked Sendable {
         }
     }
 
-    /// The objects before the log's first entry, back to the first one with records there; ascending.
+    /// The objects that precede the local log, back to the nearest object with records; ascending.
     private func findObjects() throws(BucketError) -> [Manifest.Row] {
         var (found, next) = ([Manifest.Row](), segment.end)
         for listed in try archive.manifest().rows.reversed() where listed.first < next {
@@ -93,7 +93,7 @@ package final class Download: @unchecked Sendable {
         try write { () throws(LogError) in try segment.begin(objectWith: file.footer, at: row.first)
         }
         source.prefetch(blocks: file.blocks(file.footer.blockChecksums.indices))
-        // Another replica may have uploaded the object, with entries that this log still has.
+        // Stop at the local log's start: an object from another replica may overlap the local entries.
         let reader = SliceEntries(
             file, size: row.size, footer: file.footer,
             entries: row.first..<min(row.end, segment.end), after: .zero)

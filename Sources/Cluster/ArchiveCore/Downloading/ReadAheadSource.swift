@@ -3,7 +3,7 @@
 internal import Buckets
 internal import Sharing
 
-/// A source for one reader that goes through an object in order, with a request for several blocks.
+/// An object source for one sequential reader, which fetches several blocks in each request.
 struct ReadAheadSource: ObjectSource {
     private struct State {
         /// The blocks of the object that is being read.
@@ -37,7 +37,7 @@ struct ReadAheadSource: ObjectSource {
 
     func aheadCount(in key: String) -> Int { Self.blocksPerRequest }
 
-    /// Notes the blocks that will be read; they are loaded when the reader gets there.
+    /// Records which blocks will be read; they are loaded on demand.
     func prefetch(blocks: [ObjectPart]) { state.with { $0.blocks = blocks } }
 
     func prefetch<Value: ObjectDescription>(description part: ObjectPart) -> Value? { nil }

@@ -6,7 +6,7 @@ package import ClusterCore
 package import CommitLog
 package import Records
 
-/// The objects of one log, as of one state; its calls block on their source.
+/// The objects of one log in one archive state; all methods block on the object source.
 package struct LogArchive: Sendable {
     package let log: LogID
     package let state: ArchiveState
@@ -18,14 +18,14 @@ package struct LogArchive: Sendable {
         self.source = source
     }
 
-    /// The manifest, as far as the state counts it.
+    /// Reads the manifest, clipped to the state's bounds.
     package func manifest() throws(BucketError) -> Manifest {
         let stored: Manifest = try source.description(
             ObjectPart(state.manifest, .manifest, in: log))
         return stored.clipped(by: state)
     }
 
-    /// The rows of a page, or else the row itself.
+    /// Expands a page into its rows; returns any other row unchanged.
     package func rows(of row: Manifest.Row) throws(BucketError) -> [Manifest.Row] {
         guard row.isPage else { return [row] }
         let part = row.description(as: .page, in: log)
@@ -45,9 +45,9 @@ package struct LogArchive: Sendable {
             part.key, length: Int(row.size), footer: try source.description(part), from: source)
     }
 
-    /// Throws unless the bucket has the objects of some offsets, and the manifest that leads to them.
+    /// Throws unless the bucket has the manifest and the segment objects for a range of offsets.
     ///
-    /// It reads the footer of each object, which ends the object and has the checksums of its blocks.
+    /// It reads only each object's footer, which is written last and has the checksums of all blocks.
     package func confirm(_ offsets: Range<Offset>) throws(BucketError) {
         var next = max(offsets.lowerBound, state.start)
         for listed in try manifest().rows

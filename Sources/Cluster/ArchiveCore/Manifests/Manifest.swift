@@ -7,8 +7,8 @@ package import Records
 
 /// The list of a log's objects, ascending.
 ///
-/// Older segment objects are listed in pages, which are manifests without a tail. So an upload writes,
-/// and a reader holds, some hundred rows however long the log is.
+/// Older segment objects are listed in pages, which are manifests without a tail. So uploads and
+/// readers handle only a few hundred rows, however long the log is.
 ///
 /// ```
 ///  0  4  magic "CWMF"       a row   0   1  1 for a page, else 0    57  16  first index and offset
@@ -17,15 +17,15 @@ package import Records
 ///     …  list of tail rows                                         97  16  highest timestamp, newest time
 /// ```
 package struct Manifest: ObjectDescription, Equatable {
-    /// An object with frames, or a page with the rows of such objects.
+    /// A reference to a segment object, a tail object or a page.
     package struct Row: Sendable, Equatable {
         package var isPage = false
         package var object: ObjectReference
-        /// The bytes before the footer; for a page, those of all its rows.
+        /// The bytes before the footer; for a page, the sum over its rows.
         package var size: UInt64
         package var first: LogPosition
         package var end: LogPosition
-        /// The term of the last record up to the end.
+        /// The term of the last record before `end`.
         package var lastTerm: Term
         package var maxTimestamp: Timestamp
         /// The time from which retention measures the age.
@@ -35,13 +35,13 @@ package struct Manifest: ObjectDescription, Equatable {
     private static let magicValue: UInt32 = 0x4357_4d46
     private static let versionValue: UInt32 = 1
 
-    /// The pages, and then the segment objects after them.
+    /// The pages, followed by the segment objects that are in no page yet.
     package var rows: [Row] = []
     package var tail: [Row] = []
 
     package init(rows: [Row] = [], tail: [Row] = []) { (self.rows, self.tail) = (rows, tail) }
 
-    /// The entries with retained records before a state's end that no row has.
+    /// The ranges of retained entries before the state's end that no row covers.
     ///
     /// The index of the log start is unknown, so a hole there begins at index 1.
     func segmentHoles(in state: ArchiveState) -> [Range<LogPosition>] {
@@ -51,12 +51,12 @@ package struct Manifest: ObjectDescription, Equatable {
         }
     }
 
-    /// The entries of a state's tail that no row has.
+    /// The ranges of the state's tail that no row covers.
     func tailHoles(in state: ArchiveState) -> [Range<LogPosition>] {
         tail.holes(from: state.end, to: state.tailEnd)
     }
 
-    /// The manifest as far as a state counts it.
+    /// The manifest without the rows outside of a state's bounds.
     func clipped(by state: ArchiveState) -> Manifest {
         var manifest = Manifest(rows: rows.clipped(from: state.start, to: state.end))
         manifest.tail = tail.clipped(from: .zero, to: state.tailEnd).filter { $0.end > state.end }
@@ -91,7 +91,7 @@ package struct Manifest: ObjectDescription, Equatable {
 }
 
 extension Manifest.Row {
-    /// The row of a page with some rows, of which there is at least one.
+    /// The row of a page that lists `rows`, which must not be empty.
     init(page object: ObjectReference, of rows: [Manifest.Row]) {
         self = rows[rows.count - 1]
         (isPage, self.object, first) = (true, object, rows[0].first)
@@ -102,7 +102,7 @@ extension Manifest.Row {
         }
     }
 
-    /// The part of the object that describes it.
+    /// The byte range of the object's description: its footer, or all of a page.
     func description(as kind: ObjectKeys.Kind, in log: LogID) -> ObjectPart {
         ObjectPart(object, kind, in: log, at: isPage ? 0 : Int(size))
     }
@@ -132,7 +132,7 @@ extension Manifest.Row {
 }
 
 extension [Manifest.Row] {
-    /// Inserts a row, whose entries the other rows then no longer have.
+    /// Inserts a row in order, and trims or removes the rows that it overlaps.
     mutating func place(_ row: Manifest.Row) {
         let first = partitionPoint { $0.end <= row.first }
         let places = first..<Swift.max(first, partitionPoint { $0.first < row.end })
@@ -147,7 +147,8 @@ extension [Manifest.Row] {
         zip([start] + map(\.end), map(\.first) + [end]).filter { $0 < $1 }.map { $0..<$1 }
     }
 
-    /// The rows with records from an offset on, up to a position; with 0, also those without records.
+    /// The rows with records from `start` up to `end`; if `start` is 0, also leading rows without
+    /// records.
     func clipped(from start: Offset, to end: LogPosition) -> [Manifest.Row] {
         var rows = filter { ($0.end.offset > start || start == .zero) && $0.first < end }
         if let last = rows.indices.last { rows[last].end = Swift.min(rows[last].end, end) }
@@ -156,7 +157,7 @@ extension [Manifest.Row] {
 }
 
 extension ObjectPart {
-    /// The description of an object, which begins at a position.
+    /// The byte range of an object's description, which begins at `position`.
     init(_ object: ObjectReference, _ kind: ObjectKeys.Kind, in log: LogID, at position: Int = 0) {
         self.init(
             key: ObjectKeys.key(of: object, kind, in: log),

@@ -32,7 +32,7 @@ package final class ObjectFile: File {
         }
     }
 
-    /// Some blocks, as far as the object has them.
+    /// The blocks with the given numbers; numbers beyond the object's end are ignored.
     func blocks(_ numbers: Range<Int>) -> [ObjectPart] {
         numbers.clamped(to: footer.blockChecksums.indices).map { number in
             let start = number * SliceFooter.blockSize
@@ -45,7 +45,7 @@ package final class ObjectFile: File {
     /// The error of the last block that could not be read.
     var failure: BucketError? { state.with { $0.failure } }
 
-    /// The reason for an error of a reader of this file.
+    /// The bucket error behind a failed read of this file; if there is none, the object is damaged.
     package func cause(of error: LogError) -> BucketError {
         failure ?? .damaged(path, "\(error)")
     }

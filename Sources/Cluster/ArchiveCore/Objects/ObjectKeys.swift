@@ -16,7 +16,7 @@ internal import Records
 /// CLUSTER/logs/TOPIC_ID-N/TERM-SEQUENCE-RANDOM.segment|tail|page|manifest
 /// ```
 ///
-/// Numbers have a fixed width, so keys sort by them.
+/// Numbers have a fixed width, so keys sort in numeric order.
 package struct ObjectKeys: Sendable {
     /// The kinds of objects in the folder of a log.
     package enum Kind: String, Sendable, CaseIterable {
@@ -34,7 +34,8 @@ package struct ObjectKeys: Sendable {
     package var heirs: String { "\(cluster.text)/heirs/" }
     package var logs: String { "\(cluster.text)/logs/" }
 
-    /// The token is in the key, so that a deposed controller's late write replaces nothing.
+    /// The key of the identity object, which includes the token so that a deposed controller
+    /// overwrites nothing.
     package func identity(_ token: UInt64) -> String {
         "\(cluster.text)/identity-\(Hexadecimal.text(token, digits: 16))"
     }
@@ -47,7 +48,7 @@ package struct ObjectKeys: Sendable {
         claims + claim.owner.text + "-" + Self.decimal(claim.lastNumber, digits: 20)
     }
 
-    /// The claim in a key; `nil` for any other key.
+    /// Parses the key of a claim; `nil` for any other key.
     func claim(at key: String) -> ClusterFolder.Claim? {
         let parts = key.dropFirst(claims.count).split(separator: "-")
         guard parts.count == 2, let owner = StoreID(text: String(parts[0])),
@@ -64,10 +65,10 @@ package struct ObjectKeys: Sendable {
             + Hexadecimal.text(name.random, digits: 16)
     }
 
-    /// The name in the key of a point; `nil` for any other key.
+    /// Parses the key of a restore point; `nil` for any other key.
     package func pointName(in key: String) -> PointName? {
         let parts = key.dropFirst(points.count).split(separator: "-")
-        // The numbers after that of an adopted point must not overflow.
+        // Limit the number, so that counting on from an adopted restore point cannot overflow.
         guard parts.count == 2, let number = UInt64(parts[0]), number < 1 << 62,
             let random = UInt64(parts[1], radix: 16)
         else { return nil }
@@ -77,7 +78,7 @@ package struct ObjectKeys: Sendable {
 
     package func folder(of log: LogID) -> String { logs + log.text + "/" }
 
-    /// The key of a log's object, in the folder of whichever cluster has written it.
+    /// The key of a log's object, in the folder of the cluster that wrote the object.
     package static func key(of object: ObjectReference, _ kind: Kind, in log: LogID) -> String {
         ObjectKeys(of: StoreID(rawValue: object.cluster)).folder(of: log)
             + decimal(object.serial.term.rawValue, digits: 10) + "-"
@@ -85,7 +86,7 @@ package struct ObjectKeys: Sendable {
             + Hexadecimal.text(object.random, digits: 16) + "." + kind.rawValue
     }
 
-    /// The object with a key in a log's folder, without its size; `nil` if Cordwood writes no such key.
+    /// Parses a key in a log's folder; `nil` unless Cordwood writes such keys.
     package func object(at key: String, in log: LogID) -> ObjectReference? {
         let parts = key.dropFirst(folder(of: log).count).split { $0 == "-" || $0 == "." }
         guard parts.count == 4, let term = UInt64(parts[0]), let sequence = UInt64(parts[1]),

@@ -58,6 +58,6 @@ extension BucketError {
         BucketError(.damagedObject, "object \(key) is damaged: \(reason)")
     }
 
-    /// Whether the object is missing or damaged, so that another attempt would fail too.
+    /// Whether the object is missing or damaged, so that a retry would fail too.
     package var isLoss: Bool { reason == .missingObject || reason == .damagedObject }
 }

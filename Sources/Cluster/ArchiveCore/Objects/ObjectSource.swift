@@ -2,7 +2,7 @@
 
 package import Buckets
 
-/// The source of the parts of objects: a bucket, or a cache in front of it.
+/// Provides parts of objects, from a bucket or from a cache in front of it.
 package protocol ObjectSource: Sendable {
     /// Returns verified bytes; blocks.
     func block(_ part: ObjectPart) throws(BucketError) -> [UInt8]
@@ -10,13 +10,13 @@ package protocol ObjectSource: Sendable {
     /// Returns a decoded description; blocks.
     func description<Value: ObjectDescription>(_ part: ObjectPart) throws(BucketError) -> Value
 
-    /// The number of blocks that a sequential reader of an object may have loaded ahead.
+    /// The number of blocks that a sequential reader may prefetch.
     func aheadCount(in key: String) -> Int
 
-    /// Begins to load consecutive blocks of an object, as far as there is room.
+    /// Begins to load consecutive blocks of an object, as memory allows.
     func prefetch(blocks: [ObjectPart])
 
-    /// Returns a description if it is at hand, and otherwise begins to load it.
+    /// Returns a description if it is cached, and otherwise begins to load it.
     func prefetch<Value: ObjectDescription>(description part: ObjectPart) -> Value?
 }
 

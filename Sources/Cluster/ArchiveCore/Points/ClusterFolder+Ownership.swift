@@ -5,10 +5,11 @@ package import ClusterCore
 
 // The label of a folder, the claims on it, and its removal.
 extension ClusterFolder {
-    /// The notice that another cluster has adopted or released the folder's cluster.
+    /// A marker that another cluster has adopted or released the folder's cluster.
     package struct Claim: Sendable, Equatable {
         package var owner: StoreID
-        /// The number of the folder's newest point at that time; a later point refutes the claim.
+        /// The number of the newest restore point at the time of the claim; a later point voids the
+        /// claim.
         package var lastNumber: UInt64
 
         package init(owner: StoreID, lastNumber: UInt64) {
@@ -19,7 +20,7 @@ extension ClusterFolder {
 
     // MARK: Label
 
-    /// `nil` if it is missing or damaged; earlier releases write none.
+    /// Reads the label; `nil` if it is missing or damaged, or if an earlier release wrote the folder.
     package func label() throws(BucketError) -> ClusterLabel? {
         do throws(BucketError) {
             return ClusterLabel(try bucket.get(keys.label, range: 0..<1024))
@@ -34,13 +35,14 @@ extension ClusterFolder {
 
     // MARK: Claims
 
-    /// Ascending by number.
+    /// Lists the claims, ascending by restore point number.
     package func claims() throws(BucketError) -> [Claim] {
         try bucket.names(in: keys.claims, folders: false, keys.claim(at:))
             .sorted { ($0.lastNumber, $0.owner) < ($1.lastNumber, $1.owner) }
     }
 
-    /// Claims the folder of a cluster that has stopped, which then no longer objects as its own heir.
+    /// Claims the folder of a stopped cluster, and removes the heir marker by which that cluster
+    /// objected.
     package func add(_ claim: Claim) throws(BucketError) {
         try bucket.put(keys.key(of: claim), ObjectContent(Array("cordwood-claim-1\n".utf8)))
         try remove(heir: keys.cluster)
@@ -50,16 +52,17 @@ extension ClusterFolder {
         for claim in try claims() { try bucket.delete(keys.key(of: claim)) }
     }
 
-    /// Whether the folder's cluster has given no sign of life since the claim of an owner.
+    /// Whether the folder's cluster has been inactive since `owner` claimed the folder.
     ///
-    /// A cluster that finds a claim becomes its own heir. One of an earlier release writes further points.
+    /// A running cluster objects to a claim by adding itself as an heir. A cluster of an earlier
+    /// release ignores claims, but keeps writing restore points.
     package func yields(to owner: StoreID) throws(BucketError) -> Bool {
         let lastNumber = try claims().last { $0.owner == owner }?.lastNumber ?? 0
         guard try points().allSatisfy({ $0.number <= lastNumber }) else { return false }
         return try !heirs().contains(keys.cluster)
     }
 
-    /// Marks the folder as needed by an heir, unless it is marked already or gone.
+    /// Adds an heir's marker, unless the marker exists or the folder is deleted.
     package func keep(for heir: StoreID) throws(BucketError) {
         guard try !heirs().contains(heir), try exists() else { return }
         try add(heir: heir)
@@ -110,10 +113,11 @@ extension ClusterFolder {
 
     // MARK: Removal
 
-    /// Deletes the objects of a released cluster; those of other programs stay.
+    /// Deletes the objects of a released cluster, and keeps the objects of other programs.
     ///
-    /// A restore writes its marker before it reads a point, and a cluster that returns writes its own. So
-    /// the heirs are listed before each log. The claims go last, so that another attempt can continue.
+    /// A restore adds an heir marker before it reads a restore point, and so does the folder's
+    /// cluster if it restarts. So the heirs are checked again before each log. The claims are
+    /// deleted last, so that an interrupted removal can be resumed.
     ///
     /// - Returns: `false` if the folder has an heir, and is not deleted.
     package func remove() throws(BucketError) -> Bool {

@@ -3,7 +3,7 @@
 package import Buckets
 package import ClusterCore
 
-/// The identity, the points and the heirs in a cluster's folder; its calls block.
+/// A cluster's folder in a bucket, with its identity, restore points and heirs; all methods block.
 package struct ClusterFolder: Sendable {
     package let keys: ObjectKeys
     let bucket: any Bucket
@@ -26,14 +26,14 @@ package struct ClusterFolder: Sendable {
         try bucket.put(keys.identity(token), ObjectContent(identity))
     }
 
-    /// Throws unless this is the bucket in which the cluster has written a token.
+    /// Throws unless the bucket has the cluster's identity object for a token.
     package func checkIdentity(token: UInt64) throws(BucketError) {
         var cause =
             "check that remote.bucket, remote.prefix and remote.endpoint are those of the other servers"
         do throws(BucketError) {
             guard try bucket.get(keys.identity(token), range: 0..<1024) != identity else { return }
         } catch  where error.reason == .missingObject {
-            // Reported below, like another content.
+            // Reported below, like an object with the wrong content.
         } catch  where error.reason == .bucket {
             cause = error.description
         }
@@ -53,9 +53,9 @@ package struct ClusterFolder: Sendable {
         for name in points { try bucket.delete(keys.point(name)) }
     }
 
-    /// The clusters that depend on the objects here, ascending.
+    /// The clusters that depend on the folder's objects, ascending.
     ///
-    /// The cluster itself is among them while it objects to a copy of it, or to a claim.
+    /// The folder's own cluster is listed while it objects to a claim or to a running copy of itself.
     package func heirs() throws(BucketError) -> [StoreID] {
         try bucket.names(in: keys.heirs, folders: false) {
             StoreID(text: String($0.dropFirst(keys.heirs.count)))
@@ -70,7 +70,7 @@ package struct ClusterFolder: Sendable {
 }
 
 extension Bucket {
-    /// Lists the keys that have a meaning; those of other programs are left out.
+    /// Lists the keys under a prefix and parses them; skips the keys of other programs.
     func names<Name>(in prefix: String, folders: Bool, _ name: (String) -> Name?)
         throws(BucketError) -> [Name]
     {

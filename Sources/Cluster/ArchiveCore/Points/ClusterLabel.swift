@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The facts about a cluster that others read in its folder.
+/// The settings that a cluster publishes in its folder for other clusters.
 package struct ClusterLabel: Sendable, Equatable {
     /// `cluster.name`.
     package var name: String
     /// `remote.point.interval`, in milliseconds.
     package var interval: Int64
 
-    /// The intervals that a server can be configured with, and shorter ones.
+    /// The accepted intervals, a superset of the values that `remote.point.interval` allows.
     package static let intervals: ClosedRange<Int64> = 1...(7 * 86_400_000)
     private static let head = "cordwood-label-1"
 

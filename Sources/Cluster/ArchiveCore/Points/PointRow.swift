@@ -12,13 +12,13 @@ package struct PointRow: Sendable, Equatable {
     package var state: ArchiveState?
     /// The log start offset, which may have risen since the state was appended.
     package var start = Offset.zero
-    /// The highest term of the log's group that is known.
+    /// The highest known term of the log's Raft group.
     package var term: Term
     /// The term of the last archived entry.
     package var lastTerm = Term.zero
-    /// A time up to which the archive has all committed records; `.none` if the log is not uploaded.
+    /// The time up to which the archive has all committed records; `.none` if the log is not uploaded.
     ///
-    /// It is 0 if the first upload is unfinished.
+    /// It is 0 until the first upload has finished.
     package var time = Timestamp.none
 
     package init(log: LogID, state: ArchiveState?, term: Term) {

@@ -5,7 +5,7 @@ internal import Bytes
 package import ClusterCore
 package import Records
 
-/// Everything that a new cluster needs besides the objects of logs.
+/// A snapshot of a cluster's metadata and archive states, from which a new cluster can be restored.
 ///
 /// ```
 ///  0   4  magic "CWRP"            40   8  time (ms)          60  …  list of rows: offsets
@@ -14,7 +14,7 @@ package import Records
 /// 24  16  number, random                                         …  the state; 4, CRC32C of all before
 /// ```
 package struct RestorePoint: Sendable, Equatable {
-    /// The limit of a point in bytes.
+    /// The largest restore point, in bytes.
     static let sizeMax = 128 << 20
     private static let headerSize = 60
     private static let magicValue: UInt32 = 0x4357_5250
@@ -22,13 +22,14 @@ package struct RestorePoint: Sendable, Equatable {
 
     package var cluster: StoreID
     package var name: PointName
-    /// When the round began.
+    /// The time at which the controller began to collect the rows.
     package var time: Timestamp
     /// The logs of consumer groups, from which offsets are restored.
     package var offsets: [PointRow] = []
-    /// The same logs a moment later, from which ending transactions are restored.
+    /// The logs of consumer groups again, captured after `offsets`, from which ending transactions
+    /// are restored.
     package var transactions: [PointRow] = []
-    /// The partitions of all other topics, once more a moment later.
+    /// The partitions of all other topics, captured after `transactions`.
     package var partitions: [PointRow] = []
     package var state = ClusterState()
 
@@ -40,7 +41,7 @@ package struct RestorePoint: Sendable, Equatable {
 
     package var rows: [PointRow] { offsets + transactions + partitions }
 
-    /// The point as the metadata log keeps it.
+    /// The summary that the metadata log stores.
     package var summary: RemoteState.Point {
         let oldest = rows.map(\.time).filter { $0 != .none }.reduce(time, min)
         return RemoteState.Point(name: name, time: time.rawValue, oldestTime: oldest.rawValue)
@@ -118,7 +119,7 @@ package struct RestorePoint: Sendable, Equatable {
         }
     }
 
-    /// The bytes before a trailing checksum.
+    /// Verifies a trailing checksum, and returns the bytes before it.
     private static func unsealed(_ bytes: [UInt8], of key: String) throws(BucketError) -> [UInt8] {
         let content = Array(bytes.dropLast(4))
         guard bytes.count > 4,

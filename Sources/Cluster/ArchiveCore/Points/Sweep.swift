@@ -5,12 +5,13 @@ package import ClusterCore
 package import CommitLog
 internal import Records
 
-/// Deletes the objects of logs that no kept point needs, and that no later one can name.
+/// Deletes the objects that no kept restore point references, and that no later point can reference.
 ///
-/// Nothing is deleted for the absence of an object: the points come from the metadata log, and a point
-/// or a manifest that cannot be read ends the work that depends on it.
+/// A missing object never causes a deletion. The list of restore points comes from the metadata
+/// log, and an unreadable point or manifest stops the deletions that depend on it.
 package struct Sweep: Sendable {
-    /// The states of a log with the lowest and the highest manifest among the kept points.
+    /// A log's archive states with the lowest and the highest manifest serial among the kept
+    /// restore points.
     package struct Bounds: Sendable, Equatable {
         package var lowest: ArchiveState
         var highest: ArchiveState
@@ -18,9 +19,11 @@ package struct Sweep: Sendable {
         var start: Offset
     }
 
-    /// The clusters whose folders are swept: this one, and the ancestors that it has adopted.
+    /// The clusters whose folders are swept: this cluster first, then the ancestors that it has
+    /// adopted.
     package let clusters: [StoreID]
-    /// The clusters that may be heirs of these without stopping the sweep.
+    /// This cluster and all its ancestors, whose heir markers in each other's folders do not stop
+    /// the sweep.
     private let family: [StoreID]
     private let points: [PointName]
     package private(set) var bounds: [LogID: Bounds] = [:]
@@ -38,15 +41,15 @@ package struct Sweep: Sendable {
         !remote.isDisputed && !remote.isHolding && (remote.ownsAncestors || clusters.count == 1)
     }
 
-    /// The number of the newest point that the sweep knows.
+    /// The number of the newest restore point that the sweep knows.
     package var newestNumber: UInt64 { points.last?.number ?? 0 }
 
-    /// Deletes the points before the kept ones, unless other clusters depend on the folders.
+    /// Deletes the restore points that are no longer kept, unless other clusters depend on the folders.
     ///
-    /// A restore writes its marker before it reads a point. So it either finds the point deleted, or is
-    /// found by the second look.
+    /// The heirs are listed before and after the deletion. A restore writes its heir marker before
+    /// it reads a point, so it either finds the point deleted or appears in the second listing.
     ///
-    /// - Returns: Those clusters; the sweep ends if there are any.
+    /// - Returns: The dependent clusters; the sweep must end if there are any.
     package func expirePoints(in bucket: any Bucket) throws(BucketError) -> [StoreID] {
         let heirs = try heirs(in: bucket)
         guard heirs.isEmpty, let oldest = points.first else { return heirs }
@@ -57,7 +60,7 @@ package struct Sweep: Sendable {
             try folder.delete(
                 folder.points().filter { name in
                     cluster != clusters[0] || name.number < oldest.number
-                        // Its controller has not lived to record it.
+                        // A controller wrote this point, but failed before recording it.
                         || name.number < newest && !kept.contains(name)
                 })
         }
@@ -104,13 +107,14 @@ package struct Sweep: Sendable {
         return logs.sorted()
     }
 
-    /// Deletes the objects up to the lowest manifest's serial that it does not list.
+    /// Deletes a log's unreferenced objects, up to the serial of its lowest kept manifest.
     ///
-    /// The highest manifest counts too: after `cluster recover` it may descend from an older one. While
-    /// that lacks an object, or either has a hole, another object may be the last copy of some records,
-    /// and none is deleted.
+    /// The objects of the highest manifest are kept too: after `cluster recover` it may descend
+    /// from an older manifest. Nothing is deleted while an object of the highest manifest is
+    /// missing or either manifest has a hole, because an unreferenced object may then be the last
+    /// copy of some records.
     ///
-    /// - Returns: The number of deleted objects; `nil` if the log's objects are kept for that reason.
+    /// - Returns: The number of deleted objects; `nil` if a missing object or a hole prevents deletion.
     package func clean(_ log: LogID, in bucket: any Bucket) throws(BucketError) -> Int? {
         guard let bounds = bounds[log] else { return 0 }
         guard let lowest = try objects(of: log, bounds.lowest, from: bounds.start, in: bucket),
@@ -131,7 +135,7 @@ package struct Sweep: Sendable {
         return garbage.count
     }
 
-    /// The objects that a state needs; `nil` if its manifest has a hole from a log start on.
+    /// The objects that a state references; `nil` if its manifest has a hole at or after `start`.
     private func objects(
         of log: LogID, _ state: ArchiveState, from start: Offset, in bucket: any Bucket
     )

@@ -5,9 +5,9 @@ internal import ClusterCore
 package import CommitLog
 internal import Records
 
-/// Reads the entries of an archive from its tiered end on, for a restore; blocks.
+/// Reads the entries in an archive's tail objects, for a restore; blocks.
 ///
-/// Skips stand in for the entries of lost objects, up to the last object that exists.
+/// The entries of lost objects are replaced by skip entries, up to the last intact object.
 package struct TailReader {
     private let archive: LogArchive
     private var rows: ArraySlice<Manifest.Row>
@@ -24,7 +24,7 @@ package struct TailReader {
         position = inventory.state.end
     }
 
-    /// The next entries; none after the last object.
+    /// Returns the next entries; an empty array after the last object.
     package mutating func next() throws(BucketError) -> [LogEntry] {
         while true {
             guard var reader = current?.entries, let file = current?.file else {

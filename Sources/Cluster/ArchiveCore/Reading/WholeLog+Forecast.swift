@@ -15,9 +15,10 @@ extension WholeLog {
         var newestTime: Timestamp
     }
 
-    /// The records that other limits would delete; blocks on the bucket if records were evicted.
+    /// The records that retention would delete under other limits; blocks on the bucket if records
+    /// were evicted.
     ///
-    /// Retention deletes whole segments. One whose timestamps do not tell its age counts as expired.
+    /// Retention deletes whole segments. A segment without usable timestamps counts as expired.
     package func forecast(under limits: RetentionForecast.Limits, now: Timestamp) throws(LogError)
         -> RetentionForecast
     {
@@ -42,7 +43,7 @@ extension WholeLog {
         return forecast
     }
 
-    /// The segments, the oldest first.
+    /// All segments, oldest first.
     private func pieces() throws(LogError) -> [Piece] {
         let evicted = try evictedObjects().map {
             Piece(

@@ -6,24 +6,22 @@ package import ClusterCore
 package import CommitLog
 package import Records
 
-/// A snapshot of a log together with its archive: the calls of a ``CommitLog/LogSnapshot``, for all
-/// retained records.
+/// A snapshot of a log together with its archive, which answers queries for all retained records.
 ///
-/// They block on the bucket only if they need archived records, and then run on one object at a time.
-/// The errors of the bucket name ``path``: ``CommitLog/LogError/damaged(_:)`` for a missing or damaged
-/// object, and ``CommitLog/LogError/unusable(path:reason:)`` for all that may pass.
+/// The methods mirror those of ``CommitLog/LogSnapshot``. They block on the bucket only if they
+/// need evicted records, and read one object at a time.
 package struct WholeLog: Sendable {
     package typealias Match = (offset: Offset, timestamp: Timestamp)
 
     package static let path = "the bucket"
-    /// The size of a read from which more is loaded ahead; smaller ones are lookups.
+    /// The smallest read that triggers prefetching, in bytes; smaller reads are taken for lookups.
     private static let sequentialSize = 128 << 10
 
     package private(set) var snapshot: LogSnapshot
     private let log: LogID
     private let source: (any ObjectSource)?
 
-    /// - Parameter source: `nil` to fail the calls that need the bucket.
+    /// - Parameter source: `nil` to fail every call that needs the bucket.
     package init(_ snapshot: LogSnapshot, of log: LogID, from source: (any ObjectSource)?) {
         self.snapshot = snapshot
         self.log = log
@@ -34,7 +32,7 @@ package struct WholeLog: Sendable {
     package var logStartOffset: Offset { snapshot.logStartOffset }
     package var highWatermark: Offset { snapshot.highWatermark }
 
-    /// The log for a kind of reader.
+    /// The log as a reader with an isolation level sees it.
     package func limited(to isolation: Isolation) -> WholeLog {
         WholeLog(snapshot.limited(to: isolation), of: log, from: source)
     }
@@ -44,14 +42,14 @@ package struct WholeLog: Sendable {
 
     // MARK: Records
 
-    /// Reads whole batches into heap memory; archived ones have the bounds of their object.
+    /// Reads whole batches into heap memory; a read of archived batches stays within one object.
     package func read(from offset: Offset, bytesMax: Int) throws(LogError) -> FetchedBatches {
         var next = offset
         while snapshot.isArchived(next) {
             let row = try row(of: next)
             let found = try inspect(row) { part, file throws(LogError) in
                 if bytesMax >= Self.sequentialSize { prefetch(after: next, in: row, file) }
-                // The blocks have passed their checksums.
+                // Skip the batches' checksums: the blocks were already verified.
                 return try part.read(from: next, bytesMax: bytesMax, verifying: false).batches
             }
             // Compaction or a repair may have left an object without records.
@@ -66,11 +64,11 @@ package struct WholeLog: Sendable {
         let (first, count) = (
             file.footer.block(of: offset.rawValue), source.aheadCount(in: file.path)
         )
-        // The end advances in steps, so that each request is for several blocks.
+        // Advance the prefetched range in steps, so that each request fetches several blocks.
         let step = max(1, count / 4)
         source.prefetch(blocks: file.blocks(first..<max(first, (first + count) / step * step)))
         let rest = (first + count - file.footer.blockChecksums.count) / step * step
-        // A failure here shows when the reader gets there.
+        // Errors can be dropped: the reader gets them when it reaches the next object.
         guard rest > 0, let next = try? firstRow(from: row.end.offset, where: { _ in true }),
             case let part = next.description(as: .segment, in: log),
             let footer: SliceFooter = source.prefetch(description: part),
@@ -82,12 +80,12 @@ package struct WholeLog: Sendable {
 
     // MARK: Lookups
 
-    /// The highest timestamp of the records that are only in the archive, or a higher one.
+    /// An upper bound of the timestamps of the evicted records; `nil` if there are no such records.
     private var archivedTimeMax: Timestamp? {
         snapshot.isArchived(logStartOffset) ? snapshot.archive?.maxTimestamp : nil
     }
 
-    /// The first record with a timestamp at or after one; `nil` if all are older.
+    /// The first record with a timestamp at or after `time`; `nil` if all records are older.
     package func firstRecord(atOrAfter time: Timestamp, inflatedSizeMax: Int) throws(LogError)
         -> Match?
     {
@@ -109,7 +107,8 @@ package struct WholeLog: Sendable {
             best.map { time > $0.timestamp || time == $0.timestamp && offset < $0.offset } ?? true
         }
         guard let highest = archivedTimeMax, mayWin(logStartOffset, highest) else { return best }
-        // The highest timestamp of a row may be that of a marker or of a deleted record.
+        // A row's highest timestamp is only an upper bound: it may belong to a marker or a deleted
+        // record.
         var open = try inArchive { archive throws(BucketError) in try archive.manifest().rows }
         while true {
             open.removeAll { $0.first.offset >= end || !mayWin($0.first.offset, $0.maxTimestamp) }
@@ -135,7 +134,7 @@ package struct WholeLog: Sendable {
         }
     }
 
-    /// The highest term up to one that has records, and the offset after them.
+    /// The highest term up to `term` that has records, and the offset after its records.
     package func endOffset(ofTerm term: Term) throws(LogError) -> (term: Term, offset: Offset) {
         let start = logStartOffset
         guard snapshot.isArchived(start), try snapshot.firstLocalTerm() ?? .max > term else {
@@ -155,7 +154,7 @@ package struct WholeLog: Sendable {
 
     // MARK: Objects
 
-    /// The segment objects with the retained records that are only in the archive, ascending.
+    /// The segment objects that contain retained, evicted records; ascending.
     func evictedObjects() throws(LogError) -> [Manifest.Row] {
         guard snapshot.isArchived(logStartOffset) else { return [] }
         let isEvicted = { (row: Manifest.Row) in
@@ -167,7 +166,7 @@ package struct WholeLog: Sendable {
         return objects
     }
 
-    /// The object with an archived offset.
+    /// The row of the segment object that contains an evicted offset.
     private func row(of offset: Offset) throws(LogError) -> Manifest.Row {
         let row = try firstListedRow(from: offset) { _ in true }
         if let row, row.first.offset <= offset { return row }
@@ -184,9 +183,9 @@ package struct WholeLog: Sendable {
         return row.flatMap { $0.first.offset < end ? $0 : nil }
     }
 
-    /// The first segment object with records from an offset on that satisfies a condition.
+    /// The first segment object that has records at or after an offset and satisfies a condition.
     ///
-    /// - Parameter matches: Holds for a page if it holds for one of its rows.
+    /// - Parameter matches: Must hold for a page if it holds for any row of the page.
     private func firstListedRow(from offset: Offset, where matches: (Manifest.Row) -> Bool)
         throws(LogError) -> Manifest.Row?
     {
@@ -200,14 +199,14 @@ package struct WholeLog: Sendable {
         return nil
     }
 
-    /// The rows of a page, or else the row itself; the damage of a page has only its own offsets.
+    /// Expands a page into its rows; a lost page is reported with only its own offsets.
     private func rows(of row: Manifest.Row) throws(LogError) -> [Manifest.Row] {
         try inArchive(max(row.first.offset, logStartOffset)..<row.end.offset) {
             archive throws(BucketError) in try archive.rows(of: row)
         }
     }
 
-    /// Runs a call on a log that has only the retained records of one object.
+    /// Runs a query on a snapshot that contains only the retained records of one object.
     private func inspect<Value>(
         _ row: Manifest.Row, _ body: (LogSnapshot, ObjectFile) throws(LogError) -> Value
     ) throws(LogError) -> Value {

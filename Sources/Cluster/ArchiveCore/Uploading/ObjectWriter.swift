@@ -6,7 +6,7 @@ internal import ClusterCore
 internal import CommitLog
 internal import Records
 
-/// Names and puts the objects of one upload; its calls block.
+/// Names and writes the objects of one upload; all methods block.
 struct ObjectWriter: Sendable {
     let log: LogID
     let cluster: StoreID
@@ -20,7 +20,7 @@ struct ObjectWriter: Sendable {
         return try put(ObjectContent(bytes), kind, describedBy: bytes, in: bucket)
     }
 
-    /// - Parameter term: The last term of the row before this one.
+    /// - Parameter term: The last term of the preceding row.
     mutating func put(
         _ slice: StoreSlice, _ kind: ObjectKeys.Kind, after term: Term, in bucket: any Bucket
     ) throws(Upload.Failure) -> Manifest.Row {

@@ -12,9 +12,9 @@ internal import Records
 /// read the manifest ──▶ put segments ──▶ put the tail ──▶ put a page, if one is full ──▶ put the manifest
 /// ```
 ///
-/// Invariant: the new manifest lists only objects of the base's manifest, objects of this upload, and
-/// objects that stand in for lost ones. So an object that a committed manifest without losses does not
-/// list, and whose serial is no higher, is garbage for good.
+/// Invariant: the new manifest lists only objects of the base's manifest, objects of this upload,
+/// and replacements for lost objects. So if a committed manifest has no losses, an object that it
+/// does not list and whose serial is no higher will never be referenced again.
 package struct Upload: Sendable {
     /// The reason for a failed step.
     package enum Failure: Error {
@@ -22,23 +22,25 @@ package struct Upload: Sendable {
         case remote(BucketError)
     }
 
-    /// The source of the rows with which the new manifest begins.
+    /// The reason for an upload, which decides the rows that the new manifest starts with.
     package enum Purpose: Sendable {
-        /// The base's manifest; the plan's entries follow.
+        /// Starts with the base's manifest, and appends the plan's entries.
         case continuing
-        /// An inspection of the base; the plan's entries replace the lost objects.
+        /// Inspects the base, and replaces its lost objects with the plan's entries.
         case mending(ArchiveInspection)
-        /// An inventory of the base; objects without records replace the lost segment objects.
+        /// Starts with an inventory of the base, and replaces its lost segment objects with empty
+        /// objects.
         case skipping(ArchiveInventory)
-        /// None: a follower puts only the plan's segments, which its leader's next mending finds.
+        /// Writes a follower's segments without a manifest; the leader's next mending upload finds
+        /// them.
         case rescuing
     }
 
     package enum Progress: Sendable, Equatable {
         case running
-        /// The state is to be appended.
+        /// The upload is complete; the leader appends this state to its log.
         case done(ArchiveState)
-        /// There is no new state: after a rescue, or if a mending has found nothing to replace.
+        /// The upload is complete without a new state: it was a rescue, or it found nothing to mend.
         case unchanged
     }
 
@@ -49,11 +51,11 @@ package struct Upload: Sendable {
     package let purpose: Purpose
     package private(set) var plan: UploadPlan
     package private(set) var progress = Progress.running
-    /// Whether a mending leaves lost entries of the disk for the next one.
+    /// Whether a mending upload has reached its size limit, so that another upload must follow.
     package private(set) var isPartial = false
     private let pageCount: Int
     private var writer: ObjectWriter
-    /// `nil` until the rows of the base are known.
+    /// The new manifest so far; `nil` until the base's manifest has been read.
     private var manifest: Manifest?
     private var gaps: ArraySlice<Range<LogPosition>> = []
     private var segments: ArraySlice<StoreSlice> = []
@@ -61,7 +63,7 @@ package struct Upload: Sendable {
 
     /// An upload by the leader of a term.
     ///
-    /// - Parameter seed: Different for each upload.
+    /// - Parameter seed: The seed of the objects' names, which must differ for each upload.
     package init(
         _ plan: UploadPlan, for purpose: Purpose = .continuing, of log: LogID, in cluster: StoreID,
         term: UInt64, seed: UInt64, pageCount: Int = Self.pageCount
@@ -77,7 +79,7 @@ package struct Upload: Sendable {
 
     package var isRescue: Bool { writer.serial.isRescue }
 
-    /// Takes the next step; blocks on the disk and on the bucket.
+    /// Runs the next step; blocks on the disk and on the bucket.
     package mutating func step(_ bucket: any Bucket) throws(Failure) {
         precondition(progress == .running, "a step after the last one")
         guard var manifest else {
@@ -107,7 +109,8 @@ package struct Upload: Sendable {
             begin(with: try LogArchive(of: log, base, from: UncachedSource(bucket)).manifest())
         case .mending(let inspection):
             let inventory = try inspection.run(bucket)
-            // A lost manifest may have listed a later tail than the objects that were found for it.
+            // Rewrite the tail of a lost manifest too: it may have been longer than the objects
+            // that were found.
             let replacesTail = !inventory.tailGaps.isEmpty || inventory.manifestFlaw != nil
             isPartial = plan.narrow(
                 to: inventory.segmentGaps.map(\.entries), replacesTail: replacesTail)
@@ -128,7 +131,7 @@ package struct Upload: Sendable {
         (segments, tail) = (plan.segments[...], plan.tail[...])
     }
 
-    /// Puts the next object that has no records: one for a gap, a full page, or the manifest.
+    /// Writes the next object without records: an empty object for a gap, a full page, or the manifest.
     private mutating func putDescription(of manifest: inout Manifest, in bucket: any Bucket)
         throws(BucketError)
     {
@@ -159,13 +162,14 @@ package struct Upload: Sendable {
         do throws(BucketError) {
             rows = try LogArchive(of: log, state, from: UncachedSource(bucket)).rows(of: first)
         } catch  where error.isLoss {
-            // Retention then takes the page as a whole, and uploads go on.
+            // Continue without the lost page's rows; retention then deletes the page as a whole.
         }
         state.prefixes = Self.prefixes(of: rows + manifest.rows.dropFirst())
         return state
     }
 
-    /// The prefixes of 1, 4, 16… rows and of all, so that retention gets anywhere in a few uploads.
+    /// The prefixes of 1, 4, 16… rows and of all rows, so that retention reaches any offset in a
+    /// few uploads.
     private static func prefixes(of rows: [Manifest.Row]) -> [ArchiveState.Prefix] {
         var prefixes: [ArchiveState.Prefix] = []
         var (sum, next) = (ArchiveState.Prefix(end: .zero, newestTime: .none, size: 0), 1)

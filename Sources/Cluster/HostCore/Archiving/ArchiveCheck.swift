@@ -5,22 +5,24 @@ package import Buckets
 internal import Records
 package import Replication
 
-/// A look at a log's objects before a local copy goes, which the owner runs on a thread that may wait.
+/// Verifies a log's objects before a local copy of their records is deleted.
+///
+/// The owner runs it on a thread that may wait for the bucket.
 package struct ArchiveCheck: Sendable {
     enum Subject {
         /// The objects of the segments that are to be evicted.
         case eviction(LogArchive, Range<Offset>)
-        /// All segment objects, of which a member may have the last copy.
+        /// All segment objects, before a member that may have the last copy of some records is dropped.
         case members(ArchiveInspection, any Bucket)
     }
 
-    /// The most checks of a server; its threads enforce that for all shards together.
+    /// The most concurrent checks on a server; its thread pool enforces the limit across shards.
     package static let runningMax = 4
 
     package let group: GroupID
     let subject: Subject
 
-    /// Blocks; returns the reason why the local copy has to stay.
+    /// Runs the check; blocks, and returns the reason to keep the local copy, if there is one.
     package func run() -> BucketError? {
         do throws(BucketError) {
             switch subject {

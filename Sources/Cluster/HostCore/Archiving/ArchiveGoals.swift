@@ -7,13 +7,13 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// The logs whose archives a round of the controller waits for.
+/// Tracks the uploads that the controller waits for in a round, in which it creates a restore point.
 ///
 /// ```
 /// asked ──a majority confirms the leader──▶ target known ──the committed archive reaches it──▶ row
 /// ```
 ///
-/// So the row has every record that was committed before the round first asked for it.
+/// So a log's row covers every record that was committed before the round first requested the row.
 final class ArchiveGoals {
     private struct Goal {
         let round: UInt64
@@ -27,7 +27,8 @@ final class ArchiveGoals {
     private let node: ReplicaNode
     private var goals: [GroupID: Goal] = [:]
     private var confirmed: [GroupID] = []
-    /// The owner's own reads count from 0.
+    /// Starts at 2^63, so that the ids do not collide with those of the owner's reads, which count
+    /// from 0.
     private var lastRead: UInt64 = 1 << 63
 
     init(_ node: ReplicaNode) { self.node = node }
@@ -43,7 +44,9 @@ final class ArchiveGoals {
         return confirmed
     }
 
-    /// Returns the row of a log that is led here once it is ready; the first call of a round asks for it.
+    /// Returns the row of a log that is led here; `nil` until it is ready.
+    ///
+    /// The first call of a round starts the leadership confirmation and the upload.
     func row(of group: GroupID, for round: UInt64) -> PointRow? {
         guard let replica = node.replica(of: group), replica.isReady, replica.log.isArchiveSettled
         else { return nil }
@@ -75,7 +78,7 @@ final class ArchiveGoals {
         return goal.round
     }
 
-    /// Notes that the state of an upload of all committed entries was appended.
+    /// Records that an upload of all committed entries has finished, and its state was appended.
     func noteUpload(of group: GroupID, for round: UInt64) {
         if goals[group]?.round == round { goals[group]?.isUploaded = true }
     }
@@ -92,7 +95,8 @@ final class ArchiveGoals {
 }
 
 extension Replica {
-    /// Whether restore points have the log's records; those of consumer groups are always in them.
+    /// Whether restore points include the log's records; they always include the logs of consumer
+    /// groups.
     var isUploaded: Bool {
         log.settings.archive.mode == .uploading || group.topic == GroupsTopic.id
             || group == .consumerGroups

@@ -2,15 +2,15 @@
 
 package import ClusterCore
 
-/// The control plane's verdict on whether a server may write to its bucket, and evict.
+/// The control plane's decision on whether a server may upload to its bucket and evict segments.
 package struct ArchivePermit: Sendable, Equatable {
-    /// The cluster whose folder takes the uploads; `nil` forbids them.
+    /// The cluster whose folder receives the uploads; `nil` forbids uploads and evictions.
     package var cluster: StoreID?
-    /// The troubles of the control plane with the bucket, for the server's report.
+    /// The control plane's errors with the bucket, for the server's report.
     package var failures: [String] = []
-    /// Whether the feature level lets leaders ask their members before an archive ends.
+    /// Whether the feature level lets a leader ask its followers before it ends an archive.
     package var knowsArchiveNotes = false
-    /// Whether the cluster has no bucket, so that the archives of its logs are of one that it has given up.
+    /// Whether the cluster has given up its bucket, so that the archives of its logs cannot be read.
     package var isAbandoned = false
 
     package init() {}

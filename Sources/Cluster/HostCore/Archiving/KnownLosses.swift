@@ -6,12 +6,12 @@ package import CommitLog
 package import Records
 package import Replication
 
-/// The losses that the metadata log has recorded, for the replicas that mend them.
+/// The lost objects that the metadata log has recorded, for the replicas that upload them again.
 package struct KnownLosses: Sendable, Equatable {
     package private(set) var byGroup: [GroupID: ArchiveLoss] = [:]
-    /// The clusters from which this one was restored, whose folders have some of its objects.
+    /// The clusters from which this cluster was restored; their folders contain some of its objects.
     package private(set) var ancestors: [StoreID] = []
-    /// This server's findings that the cluster's feature level cannot record, for its report.
+    /// The losses that this server has found but cannot record at the cluster's feature level.
     package var unrecorded: [ServerReport.Failure] = []
 
     package init() {}
@@ -21,7 +21,7 @@ package struct KnownLosses: Sendable, Equatable {
         ancestors = remote.ancestors
     }
 
-    /// An inspection of a log's state that knows its damaged objects.
+    /// Creates an inspection of a log's archive that also verifies the objects known to be damaged.
     package func inspection(
         of group: GroupID, _ state: ArchiveState, in cluster: StoreID, now: Timestamp
     ) -> ArchiveInspection {
@@ -32,10 +32,11 @@ package struct KnownLosses: Sendable, Equatable {
     }
 }
 
-/// A log of which a replica has met a missing or damaged object.
+/// A log in whose archive a replica has found a missing or damaged object.
 package struct SuspectArchive: Sendable, Equatable {
     package var group: GroupID
-    /// The offsets whose objects have to be read to see the damage; `nil` if a listing shows it.
+    /// The offsets whose objects must be read in full to find the damage; `nil` if a listing
+    /// reveals it.
     package var offsets: Range<Offset>?
 
     package init(_ group: GroupID, offsets: Range<Offset>? = nil) {
@@ -43,14 +44,14 @@ package struct SuspectArchive: Sendable, Equatable {
     }
 }
 
-/// The part of a log that one replica has on its disk, and the archive as that replica knows it.
+/// The offsets that a replica has on its disk, and its view of the log's archive.
 package struct ArchiveHolding: Sendable, Equatable {
     package var log: LogID
-    /// Whether the replica leads, so that its state is the current one.
+    /// Whether the replica leads, so that its archive state is current.
     package var leads: Bool
     /// The offsets that the replica could upload.
     package var offsets: Range<Offset>
-    /// The committed state from the log start on; `nil` if no archive is to be kept.
+    /// The committed archive state, clipped to the log start; `nil` if the log keeps no archive.
     package var state: ArchiveState?
 
     package init(log: LogID, leads: Bool, offsets: Range<Offset>, state: ArchiveState?) {

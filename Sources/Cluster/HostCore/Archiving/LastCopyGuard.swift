@@ -10,22 +10,24 @@ internal import Replication
 
 /// Keeps a leader from removing or resetting a member that may have the last copy of archived records.
 ///
-/// Each replica evicts on its own, so a member may have segments that all others lack. The leader lets it
-/// drop them after a recent check has found all objects, or if the recorded loss has no keeper.
+/// Each replica evicts independently, so one member may have segments that all other members lack.
+/// The leader lets a member drop its segments only if a recent check has found all objects, or if
+/// the recorded loss names no keeper, which is a replica that still has the lost records.
 ///
-/// Two things come first. A member that does not respond is replaced. And a follower gets its snapshot if
-/// the group cannot commit without it, or if the bucket does not respond.
+/// Availability takes priority in two cases. An unresponsive member is replaced without a check. A
+/// follower gets its snapshot if the group cannot commit without it, or if the bucket does not
+/// respond.
 final class LastCopyGuard {
     private enum State {
-        /// Since a time, a check is wanted or running.
+        /// A check is queued or running.
         case wanted(since: Int64)
-        /// A check that ended at a time has found all objects.
+        /// The last check has found all objects.
         case intact(at: Int64)
     }
 
-    /// Milliseconds for which a snapshot waits while no check of this host succeeds.
+    /// Milliseconds for which a snapshot is withheld while no check on this host succeeds.
     private static let snapshotPatience: Int64 = 15_000
-    /// Milliseconds for which a successful check permits.
+    /// Milliseconds for which the result of a successful check is valid.
     private static let validity: Int64 = 5000
 
     /// Whether the server has a bucket.
@@ -42,13 +44,13 @@ final class LastCopyGuard {
 
     func remove(_ group: GroupID) { states[group] = nil }
 
-    /// Whether some members may leave a group now; if not, the leader asks again later.
+    /// Whether members may be removed from a group now; if not, the leader retries later.
     func permitsRemoval(of members: [ReplicaID], by leader: Replica) -> Bool {
         let responding = leader.raft.followers.filter(\.isActive).map(\.id) + [leader.id]
         return members.filter(responding.contains).allSatisfy { permitsDrop(at: $0, by: leader) }
     }
 
-    /// Removes the snapshots that may not reset their followers yet; the leaders repeat them.
+    /// Drops the snapshots that must not reset their followers yet; the leaders resend them.
     func withholdSnapshots(in outputs: inout [ReplicaNode.Output]) {
         guard isActive else { return }
         for place in outputs.indices.reversed() {

@@ -9,14 +9,14 @@ internal import RaftCore
 internal import Records
 package import Replication
 
-/// Uploads the logs that a host leads, the longest waiting first, and uploads their lost objects again.
+/// Uploads the logs that a host leads, longest waiting first, and replaces their lost objects.
 ///
 /// The owner calls ``nextSteps()`` each turn, and ``end(_:_:)`` when a step has run.
 package final class ReplicaArchiver {
     /// An upload whose step is running.
     private struct Running {
         let replica: Replica
-        /// The round that waits for the upload.
+        /// The restore point round that waits for the upload.
         let round: UInt64?
         /// The loss that was recorded when the upload began.
         let loss: ArchiveLoss?
@@ -27,14 +27,14 @@ package final class ReplicaArchiver {
         var time: Int64
     }
 
-    /// The most uploads of a server; its threads enforce that for all shards together.
+    /// The most concurrent uploads on a server; its thread pool enforces the limit across shards.
     package static let uploadsMax = 4
-    /// The pause of a follower before it uploads the same kept records again, in retry pauses.
+    /// The delay before a follower repeats a rescue upload, as a multiple of ``retryPause``.
     private static let rescuePauses: Int64 = 12
-    /// The most failed uploads that a report names.
+    /// The most upload failures that a report lists.
     private static let failuresMax = 3
 
-    /// Milliseconds after a failed upload before the next one.
+    /// Milliseconds before a failed upload is retried.
     package var retryPause: Int64 = 5000 { didSet { evictor.retryPause = retryPause } }
     package var pageCount = Upload.pageCount
     package let evictor: ReplicaEvictor
@@ -51,14 +51,15 @@ package final class ReplicaArchiver {
     private var failures: [GroupID: Failure] = [:]
     /// The groups whose archives are inspected before their next upload.
     private var unsound: Set<GroupID> = []
-    /// The term in which each recorded loss was mended as far as this disk allows.
+    /// For each recorded loss, the term in which this replica has uploaded all the lost records
+    /// that it has.
     private var mended: [GroupID: Term] = [:]
-    /// When a follower here has last uploaded the kept records of each recorded loss.
+    /// For each recorded loss, the time of the last rescue upload by a follower on this host.
     private var rescued: [GroupID: Int64] = [:]
     private var suspects: [SuspectArchive] = []
-    /// The groups that had an upload due at the last look, the most urgent one last.
+    /// The groups that had an upload due at the last tick; the most urgent group is last.
     private var due: [GroupID] = []
-    /// The groups whose last state is being committed, after which more may be due.
+    /// The groups whose new archive state is being committed; another upload may be due afterwards.
     private var committing: [GroupID] = []
     private var steps: [UploadStep] = []
     private var events: [(GroupID, ArchiveEvent)] = []
@@ -71,7 +72,7 @@ package final class ReplicaArchiver {
         evictor = ReplicaEvictor(node, repairs: repairs)
     }
 
-    /// Sets the bucket, and the seed of the objects' names, which is different for each start.
+    /// Sets the bucket, and the seed of the objects' names, which must differ for each start.
     package func configure(_ bucket: any Bucket, seed: UInt64) {
         (self.bucket, random) = (bucket, SplitMix64(seed: seed))
         lastCopies.isActive = true
@@ -86,7 +87,8 @@ package final class ReplicaArchiver {
             node.replica(of: $0.key)?.isReady == true || losses.byGroup[$0.key]?.keeper != nil
         }
         let texts = Set(own.values.map(\.text) + evictor.troubles)
-        // A server that has no bucket has the control plane's failure for that.
+        // Without a bucket, the control plane reports a failure; add to it if evicted records need
+        // the bucket.
         let isCutOff =
             bucket == nil && !permit.failures.isEmpty
             && node.sortedReplicas.contains(where: \.log.hasEvictedRecords)
@@ -94,7 +96,7 @@ package final class ReplicaArchiver {
             + texts.sorted().prefix(Self.failuresMax)
     }
 
-    /// The bytes of closed segments that wait for their upload by a leader here.
+    /// The bytes of closed segments that the leaders on this host have yet to upload.
     package var backlog: UInt64 {
         node.sortedReplicas.reduce(0) { $0 + ($1.isReady ? $1.log.uploadBacklog : 0) }
     }
@@ -123,7 +125,7 @@ package final class ReplicaArchiver {
 
     // MARK: Lost objects
 
-    /// Notes that a replica has met a missing or damaged object.
+    /// Records that a replica has found a missing or damaged object.
     package func suspect(_ archive: SuspectArchive) {
         guard !suspects.contains(archive) else { return }
         suspects.append(archive)
@@ -136,7 +138,7 @@ package final class ReplicaArchiver {
         return evictor.nextChecks() + lastCopies.nextChecks(in: bucket, of: cluster)
     }
 
-    /// Takes the outcome of a check.
+    /// Handles the result of a check.
     package func end(_ check: ArchiveCheck, _ error: BucketError?) {
         switch check.subject {
         case .eviction: evictor.end(check, error)
@@ -151,7 +153,7 @@ package final class ReplicaArchiver {
         rescued = rescued.filter { losses.byGroup[$0.key] == earlier.byGroup[$0.key] }
     }
 
-    /// The offsets that a follower has to upload, since it keeps their last copy.
+    /// The offsets that a follower must upload, because it has the last copy of their records.
     private func offsetsToRescue(of replica: Replica) -> Range<Offset>? {
         guard !replica.isReady, let keeper = losses.byGroup[replica.group]?.keeper,
             keeper.server == replica.id.server,
@@ -185,7 +187,9 @@ package final class ReplicaArchiver {
         due = needs.sorted { ($0.time, $0.group) > ($1.time, $1.group) }.map(\.group)
     }
 
-    /// The time since which a replica has entries to upload; `nil` if it has no upload due.
+    /// The time since which an upload is due; `nil` if none is due.
+    ///
+    /// Repairs return `Timestamp.none`, which sorts before all other times.
     private func need(of replica: Replica) -> Timestamp? {
         guard running[replica.group] == nil,
             failures[replica.group].map({ node.now.milliseconds - $0.time >= retryPause }) ?? true
@@ -235,7 +239,7 @@ package final class ReplicaArchiver {
         steps.append(UploadStep(group: group, upload: upload, bucket: bucket))
     }
 
-    /// Takes the outcome of a step.
+    /// Handles the result of an upload step.
     package func end(_ step: UploadStep, _ result: Result<Upload, Upload.Failure>) {
         guard let ended = running.removeValue(forKey: step.group) else {
             preconditionFailure("no upload of this group is running")

@@ -13,12 +13,12 @@ package import Replication
 /// a cause ──▶ due ──▶ the objects are read ──▶ the cause still holds ──▶ evicted
 /// ```
 ///
-/// Invariant: a segment leaves the disk only after this replica has read the manifest and the footers of
-/// its objects from the bucket, in a check that began at most ``validity`` before.
+/// Invariant: a segment is evicted only after this replica has read the manifest and the footers of
+/// the segment's objects from the bucket, in a check that began at most ``validity`` earlier.
 package final class ReplicaEvictor {
     private enum Cause {
         case retention
-        /// The disk is low on space, and the segments before the offset are its oldest ones.
+        /// The disk is low on space, and the segments before the offset are among the oldest on it.
         case space(Offset)
         /// The store at the path is damaged.
         case damage(String)
@@ -39,22 +39,23 @@ package final class ReplicaEvictor {
         let end: Offset
     }
 
-    /// Milliseconds from the beginning of a check for which its result counts.
+    /// Milliseconds for which the result of a check is valid, measured from the start of the check.
     package static let validity: Int64 = 30_000
-    /// The most segments that are evicted in a second for lack of space.
+    /// The most segments that are evicted per second to free disk space.
     private static let evictionsMax = 4
 
-    /// Whether the disk is low on space, so that local retention does not count.
+    /// Whether the disk is low on space, so that segments are evicted before their local retention
+    /// ends.
     package var isShortOfSpace = false
     /// `nil` while the server may not evict.
     var bucket: (any Bucket)?
-    /// Milliseconds after a failed check before the next one.
+    /// Milliseconds before a failed check is retried.
     var retryPause: Int64 = 5000
     var losses = KnownLosses()
 
     private let node: ReplicaNode
     private let repairs: ReplicaRepairs
-    /// The most urgent one last.
+    /// The evictions that wait for a check; the most urgent eviction is last.
     private var due: [(group: GroupID, cause: Cause)] = []
     private var running: [GroupID: Running] = [:]
     private var failures: [GroupID: Failure] = [:]
@@ -69,7 +70,8 @@ package final class ReplicaEvictor {
 
     func remove(_ group: GroupID) { (failures[group], damagedStores[group]) = (nil, nil) }
 
-    /// Begins to evict a damaged store whose entries are all archived; returns whether it is one.
+    /// Schedules the eviction of a damaged store; returns `false` unless all its entries are safely
+    /// archived.
     package func evict(store path: String, of group: GroupID) -> Bool {
         guard bucket != nil, failures[group]?.error.isLoss != true,
             let replica = node.replica(of: group),
@@ -95,7 +97,7 @@ package final class ReplicaEvictor {
         }
     }
 
-    /// The ends of the oldest segments of some replicas.
+    /// Picks the oldest evictable segments of the replicas, and returns the end offset for each group.
     private func oldestSegments(of replicas: [Replica]) -> [GroupID: Offset] {
         let segments = replicas.flatMap { replica in
             node.evictableSegments(of: replica).prefix(Self.evictionsMax).map {
@@ -110,7 +112,7 @@ package final class ReplicaEvictor {
     /// The offset up to which a cause evicts now; `nil` if it evicts nothing.
     private func end(of cause: Cause, in replica: Replica) -> Offset? {
         switch cause {
-        // The cause of a loss, such as a lifecycle rule, may take the log's other objects next.
+        // Keep the segments after a loss: its cause, such as a lifecycle rule, may delete more objects.
         case .retention:
             losses.byGroup[replica.group] == nil ? node.expiredLocalEnd(of: replica) : nil
         case .space(let end): node.evictableSegments(of: replica).last { $0.end <= end }?.end
@@ -142,7 +144,7 @@ package final class ReplicaEvictor {
         return checks
     }
 
-    /// Takes the outcome of a check.
+    /// Handles the result of a check, and evicts if it has succeeded.
     func end(_ check: ArchiveCheck, _ error: BucketError?) {
         guard let ended = running.removeValue(forKey: check.group) else {
             preconditionFailure("no check of this group is running")

@@ -10,7 +10,7 @@ package struct UploadStep: Sendable {
     let upload: Upload
     let bucket: any Bucket
 
-    /// Blocks; returns the upload after the step.
+    /// Runs the step; blocks, and returns the advanced upload.
     package func run() -> Result<Upload, Upload.Failure> {
         var upload = upload
         return Result { () throws(Upload.Failure) in
@@ -20,13 +20,14 @@ package struct UploadStep: Sendable {
     }
 }
 
-/// A step of an archiver, for logs and for the simulator's checks.
+/// An event of an archiver, for the server's log and the simulator's checks.
 package enum ArchiveEvent: Sendable {
     /// The state of an upload was appended.
     case uploaded
-    /// The leader has changed, or its log, so that the upload has left only garbage.
+    /// The leadership or the log has changed during the upload, so its objects are garbage.
     case fenced
-    /// The first failure since the last success, or one of another kind.
+    /// An upload has failed for the first time since the last success, or with a different error.
     case failed(String)
+    /// An upload has succeeded after a failure.
     case resumed
 }

@@ -8,10 +8,10 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-// A repair accepts the losses of a store. It keeps each replaced file as `NAME.damaged`, and may be repeated
-// after a crash.
+// A repair accepts the data loss of a store. It keeps each replaced file as `NAME.damaged`, and can
+// be run again after a crash.
 extension StoreCheck {
-    /// The losses that only other servers can make up for; a repair leaves them to a start.
+    /// The losses that only other servers can repair, once this server has started.
     package var lossesBeyondRepair: [Loss] { losses.filter { !isRepairable($0.name) } }
 
     /// The paths of the folders whose topics the metadata log has lost; a start ignores them.
@@ -25,9 +25,9 @@ extension StoreCheck {
         }
     }
 
-    /// Replaces the files beside the logs that are lost; ``StoredLog/repair(on:)`` replaces `groups/`.
+    /// Recreates the lost files other than logs; ``StoredLog/repair(on:)`` recreates `groups/`.
     ///
-    /// - Parameter newID: A random id, for the parts of the store's id that no file has.
+    /// - Parameter newID: A random id, used for the parts of the store's id that cannot be recovered.
     /// - Returns: The paths of the new files.
     package func repair(newID: StoreID) throws(Fault) -> [String] {
         let lost = losses.map(\.name).filter { isRepairable($0) && $0 != DataDirectory.groupsName }
@@ -54,7 +54,7 @@ extension StoreCheck {
         return lost.map { path + "/" + $0 }
     }
 
-    /// Without the file, the directory may hold the formats of any level.
+    /// A new `store.id`; if the feature level is lost, it assumes the highest known level.
     private func restoredMark(newID: StoreID) -> StoreMark {
         var id = mark?.id ?? newID
         if let life = recordedLife { id.rawValue = (id.rawValue >> 64) << 64 | UInt128(life) }
@@ -63,7 +63,7 @@ extension StoreCheck {
             featureLevel: mark?.featureLevel ?? ClusterState.knownLevel)
     }
 
-    /// Upper bounds: each event may have been a deletion.
+    /// A new `deletions` file with upper bounds, which assume that every event was a deletion.
     private var restoredDeletions: DeletionCount {
         var deletions = DeletionCount()
         let term = records.map(\.state.term).reduce(metadata.electedTerm, max).rawValue
@@ -72,7 +72,8 @@ extension StoreCheck {
         return deletions
     }
 
-    /// The intact records, which still reveal lost entries, and those by which the journal is current.
+    /// The records of a new journal: all intact records, plus enough to pass the check for an
+    /// outdated journal.
     private func restoredRecords(_ life: UInt64) -> [HardStateRecord] {
         var latest =
             record(of: .metadata)
@@ -80,7 +81,7 @@ extension StoreCheck {
         if latest.state.term < metadata.electedTerm {
             latest.state = HardState(term: metadata.electedTerm, vote: nil)
         }
-        // Of two records of a group, the later one counts.
+        // Order matters: a group's last record overrides its earlier records.
         return orphans.map { HardStateRecord(group: $0.group, life: life, state: HardState()) }
             + records + [latest]
     }

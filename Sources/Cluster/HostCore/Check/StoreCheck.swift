@@ -8,10 +8,10 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// Compares the files of a data directory with each other; only ``repair(newID:)`` changes them.
+/// Cross-checks the files of a data directory; only ``repair(newID:)`` changes them.
 ///
-/// A start, `debug verify` and `debug repair` share these findings. Damage inside of a log is left to its
-/// recovery, and that of the write-ahead log to its replay.
+/// The server's start, `debug verify` and `debug repair` all use this check. It does not look
+/// inside logs: recovery checks the logs, and replay checks the write-ahead log.
 ///
 /// | file | witness |
 /// |---|---|
@@ -35,20 +35,21 @@ package final class StoreCheck {
 
     let path: String
     let files: any FileSystem
-    /// The names in the directory, and in `partitions/`.
+    /// The entries of the data directory.
     let names: [String]
+    /// The entries of `partitions/`.
     let partitionNames: [String]
     let mark: StoreMark?
     let membership: StoreMembership?
-    /// Whether a start empties the directory, so that nothing in it counts.
+    /// Whether the directory is marked for a reset, so that its content does not matter.
     let isBeingReset: Bool
-    /// The latest record of each group; of a damaged journal, those that are intact.
+    /// The journal's latest record for each group; only the intact records if the journal is damaged.
     let records: [HardStateRecord]
     private let hasLogs: Bool
-    /// The files that are invalid by themselves.
+    /// The files that cannot be parsed.
     private var unreadable: [Loss] = []
 
-    /// Read at its first use, which the start of a sound member does not need.
+    /// The metadata log, read lazily because the start of a healthy cluster member does not need it.
     package private(set) lazy var metadata = StoredMetadata(in: path + "/meta", on: files)
 
     /// Reads the files of a locked directory; blocks.
@@ -81,7 +82,7 @@ package final class StoreCheck {
         _ = try read(DataDirectory.lostName, as: DataDirectory.lostServers)
         _ = try read(DeletionCount.fileName) { DeletionCount(lines: $0) }
         _ = try read(DefaultsFile.fileName) { DefaultsFile(lines: $0) }
-        // A start that has come far enough to vote has added itself to the lineage.
+        // A server adds its start to the lineage before it votes.
         let mayHaveVoted = membership.map { $0.lineage != StartLineage() } ?? false
         let journal = try Self.readJournal(in: path, on: files, isExpected: hasLogs || mayHaveVoted)
         records = journal.records
@@ -117,10 +118,10 @@ package final class StoreCheck {
     /// Whether the directory has a `cluster.id`.
     package var isMember: Bool { names.contains(DataDirectory.membershipName) }
 
-    /// Whether no other server has ever had a copy of its logs, or relied on its votes.
+    /// Whether no other server has ever had a copy of this store's logs, or relied on its votes.
     var isAlone: Bool {
         guard isMember else { return metadata.state.lastServer <= ClusterState.founder }
-        // A log that is damaged or empty proves nothing.
+        // Require an intact metadata log: a damaged or empty log may have lost the other servers.
         return membership?.server == ClusterState.founder && metadata.electedTerm > .zero
             && metadata.state.lastServer <= ClusterState.founder
             && (try? LogVerifier.verify(directory: path + "/meta", on: files))?.isSound == true
@@ -140,7 +141,7 @@ package final class StoreCheck {
         return unreadable + found.compactMap(\.self).filter { !known.contains($0.name) }
     }
 
-    /// The half of the store's id with which the journal was written.
+    /// The half of the store's id that the journal's records contain.
     var recordedLife: UInt64? { (record(of: .metadata) ?? records.first)?.life }
 
     func record(of group: GroupID) -> HardStateRecord? { records.first { $0.group == group } }
@@ -160,7 +161,7 @@ package final class StoreCheck {
     }
 
     private var foreignJournal: Loss? {
-        // The records of replicas that came later have other lives.
+        // Check only the metadata replica: later assignments have other incarnation ids.
         let life = record(of: .metadata)?.life
         guard !isBeingReset, let life, let id = mark?.id, life != id.life(assignment: 1) else {
             return nil
@@ -168,7 +169,9 @@ package final class StoreCheck {
         return Loss(StoreMark.fileName, in: path, "is damaged, or hardstate is of another store")
     }
 
-    /// A vote is synced before the first entry of its term is written, and stays while its log is needed.
+    /// Detects a journal that is older than the logs.
+    ///
+    /// A vote is synced before the first entry of its term is written, and is kept as long as its log.
     private var outdatedJournal: Loss? {
         if record(of: .metadata)?.state.term ?? .zero < metadata.electedTerm {
             return Loss(HardStateJournal.name, in: path, "is older than the metadata log")
@@ -179,13 +182,13 @@ package final class StoreCheck {
         }
     }
 
-    /// The folders with files that belong to no topic, nor to a deleted one.
+    /// The non-empty folders whose partition the metadata log knows neither as existing nor as deleted.
     var orphans: [ReplicaFolder] {
         let state = metadata.state
         let counts = Dictionary(state.topics.map { ($0.id, $0.placements.count) }) { $1 }
         return partitionNames.compactMap { ReplicaFolder(name: $0) }.filter { folder in
             folder.partition >= counts[folder.topic] ?? 0 && !state.isDeleted(folder.topic)
-                // The start warns of a folder that cannot be read.
+                // The error can be dropped: the server's start warns of a folder that cannot be read.
                 && (try? files.list(path + "/partitions/" + folder.name))?.isEmpty == false
         }
     }
@@ -203,15 +206,16 @@ package final class StoreCheck {
 
     /// Throws for a loss that prevents a start.
     ///
-    /// A member compares its identity with the metadata log later, by the committed events alone.
+    /// A cluster member checks its identity against the metadata log later, using only committed
+    /// events.
     func requireStartableStore() throws(Fault) {
         try refuse(isMember ? unreadable : losses)
-        // Without its records in the journal, it would take no event for committed.
+        // With the journal of another store, the server would treat no event as committed.
         guard let loss = foreignJournal else { return }
         throw Fault(.dataLoss, loss.description, hint: Self.remedy)
     }
 
-    /// Throws for a loss of a server that has never had another one; any other rejoins its cluster.
+    /// Throws for any loss of a standalone server; a cluster member rejoins its cluster instead.
     func requireStandaloneStore() throws(Fault) {
         if !isMember, isAlone { try refuse(losses) }
     }

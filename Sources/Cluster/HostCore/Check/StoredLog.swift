@@ -7,17 +7,17 @@ package import Faults
 internal import Records
 internal import Replication
 
-/// A log that no server has open, with the facts that a start passes to its recovery.
+/// A closed log, with the journal's information that its recovery needs.
 package struct StoredLog: Sendable {
     package var path: String
-    /// The hash that identifies the log in its frames; `nil` if only its files tell.
+    /// The hash that identifies the log in its frames; `nil` to read it from the log's files.
     var group: UInt64?
     /// The extent that the journal records as durable.
     var vouched = DurableExtent.none
     var purge = PurgeExtent.none
     var pinned = LogIndex.zero
     var witness = EntryWitness()
-    /// Whether a start rebuilds the log if it may have older stores.
+    /// Whether two other voters exist, so that a start rebuilds the log if its stores may be outdated.
     var hasTwoOtherVoters = false
     /// Whether other servers have replicas of the log.
     var hasCopies = false
@@ -27,7 +27,7 @@ package struct StoredLog: Sendable {
     /// A log outside of a data directory.
     package init(path: String) { self.path = path }
 
-    /// Reads all of the log; changes nothing.
+    /// Verifies the whole log; changes nothing.
     package func verify(
         on files: any FileSystem, progress: (UInt64, UInt64) -> Void = { _, _ in }
     ) throws(LogError) -> LogVerifier.Report {
@@ -64,7 +64,7 @@ package struct StoredLog: Sendable {
         return report
     }
 
-    /// Gives up the records that cannot be read.
+    /// Repairs the log by discarding the records that cannot be read.
     package func repair(on files: any FileSystem) throws(LogError) -> LogRepair.Report {
         guard let group else { return try LogRepair.repair(directory: path, on: files) }
         do throws(FileError) {
@@ -81,7 +81,8 @@ package struct StoredLog: Sendable {
         let report = try LogRepair.repair(
             directory: path, group: group, on: files, vouched: vouched)
         guard pinned > vouched.index else { return report }
-        // The journal does not have the offsets of pinned entries, so a gap without any replaces them.
+        // The journal has no offsets for pinned entries, so replace these entries with a gap
+        // without offsets.
         var extent = vouched
         extent.index = pinned
         _ = try LogRepair.repair(directory: path, group: group, on: files, vouched: extent)
@@ -96,14 +97,14 @@ extension StoreCheck {
     package func logs() throws(Fault) -> [StoredLog] {
         guard !isBeingReset else { return [] }
         if let fault = metadata.unsupported { throw fault }
-        // Other servers repair the logs of a member without its votes.
+        // Ignore the journal of a member that has lost its votes: other servers will repair its logs.
         let known = Dictionary((hasLostVotes ? [] : records).map { ($0.group, $0) }) { $1 }
         let trustsID = !losses.contains { $0.name == StoreMark.fileName }
         func log(_ name: String, _ id: GroupID, _ hash: UInt64, assignment: UInt32 = 1) -> StoredLog
         {
             var log = StoredLog(path: path + "/" + name)
             log.group = hash
-            // The journal describes neither another replica of the group, nor an unfinished new copy.
+            // The journal's record does not apply to an unfinished rebuild, or to another incarnation.
             guard (try? files.status(of: log.path + AsideFolder.suffix)) == nil else { return log }
             guard let record = known[id] else {
                 log.needsFolder = isJournalLost && !isMember && id != .consumerGroups
@@ -118,7 +119,7 @@ extension StoreCheck {
         }
         var logs = [log("meta", .metadata, GroupID.metadata.high)]
         logs[0].hasCopies = membership?.server ?? 0 > ClusterState.founder
-        // A start creates the folder.
+        // A missing `meta/` is no loss by itself, because a start creates the folder.
         logs[0].needsFiles = logs[0].needsFolder && logs[0].hasCopies
         logs[0].needsFolder = logs[0].needsFolder && isJournalLost
         if names.contains(DataDirectory.groupsName) || !isMember && known[.consumerGroups] != nil {
@@ -139,7 +140,7 @@ extension StoreCheck {
         return logs
     }
 
-    /// The replicas that the metadata log assigns to this server, with those of other servers.
+    /// The replicas that the metadata log assigns to this server, with the number of their peers.
     private var assignedFolders: [ReplicaFolder: (hasCopies: Bool, otherVoterCount: Int)] {
         var folders: [ReplicaFolder: (hasCopies: Bool, otherVoterCount: Int)] = [:]
         let server = membership?.server ?? ClusterState.founder

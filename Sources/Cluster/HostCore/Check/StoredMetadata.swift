@@ -6,16 +6,16 @@ internal import Disk
 internal import Faults
 internal import Records
 
-/// The readable content of a metadata log that no server has open, committed or not.
+/// The readable events of a closed metadata log, committed or not.
 package struct StoredMetadata: Sendable {
     private(set) var events: [ClusterEvent] = []
-    /// The term of the latest election; releases that wrote the log without the journal had none.
+    /// The term of the latest election; 0 in logs of releases that had no journal.
     private(set) var electedTerm = Term.zero
     /// The error of the first event that this release does not know.
     private(set) var unsupported: Fault?
     private var replay = ClusterReplay(growthMin: 0)
 
-    /// Reads the stores in a folder; leaves their damage to the recovery of the log.
+    /// Reads the stores in a folder; ignores damage, which the log's recovery reports.
     init(in folder: String, on files: any FileSystem) {
         replay.isOnlyCopy = true
         for name in ((try? files.list(folder)) ?? []).sorted() where name.hasSuffix(".store") {

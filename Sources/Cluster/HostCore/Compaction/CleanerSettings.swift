@@ -6,9 +6,9 @@ package import CommitLog
 package struct CleanerSettings: Sendable, Equatable {
     /// The resources of a pass.
     package var limits = CleaningLimits()
-    /// The bytes a second that are read and written; `nil` for no limit.
+    /// The limit of bytes read and written per second; `nil` for no limit.
     package var bytesPerSecond: Int? = 64 << 20
-    /// Milliseconds between two looks at the compacted logs.
+    /// Milliseconds between two scans for logs that need compaction.
     package var interval: Int64 = 15_000
 
     /// The default settings.

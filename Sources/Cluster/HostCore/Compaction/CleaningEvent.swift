@@ -12,7 +12,7 @@ package enum CleaningEvent: Sendable, Equatable {
     case failed(LogError)
 }
 
-/// A pass that waits until the settings under which it was planned are known to be current.
+/// A compaction pass that waits for the control plane to confirm that its settings are current.
 package struct PlannedPass: Sendable, Equatable {
     package var group: GroupID
     var number: UInt64

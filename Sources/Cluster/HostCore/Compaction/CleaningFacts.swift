@@ -6,18 +6,19 @@ package import Replication
 /// The state of a replica's compaction, for metrics and the cluster's health.
 package struct CleaningFacts: Sendable {
     package var group: GroupID
-    /// The estimated bytes of closed segments that no pass has reached.
+    /// The estimated bytes of closed segments that were never compacted.
     package var dirtySize: UInt64
-    /// The milliseconds for which tombstones have waited for other replicas to clean.
+    /// Milliseconds for which the purge of tombstones has waited for other replicas to compact.
     package var horizonWait: Int64
     /// The reason why the last pass has failed, if it has.
     package var failure: String?
-    /// The servers for which a leader's tombstones have waited unusually long.
+    /// The servers whose compaction has delayed the purge of tombstones unusually long; only on a
+    /// leader.
     package var lateServers: [UInt32]
 }
 
 extension ServerReport {
-    /// Adds what is wrong with the compaction of the server's replicas.
+    /// Adds the compaction failures and delays of the server's replicas.
     package mutating func add(_ cleanings: [CleaningFacts]) {
         for facts in cleanings {
             let (topic, partition) = (facts.group.topic, facts.group.partition)

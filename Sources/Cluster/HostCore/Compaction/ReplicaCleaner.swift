@@ -6,14 +6,14 @@ internal import RaftCore
 internal import Records
 package import Replication
 
-/// Compacts the logs of a host: one pass at a time, the most urgent one first, at a limited rate.
+/// Compacts the logs of a host at a limited rate, one pass at a time and the most urgent log first.
 ///
 /// The owner calls ``nextStep()`` each turn, and ``end(_:_:)`` when a step has run.
 ///
 /// Invariant: as with retention, a record is removed only under settings that were current at some moment
 /// after it was committed.
 package final class ReplicaCleaner {
-    /// The pass under way.
+    /// The compaction pass in progress.
     private struct Current {
         let replica: Replica
         let pass: CleaningPass
@@ -23,18 +23,18 @@ package final class ReplicaCleaner {
         /// Whether the log has yet to take the result of the last step.
         var needsAdvance = false
         var isGivenUp = false
-        /// The bytes of the earlier steps.
+        /// The bytes that the earlier steps have read and written.
         var readBytes = 0
         var writtenBytes = 0
     }
 
-    /// Milliseconds between two checks for a commit, or for the end of another shard's pass.
+    /// Milliseconds between polls for a commit, or for the end of another shard's pass.
     private static let pause: Int64 = 50
     /// Milliseconds for which a pass waits for its confirmation.
     private static let patience: Int64 = 5000
-    /// The intervals for which a log is left alone after a failed pass.
+    /// The number of scan intervals for which a log is skipped after a failed pass.
     private static let failurePause: Int64 = 4
-    /// The intervals after which a member that holds up purging counts as late.
+    /// The number of scan intervals after which a member that delays purging is reported as late.
     private static let lateness: Int64 = 8
 
     private var settings = CleanerSettings()
@@ -44,15 +44,16 @@ package final class ReplicaCleaner {
     private var random = SplitMix64(seed: 0)
     private var current: Current?
     private var passCount: UInt64 = 0
-    /// The pass to report, so that it gets its confirmation.
+    /// The pass that has yet to be reported to the control plane for confirmation.
     private var unreported: PlannedPass?
-    /// Whether this shard has the server's turn, or waits for it.
+    /// Whether this shard holds or waits for the server's compaction slot; one shard compacts at a
+    /// time.
     private var isInTurns = false
-    /// The groups that had a pass due at the last look, the most urgent one last.
+    /// The groups that needed compaction at the last scan; the most urgent group is last.
     private var due: [GroupID] = []
     private var failures: [GroupID: (error: LogError, time: Int64)] = [:]
     private var nextLook = Int64.min
-    /// The time of the next step, by the rate.
+    /// The earliest time of the next step that the rate limit allows.
     private var nextStepTime: Int64 = 0
     private var events: [(GroupID, CleaningEvent)] = []
 
@@ -69,7 +70,7 @@ package final class ReplicaCleaner {
 
     private var now: Int64 { node.now.milliseconds }
 
-    /// The time at which ``nextStep()`` has work without any other event.
+    /// The time at which ``nextStep()`` must be called even if nothing else happens.
     package var wakeTime: Int64 {
         guard let current else { return due.isEmpty ? nextLook : min(nextLook, nextStepTime) }
         return current.isRunning
@@ -102,19 +103,21 @@ package final class ReplicaCleaner {
     /// Removes and returns the pass that has to be reported for its confirmation.
     func takePlanned() -> PlannedPass? { unreported.take() }
 
-    /// Lets a pass run: the log has the current settings now, by which its swaps are checked.
+    /// Lets a pass run: its log now has the current settings, against which each segment swap is
+    /// checked.
     func confirm(_ pass: PlannedPass) {
         guard pass.number == passCount, current?.unconfirmedUntil != nil else { return }
         current?.unconfirmedUntil = nil
         current?.needsAdvance = true
     }
 
-    /// Forgets a replica that was removed; a step that is running has no effect.
+    /// Forgets a removed replica; the result of its running step is discarded.
     func remove(_ group: GroupID) {
         failures[group] = nil
         guard current?.replica.group == group else { return }
         current?.isGivenUp = true
-        // The folder may get another log. The next start of this one removes the file.
+        // Do not touch the folder, which may get another log. Reopening this log removes the pass's
+        // file.
         if current?.isRunning == false { endPass() }
     }
 
@@ -132,7 +135,7 @@ package final class ReplicaCleaner {
         return CleaningStep(group: next.replica.group, pass: next.pass, discards: next.isGivenUp)
     }
 
-    /// Takes the outcome of a step.
+    /// Handles the result of a step.
     package func end(_ step: CleaningStep, _ error: LogError?) {
         guard let ended = current, ended.pass === step.pass else {
             preconditionFailure("no step of this pass is running")
@@ -160,7 +163,7 @@ package final class ReplicaCleaner {
         for replica in compacted {
             node.tendCleaning(
                 of: replica, allReplicasAreMembers: reconciler.confirmSettled(replica))
-            // A pass would take stores for current that may be older copies.
+            // Skip a log that waits for its rebuild: a pass would treat outdated stores as current.
             if replica.log.mayHaveOlderStores, condemned.contains(replica.group) { continue }
             let failed = failures[replica.group]?.time
             guard failed.map({ now - $0 >= Self.failurePause * settings.interval }) ?? true,
@@ -195,7 +198,7 @@ package final class ReplicaCleaner {
         endPass()
     }
 
-    /// Whether no wrong clock could let records be cleaned before their minimum lag.
+    /// Whether a wrong clock cannot cause records to be compacted before their minimum lag.
     private func trustsAges(of replica: Replica) -> Bool {
         replica.log.settings.compaction?.lagMin == 0 || node.now.countsAge
     }
@@ -218,7 +221,7 @@ package final class ReplicaCleaner {
                 failures[replica.group] = nil
                 events.append(
                     (replica.group, .finished(cleanOffset: replica.log.cleanOffset.rawValue)))
-                // The table of keys may have been too small for all that is dirty.
+                // Check the log again: the key table may have been too small for all dirty segments.
                 due.insert(replica.group, at: 0)
             }
         } catch {
@@ -227,7 +230,8 @@ package final class ReplicaCleaner {
         }
     }
 
-    /// Pauses the pass until its log commits, unless the group has no leader and would hold up others.
+    /// Pauses the pass until its log commits; abandons it if the group has no leader, to let other
+    /// logs run.
     private func wait(for replica: Replica) {
         guard replica.raft.leader != nil else {
             current?.isGivenUp = true

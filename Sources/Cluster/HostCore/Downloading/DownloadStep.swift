@@ -8,7 +8,7 @@ package struct DownloadStep: Sendable {
     package let group: GroupID
     let download: Download
 
-    /// Blocks; returns the failure that has ended the download.
+    /// Runs the step; blocks, and returns the failure that has ended the download, if any.
     package func run() -> Download.Failure? {
         do throws(Download.Failure) {
             try download.step()
@@ -19,10 +19,10 @@ package struct DownloadStep: Sendable {
     }
 }
 
-/// A step of a downloader, for logs.
+/// An event of a downloader, for the server's log.
 package enum DownloadEvent: Sendable {
     /// The replica has all its records on disk again.
     case finished
-    /// The first failure since the last success, or one of another kind.
+    /// A download has failed for the first time since the last success, or with a different error.
     case failed(String)
 }

@@ -8,7 +8,7 @@ internal import RaftCore
 internal import Records
 package import Replication
 
-/// Brings the evicted records of a host's replicas back from the bucket, one segment at a time.
+/// Downloads the evicted records of a host's replicas from the bucket, one segment at a time.
 ///
 /// The owner calls ``nextStep(isChangingFiles:)`` each turn, and ``end(_:_:)`` when the step has run.
 package final class ReplicaDownloader {
@@ -23,15 +23,15 @@ package final class ReplicaDownloader {
         var time: Int64
     }
 
-    /// The most failed downloads that a report names.
+    /// The most download failures that a report lists.
     private static let failuresMax = 3
 
     private let node: ReplicaNode
-    /// The holder of the bucket, of the permit, and of the state of the disk.
+    /// Provides the bucket, the permit, and whether the disk is low on space.
     private let archiver: ReplicaArchiver
     private let repairs: ReplicaRepairs
     private var current: Current?
-    /// The groups that had evicted records at the last look, the next one last.
+    /// The groups that needed a download at the last tick; the next group is last.
     private var due: [GroupID] = []
     private var failures: [GroupID: Failure] = [:]
     private var events: [(GroupID, DownloadEvent)] = []
@@ -58,7 +58,7 @@ package final class ReplicaDownloader {
         return events
     }
 
-    /// Takes the next round of the ending archives, and finds the downloads that are due.
+    /// Advances the archives that are being ended, and finds the downloads that are due.
     func tend() {
         let replicas = node.sortedReplicas.filter {
             $0.log.archiveEnding != .none
@@ -90,7 +90,7 @@ package final class ReplicaDownloader {
         return DownloadStep(group: next.replica.group, download: next.download)
     }
 
-    /// Takes the outcome of a step.
+    /// Handles the result of a step.
     package func end(_ step: DownloadStep, _ failure: Download.Failure?) {
         guard let replica = current?.replica, current?.download === step.download else {
             preconditionFailure("this download is not running")
@@ -118,7 +118,7 @@ package final class ReplicaDownloader {
         }
     }
 
-    /// Installs a download that is finished, and discards one that is no longer wanted.
+    /// Installs a finished download, or discards a download that is no longer needed.
     private func conclude(_ current: Current, mayInstall: Bool) {
         let (replica, group) = (current.replica, current.replica.group)
         guard node.replica(of: group) === replica, isWanted(replica) else { return discard() }
@@ -159,17 +159,18 @@ package final class ReplicaDownloader {
         if case .remote(let error) = failure, error.isLoss { replaceObject(of: replica, text) }
     }
 
-    /// Gets the records of a lost object from another replica, if one has them.
+    /// Gets the records of a lost object from another replica, if any replica has them.
     private func replaceObject(of replica: Replica, _ reason: String) {
         let (group, start) = (replica.group, replica.log.localStart)
         if replica.log.retainedArchive != nil, !replica.hasRefusedArchiveEnd {
-            // The control plane reports the loss, and has the records uploaded again.
+            // The control plane records the loss, and has a replica upload the records again.
             let offsets = start.advanced(by: -1)..<start.advanced(by: 1)
             archiver.suspect(SuspectArchive(group, offsets: offsets))
         } else if replica.lacksLeadersRecords {
             repairs.condemn(group, because: reason)
         } else if let voter = replica.voterWithOlderRecords {
-            // Only a follower can be rebuilt, and only from the leader.
+            // Hand the leadership to that voter: only a follower can be rebuilt, and only from its
+            // leader.
             node.perform(.transfer(to: voter), of: group)
         }
     }

@@ -1,27 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Decides whether a host has to look after a replica again.
+/// Decides whether the reconciler must check a replica again.
 ///
-/// It does so once a second, which would keep a server with a thousand idle partitions busy. So a
-/// replica is left alone while nothing happens to it or to the cluster.
+/// Checking every replica once a second would keep a server with a thousand idle partitions busy.
+/// So a replica is skipped while neither it nor the cluster changes.
 struct Attention {
-    /// The state that was looked at last.
+    /// The state at the last check.
     private var seen: (inputCount: UInt64, view: UInt64)?
-    /// The number of looks at that state.
+    /// The number of checks of that state.
     private var lookCount = 0
 
-    /// The looks that tell everything: the owner compares each one with the one before.
+    /// The number of checks of an unchanged state; two, because the owner compares consecutive checks.
     private static let looksMax = 2
 
-    /// Whether the next look may tell something new even if nothing happens.
+    /// Whether the replica needs another check even if nothing changes.
     var isWanted: Bool { lookCount < Self.looksMax }
 
-    /// Notes a look at the replica, unless it would tell nothing new.
+    /// Returns whether the replica needs a check, and counts that check.
     ///
     /// - Parameters:
     ///   - inputCount: See ``Replication/Replica/inputCount``.
-    ///   - view: Changes with each command that may concern the replica.
-    /// - Returns: Whether to look.
+    ///   - view: A version that changes with each command that may affect the replica.
     mutating func isDue(inputCount: UInt64, view: UInt64) -> Bool {
         if seen?.inputCount != inputCount || seen?.view != view {
             seen = (inputCount, view)
@@ -32,6 +31,6 @@ struct Attention {
         return true
     }
 
-    /// Has the replica looked after the next time too, because time alone may change something.
+    /// Requests further checks, because the replica has work that depends on time alone.
     mutating func renew() { lookCount = 0 }
 }

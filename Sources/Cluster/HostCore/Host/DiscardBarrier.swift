@@ -5,29 +5,32 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// The terms on which replicas may be released and their folders removed.
+/// Whether released replicas may lose their votes and their folders.
 package enum DiscardPermit: Sendable {
-    /// The events that justify it survive a crash.
+    /// The metadata events that justify the discard are durable.
     case granted
-    /// They may not, because the disk is full. Folders are removed to make room, and votes stay.
+    /// The events may not be durable, because the disk is full. Folders are removed to free space;
+    /// votes stay.
     case forced
-    /// They cannot be made durable at present, so votes and folders stay.
+    /// The events cannot be made durable now, so votes and folders stay.
     case withheld
 }
 
-/// Holds the discarding of a replica back until the events that justify it survive a crash.
+/// Delays discarding a replica until the metadata events that justify it are durable.
 ///
-/// A server starts with the events that its journal records as committed, which may be fewer than it had
-/// applied. By such a state it would open a discarded replica again, under the same id but without its
-/// votes and records.
+/// After a crash, a server applies only the events that its journal records as committed, which may
+/// be fewer than it had applied before. It could then reopen a discarded replica under the same id,
+/// but without the replica's votes and records.
 struct DiscardBarrier {
-    /// The entry of the metadata log that was committed when the wait began.
+    /// The commit index of the metadata log when the wait began; `nil` while nothing waits.
     private var needed: LogIndex?
-    /// The length of the journal once it had a record of that entry.
+    /// The length of the journal when it first recorded that commit index.
     private var recordCount: UInt64?
 
-    /// Returns a permit once the wait is over, and the next call begins another; otherwise asks for the
-    /// record.
+    /// Returns a permit if the wait is over; otherwise has the journal written or synced, and
+    /// returns `nil`.
+    ///
+    /// The call after a permit begins a new wait.
     mutating func pass(at node: ReplicaNode) -> DiscardPermit? {
         guard let permit = decide(at: node) else { return nil }
         (needed, recordCount) = (nil, nil)
@@ -46,7 +49,7 @@ struct DiscardBarrier {
         let (count, syncedCount) = node.commons.journal.with { ($0.count, $0.syncedCount) }
         let wanted = recordCount ?? count
         recordCount = wanted
-        // A compaction shortens the journal.
+        // Use the lower count, because compaction may have shortened the journal.
         if syncedCount >= min(wanted, count) { return .granted }
         node.syncJournal()
         return nil

@@ -6,22 +6,23 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// Brings each group that is led here to its ``GroupGoal``: its members, then its leader.
+/// Brings each group that is led here to its ``GroupGoal``: first the members, then the leader.
 ///
-/// A step that cannot be made yet is refused by the group, and tried again at the next look.
+/// A group refuses a change that is not possible yet, and the reconciler retries at the next tick.
 ///
-/// Invariant: a leader changes the members only by a goal that was current at some moment of its term. An
-/// older one could undo an earlier leader's change, after which the replicas that it brings back are removed.
+/// Invariant: a leader changes the members only toward a goal that was current at some time in its
+/// term. An older goal could undo an earlier leader's change, and bring back replicas that are
+/// being deleted.
 final class GroupReconciler {
     /// The reconciler's state for an open replica.
     private final class Charge {
         var syncingAlone: SyncPolicy
-        /// Whether that policy applies with other replicas too.
+        /// Whether `syncingAlone` applies even if the group has other replicas.
         var isRelaxed = false
-        /// Whether the replica waits to be rebuilt, so that another one should lead.
+        /// Whether the replica waits to be rebuilt, so that another replica should lead.
         var isUnsound = false
         var attention = Attention()
-        /// The voters in sync that were reported last.
+        /// The in-sync voters that were last reported.
         var inSync: (term: Term, servers: [UInt32])?
         /// When the replica was elected or began a transfer, in milliseconds of the monotonic clock.
         var lastTransfer: Int64?
@@ -32,10 +33,10 @@ final class GroupReconciler {
         init(syncingAlone: SyncPolicy) { self.syncingAlone = syncingAlone }
     }
 
-    /// The most leaderships that are transferred in a second, and that a server gives away in a second
-    /// if it may not lead.
+    /// The most leadership transfers per second: to preferred leaders, and away from an ineligible
+    /// server.
     private static let (transfersMax, departuresMax) = (10, 100)
-    /// Milliseconds between two attempts of such a server to give a group away.
+    /// Milliseconds between two attempts of an ineligible server to hand over a group.
     private static let departurePause: Int64 = 5000
 
     private let node: ReplicaNode
@@ -44,9 +45,10 @@ final class GroupReconciler {
     /// Milliseconds between two transfers of one group.
     private let leaderPause: Int64
     private var charges: [GroupID: Charge] = [:]
-    /// A goal may come before its replica, and outlives a reopening.
+    /// Kept apart from the replicas' states: a goal may arrive before its replica opens, and
+    /// survives reopening.
     private var goals: [GroupID: GroupGoal] = [:]
-    /// The goals whose confirmation the next look requests.
+    /// The goals whose confirmation the next tick requests.
     private var unconfirmed: [UnconfirmedGoal] = []
     /// `nil` until the control plane has set it.
     var policy: LeaderPolicy? { didSet { version &+= 1 } }
@@ -54,7 +56,7 @@ final class GroupReconciler {
     private var version: UInt64 = 0
 
     private var own: UInt32 { UInt32(truncatingIfNeeded: node.settings.node) }
-    /// Whether this server is to give all its groups away.
+    /// Whether this server may not lead, and must hand over all its groups.
     private var isLeaving: Bool { policy.map { !$0.eligible.contains(own) } ?? false }
 
     init(_ node: ReplicaNode, permits: StopPermits, lastCopies: LastCopyGuard, leaderPause: Int64) {
@@ -77,7 +79,7 @@ final class GroupReconciler {
         version &+= 1
     }
 
-    /// Takes the first step to goals that are current, if their groups still have these leaders.
+    /// Starts the member changes of confirmed goals, unless the leader or the term has changed since.
     func confirm(_ goals: [UnconfirmedGoal]) {
         for goal in goals {
             guard let replica = node.replica(of: goal.group), replica.isReady,
@@ -103,16 +105,16 @@ final class GroupReconciler {
 
     func noteElection(of group: GroupID) { charges[group]?.lastTransfer = node.now.milliseconds }
 
-    /// Has a replica that waits to be rebuilt hand its group over.
+    /// Makes a replica that waits to be rebuilt hand over its leadership.
     ///
-    /// The rebuild needs a majority without it, and a follower may be waiting for entries that it cannot
-    /// read.
+    /// The rebuild needs a majority without this replica, and a follower may be waiting for entries
+    /// that this replica cannot read.
     func noteUnsound(_ group: GroupID) {
         charges[group]?.isUnsound = true
         charges[group]?.attention.renew()
     }
 
-    /// Looks at the replicas for which something may have changed, and returns them.
+    /// Reconciles the replicas that may have changed, and returns them.
     func tend(into reports: inout [ReplicaReport]) -> [Replica] {
         var active: [Replica] = []
         var settled: [SettledGroup] = []
@@ -131,7 +133,7 @@ final class GroupReconciler {
                         settled.append(SettledGroup(group: group, assignment: goal.assignment))
                     }
                 } else if group == .metadata || charge.confirmedTerm == term {
-                    // The controller's own state is current.
+                    // The metadata log's goal needs no confirmation: its leader is the controller.
                     changeMembers(of: replica)
                 } else {
                     unconfirmed.append(UnconfirmedGoal(group: group, term: term))
@@ -146,10 +148,10 @@ final class GroupReconciler {
         return active
     }
 
-    /// Whether a replica has something to do that does not depend on new events alone.
+    /// Whether a replica needs further checks even if it gets no input.
     private func isUnfinished(_ replica: Replica) -> Bool {
         let raft = replica.raft
-        // A follower without its leader's entries lags once enough time has passed.
+        // A follower that lacks committed entries counts as lagging after some time.
         guard raft.role == .leader else { return raft.commit < raft.announcedCommit }
         guard let goal = goals[replica.group] else { return false }
         return goal.members != nil || goal.leader.map { $0 != own } ?? false || isLeaving
@@ -174,13 +176,14 @@ final class GroupReconciler {
             return
         }
         let current = replica.raft.configuration
-        // Other replicas count on what this one calls durable.
+        // Wait until the log is synced: new members rely on the entries that this replica reports
+        // as durable.
         guard replica.syncing == .always, replica.isSynced,
             let next = MemberPlan.next(
                 current: (current.voters, current.learners),
                 wanted: (wanted.voters, wanted.learners), caughtUp: Set(current.learners))
         else { return }
-        // A quiet group does not notice that a learner has caught up.
+        // Wake the group: a quiet group would not notice that a learner has caught up.
         node.perform(.wake, of: replica.group)
         guard next.voters == current.voters || canCommit(next.voters, replica) else { return }
         let leaving = current.members.filter { !(next.voters + next.learners).contains($0) }
@@ -189,9 +192,10 @@ final class GroupReconciler {
             .changeMembers(voters: next.voters, learners: next.learners), of: replica.group)
     }
 
-    /// Whether a majority of some voters is in sync, and not about to stop.
+    /// Whether a majority of the given voters is in sync and not about to stop.
     ///
-    /// Otherwise a change to them stops the group, for good if one of them needs a leader to be rebuilt.
+    /// Otherwise a change to these voters stalls the group, permanently if a voter needs a leader
+    /// for its rebuild.
     private func canCommit(_ voters: [ReplicaID], _ leader: Replica) -> Bool {
         let inSync = (leader.raft.followers.filter(\.isInSync).map(\.id) + [leader.id])
             .filter { !permits.isHeld(by: $0, from: leader) }
@@ -204,9 +208,10 @@ final class GroupReconciler {
         charges[group]?.syncingAlone = syncing
     }
 
-    /// When a log is to be synced: always while other servers have, or are to have, replicas of it.
+    /// A log's sync policy, which is `.always` while other servers have, or will get, replicas of
+    /// the log.
     ///
-    /// They could hold records that a power cut takes from this one.
+    /// Otherwise those servers could hold records that this replica loses in a power cut.
     func syncing(of replica: Replica) -> SyncPolicy {
         let isAlone =
             !replica.hasCopies && replica.raft.membersAreSettled
@@ -224,10 +229,10 @@ final class GroupReconciler {
 
     // MARK: Leaders
 
-    /// Gives groups to the servers that should lead them, once nothing else moves.
+    /// Transfers groups to their preferred leaders, once no replicas are being moved.
     ///
-    /// A server on which an operator works gives all away, and so does one whose disk is full, since
-    /// the other replicas can take records. An unsound replica gives its own group away.
+    /// A server in maintenance or with a full disk hands over all its groups without waiting for
+    /// that. A replica that waits to be rebuilt hands over its own group.
     private func moveLeaders(of replicas: [Replica]) {
         guard let policy else { return }
         let now = node.now.milliseconds

@@ -8,7 +8,7 @@ package import RaftCore
 package import Records
 package import Replication
 
-/// The part that a batch plays in a transaction, as its sender states it.
+/// The role of a batch in a transaction, as stated by its sender.
 package enum TransactionPart: Sendable, Equatable {
     /// Records of a producer; with `adds`, they add their partition to the transaction (KIP-890).
     case records(TransactionalID, adds: Bool, grant: TransactionGrant? = nil)
@@ -22,18 +22,19 @@ package enum TransactionPart: Sendable, Equatable {
     }
 }
 
-/// A batch on its way to a replica's log, with whatever its owner keeps beside it.
+/// A batch that waits to be appended to a replica's log, with the owner's data for it.
 package protocol QueuedBatch {
     var buffer: BatchBuffer { get }
     /// `nil` outside of transactions.
     var part: TransactionPart? { get set }
 }
 
-/// Admits the batches of transactions to the log of a replica that leads.
+/// Admits transactional batches to the log of a leader.
 ///
-/// The log refuses a batch whose transaction is not open in it. The batch then waits here for its
-/// coordinator, and so do the later ones of its producer; all other batches pass. In each step the owner
-/// appends ``takeGranted(at:)`` followed by its queue, and ``park(_:after:at:)``s what the log refuses.
+/// The log refuses a batch whose transaction is not open in it. That batch, and later batches of
+/// the same producer, are parked here until the transaction's coordinator replies. In each step the
+/// owner appends the batches from ``takeGranted(at:)``, then its queue, and passes refused batches
+/// to ``park(_:after:at:)``.
 package struct ReplicaAdmissions<Batch: QueuedBatch> {
     private var gate = AdmissionGate<Batch>()
     /// The term in which the batches were parked.
@@ -43,7 +44,7 @@ package struct ReplicaAdmissions<Batch: QueuedBatch> {
 
     package init() {}
 
-    /// Whether batches wait only for the owner's next step.
+    /// Whether granted batches are ready for the owner's next step.
     package var hasGrants: Bool { gate.hasGrants }
 
     /// Removes and returns the batches that may begin their transactions now.
@@ -75,7 +76,8 @@ package struct ReplicaAdmissions<Batch: QueuedBatch> {
         return try node.append(batches.map { $0.buffer }, as: roles, bytes: bytes, to: replica)
     }
 
-    /// Keeps a batch that the log has refused, if only its admission is missing; returns whether it does.
+    /// Parks a batch that the log has refused only for lack of admission; returns whether it was
+    /// parked.
     package mutating func park(_ batch: Batch, after error: ProducerError, at replica: Replica)
         -> Bool
     {
@@ -84,11 +86,12 @@ package struct ReplicaAdmissions<Batch: QueuedBatch> {
         }
         let header = unsafe BatchHeader(reading: batch.buffer.bytes)
         guard !replica.log.reusesSequence(header) else { return false }
-        // Batches of an earlier term keep it, and take this one with them when they fail.
+        // If batches of an earlier term are still parked, keep that term: this batch then fails
+        // with them.
         if gate.isEmpty { term = replica.raft.term }
         let claim = Claim(
             id: id, producer: header.producer, participant: replica.group.participant, adds: adds)
-        // A header alone begins no transaction, but its first attempt may be waiting here.
+        // A header-only retry cannot begin a transaction; park it only behind its first attempt.
         guard !batch.buffer.isHeaderOnly || gate.holds(claim) else { return false }
         gate.park(batch, of: claim, sequence: header.baseSequence)
         for transaction in lastEnded { gate.noteEnd(of: transaction) }
@@ -98,7 +101,7 @@ package struct ReplicaAdmissions<Batch: QueuedBatch> {
     /// Removes and returns the calls to coordinators; each needs a reply.
     package mutating func takeQuestions() -> [TransactionCall] { gate.takeQuestions() }
 
-    /// Takes a coordinator's reply, and returns the batches that it refuses.
+    /// Handles a coordinator's reply, and returns the batches that the reply refuses.
     package mutating func note(_ reply: TransactionReply, to call: TransactionCall) -> [Batch] {
         gate.note(reply, to: call)
     }

@@ -7,20 +7,20 @@ package import RaftCore
 package import Records
 package import Replication
 
-/// A command of the control plane to a server's replicas; each takes effect after those before it.
+/// A command from the control plane to a server's replicas; commands take effect in order.
 package enum ReplicaCommand: Sendable {
-    /// Open replicas; one that cannot be opened fails the calls to its partition.
+    /// Open replicas; if a replica cannot be opened, calls to its partition fail.
     ///
     /// - Parameter areNew: Whether the replicas have just been assigned, so that their folders are
     ///   made together, with one sync.
     case open([ReplicaSpec], areNew: Bool)
-    /// Close replicas for good and forget their votes; their files are not touched afterwards.
+    /// Close replicas permanently and forget their votes; their files are not touched afterwards.
     ///
     /// Like a removal, it waits for ``ReplicaHost/permitDiscard()``.
     case release([GroupID], because: Fault)
     /// Remove folders in the background.
     case remove([ReplicaFolder])
-    /// Apply a topic's settings to its open replicas, and to those that wait to be reopened.
+    /// Apply a topic's settings to its open replicas, and to replicas that wait to be reopened.
     case configure([GroupID], TopicSettings)
     /// A command that needs no I/O of the owner.
     case host(HostCommand)
@@ -28,32 +28,35 @@ package enum ReplicaCommand: Sendable {
 
 /// A command to a ``ReplicaHost``.
 package enum HostCommand: Sendable {
-    /// Set the state to which the leader of a group brings it; `nil` for none.
+    /// Set the goal toward which a group's leader works; `nil` for no goal.
     case setGoal(GroupGoal?, of: GroupID)
-    /// Act on the goals of a ``ReplicaReport/unconfirmed(_:)``: the earlier commands have made them current.
+    /// Act on the goals of a ``ReplicaReport/unconfirmed(_:)`` report, which are now known to be
+    /// current.
     case confirmGoals([UnconfirmedGoal])
     case setLeaderPolicy(LeaderPolicy)
-    /// Exchange no more messages with these servers, which were given up for good.
+    /// Stop exchanging messages with these servers, which were declared permanently lost.
     case refuse(Set<UInt32>)
     case peerFound(UInt32)
     case peerLost(UInt32)
-    /// Delete records of a ``ReplicaReport/expired(_:)``: the settings are known to be current.
+    /// Delete the records of a ``ReplicaReport/expired(_:)`` report: the settings are now known to
+    /// be current.
     case applyRetention([ExpiredRecords])
-    /// Run the pass of a ``ReplicaReport/planned(_:)``, for the same reason.
+    /// Run the pass of a ``ReplicaReport/planned(_:)`` report: the settings are now known to be
+    /// current.
     case clean(PlannedPass)
     case setCopyRate(bytesPerSecond: Int)
-    /// Take replicas of a ``ReplicaReport/unsound(_:)`` out of their groups, which can do without them.
+    /// Stop the replicas of a ``ReplicaReport/unsound(_:)`` report, whose groups can do without them.
     case stop([StopPermit])
-    /// Take unsound leaders out of their groups, if they still cannot commit.
+    /// Stop unsound leaders that still cannot commit.
     case stopStalled([GroupID])
-    /// Copy stopped replicas anew: their groups go on without them.
+    /// Rebuild stopped replicas from the other members of their groups.
     case rebuild([GroupID])
     /// Check the files of a replica that could not be read.
     case check(GroupID)
     case permitArchiving(ArchivePermit)
     case noteLosses(KnownLosses)
 
-    /// Whether the command may pass earlier ones that wait for the disk.
+    /// Whether the command may overtake earlier commands that wait for the disk.
     package var isUrgent: Bool {
         switch self {
         case .peerFound, .peerLost, .stop, .stopStalled, .rebuild, .check,
@@ -72,7 +75,7 @@ package enum HostRequest: Sendable {
     case flush
     case listReplicas
     case listLeaderships
-    /// Tell the ``HostResponse/durableEventsEnd``.
+    /// Return ``HostResponse/durableEventsEnd``.
     case findDurableEvents
     /// Make replicas the only voters of their groups.
     case restore([GroupRestoration])
@@ -80,23 +83,25 @@ package enum HostRequest: Sendable {
     case transfer(GroupID, to: UInt32)
     /// Begin to transfer all leaderships; each group ends with a ``ReplicaReport/transferEnded(_:)``.
     case handOver
-    /// Tell which unsound replicas on a server may stop, of groups that are led here.
+    /// Return stop permits for unsound replicas on a server, in groups that are led here.
     case permitStops([GroupID], on: UInt32)
-    /// Upload the committed entries of groups that are led here; repeated until their rows are returned.
+    /// Upload the committed entries of groups that are led here; the controller polls until it gets
+    /// their rows.
     case archive([GroupID], round: UInt64)
-    /// Tell the archives and the local starts of the replicas of some groups.
+    /// Return the archive states and the local offsets of the groups' replicas.
     case listArchives([GroupID])
-    /// Append to mirrored partitions that are led here, and tell their positions.
+    /// Append to mirrored partitions that are led here, and return their positions.
     case mirror([MirrorStep])
 }
 
-/// The response to a ``HostRequest``; those of several hosts add up.
+/// The response to a ``HostRequest``; ``add(_:)`` merges the responses of several hosts.
 package struct HostResponse: Sendable {
     package var replicas: [RemainingReplica] = []
     package var leaderships: [ServerReport.Leadership] = []
-    /// The replicas that are being repaired, or wait for that; with the leaderships.
+    /// The replicas that are being repaired or wait for a repair; set by
+    /// ``HostRequest/listLeaderships``.
     package var failures: [ServerReport.Failure] = []
-    /// The state of each compacted replica; with the leaderships.
+    /// The state of each compacted replica; set by ``HostRequest/listLeaderships``.
     package var cleanings: [CleaningFacts] = []
     /// The groups whose transfer has begun.
     package var transfers: [GroupID] = []
@@ -104,11 +109,12 @@ package struct HostResponse: Sendable {
     package var archived: [PointRow] = []
     package var archives: [ArchiveHolding] = []
     package var mirrored: [MirrorPosition] = []
-    /// The server's troubles with the bucket, and the bytes that wait for it; with the leaderships.
+    /// The server's errors with the bucket; set by ``HostRequest/listLeaderships``, like the next
+    /// two fields.
     package var archiveFailures: [String] = []
     package var unrecordedLosses: [ServerReport.Failure] = []
     package var uploadBacklog: UInt64 = 0
-    /// An offset of the metadata log up to which a start after a crash applies all events.
+    /// The offset in the metadata log up to which a restart after a crash would apply all events.
     package var durableEventsEnd = Offset.zero
 
     package init() {}
@@ -130,11 +136,11 @@ package struct HostResponse: Sendable {
     }
 }
 
-/// The state to which the leader of a group brings it.
+/// The members and the leader that a group should have.
 package struct GroupGoal: Sendable, Equatable {
-    /// The members that the group should have; `nil` if it has them.
+    /// The members that the group should have; `nil` if no change is pending.
     package var members: Configuration?
-    /// The assignment that is settled with these members; 0 for the metadata log, which has none.
+    /// The assignment to report as settled once the group has these members; 0 for the metadata log.
     package var assignment: UInt32
     /// The server that should lead; `nil` for any.
     package var leader: UInt32?
@@ -146,11 +152,12 @@ package struct GroupGoal: Sendable, Equatable {
     }
 }
 
-/// The conditions under which leaders give their groups to other servers.
+/// The conditions under which leaders transfer their groups to other servers.
 package struct LeaderPolicy: Sendable, Equatable {
-    /// The servers that may lead: connected, open for that, and with room for records.
+    /// The servers that may lead: connected, open to leaderships, and with free disk space.
     package var eligible: Set<UInt32>
-    /// Whether replicas are moving anywhere in the cluster; preferred leaders wait until then.
+    /// Whether replicas are being moved anywhere in the cluster, which defers transfers to
+    /// preferred leaders.
     package var isMoving: Bool
 
     package init(eligible: Set<UInt32>, isMoving: Bool) {

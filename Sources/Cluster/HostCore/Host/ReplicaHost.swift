@@ -8,10 +8,12 @@ internal import RaftCore
 internal import Records
 package import Replication
 
-/// The open replicas of one log shard: a ``Replication/ReplicaNode`` that obeys a control plane.
+/// The open replicas of one log shard: a ``Replication/ReplicaNode`` that follows the control
+/// plane's commands.
 ///
-/// The owner appends and completes I/O at the ``node``. It adds and removes replicas, passes messages
-/// and ends turns here, so that the host can report on them and keep lost servers out.
+/// The owner appends and completes I/O directly at the ``node``. It adds and removes replicas,
+/// delivers messages and ends turns through the host, so that the host can report on them and block
+/// lost servers.
 package final class ReplicaHost {
     /// The replicas, and the loop that runs them.
     package let node: ReplicaNode
@@ -25,7 +27,7 @@ package final class ReplicaHost {
     package let downloader: ReplicaDownloader
     /// The appends of mirrors.
     let mirrors: ReplicaMirrors
-    /// The rounds in which coordinators are asked about old transactions.
+    /// The schedule for asking coordinators about long-running transactions.
     package var inquiries = InquirySchedule()
     private let reconciler: GroupReconciler
     private let stopPermits: StopPermits
@@ -37,11 +39,11 @@ package final class ReplicaHost {
     /// The term in which the replica of the metadata log was last reported to lead.
     private var controllingTerm: Term?
     private var reports: [ReplicaReport] = []
-    /// `nil` without a cluster: the only replica of the metadata log commits all of it at a start.
+    /// `nil` on a standalone server, which commits its whole metadata log at each start.
     private var barrier: DiscardBarrier?
     /// The folders whose removal was not permitted.
     private var kept: [ReplicaFolder] = []
-    /// Whether the voters of the metadata log wait to be reported until its rebuild ends.
+    /// Whether the report of the metadata log's voters is deferred until the log's rebuild ends.
     private var owesMembers = false
 
     /// A host without replicas.
@@ -62,7 +64,7 @@ package final class ReplicaHost {
 
     // MARK: Replicas
 
-    /// Runs a replica that was opened by a spec.
+    /// Adds a replica that was opened from a spec.
     package func add(_ replica: Replica, _ spec: ReplicaSpec, for owner: AnyObject? = nil) {
         node.add(replica, for: owner)
         names[replica.group] = spec.name
@@ -73,15 +75,16 @@ package final class ReplicaHost {
         repairs.add(replica)
     }
 
-    /// The permit for the next ``ReplicaCommand/release(_:because:)`` or ``ReplicaCommand/remove(_:)``,
-    /// in whichever shard; `nil` if the owner has to ask again after each sync.
+    /// The permit for the next ``ReplicaCommand/release(_:because:)`` or ``ReplicaCommand/remove(_:)``.
     ///
-    /// Only the host with the metadata log is asked.
+    /// Only the host with the metadata log issues permits, for all shards. After `nil`, the owner
+    /// asks again after each sync.
     package func permitDiscard() -> DiscardPermit? {
         barrier == nil ? .granted : barrier?.pass(at: node)
     }
 
-    /// Returns the folders that the owner may remove now, and keeps the others for ``takeKept()``.
+    /// Returns the folders that the owner may remove now, and keeps the withheld folders for
+    /// ``takeKept()``.
     package func filterRemovable(_ folders: [ReplicaFolder], by permit: DiscardPermit)
         -> [ReplicaFolder]
     {
@@ -90,25 +93,26 @@ package final class ReplicaHost {
         return []
     }
 
-    /// Removes and returns the folders whose removal the owner should order again.
+    /// Removes and returns the folders whose removal the owner should retry.
     package func takeKept() -> [ReplicaFolder] {
         defer { kept = [] }
         return kept
     }
 
-    /// Whether a sync keeps one of some replicas from being removed.
+    /// Whether a running sync prevents the removal of any of the groups' replicas.
     package func isSyncing(any groups: [GroupID]) -> Bool {
         node.isSyncing || groups.contains { node.replica(of: $0)?.isSyncing == true }
     }
 
-    /// Whether a replica that was removed may be opened again: its records are parked.
+    /// Whether a removed replica may be reopened: the write-ahead log holds none of its records any
+    /// more.
     package func mayReopen(_ spec: ReplicaSpec, in directory: DataDirectory) -> Bool {
         node.writeAheadLog?.holdsRecords(ofLogIn: spec.path(in: directory)) != true
     }
 
-    /// Removes a replica; also its term and vote, if it is discarded and the permit allows that.
+    /// Removes a replica; with a granted permit, also deletes its term and vote.
     package func remove(_ group: GroupID, discardingBy permit: DiscardPermit? = nil) {
-        // By a vote that stays, a replica that is opened again finds that its records are gone.
+        // If the vote is kept, a reopened replica can tell from it that its records are gone.
         node.remove(group, forgetting: permit == .granted)
         names[group] = nil
         reconciler.remove(group)
@@ -127,9 +131,10 @@ package final class ReplicaHost {
         try node.configure(replica, settings.logSettings, reconciler.syncing(of: replica))
     }
 
-    /// Heals a store in which damage was seen: by its eviction, or else from other replicas.
+    /// Repairs a damaged store: evicts it if it is archived, and otherwise fetches it from other
+    /// replicas.
     package func suspect(_ group: GroupID, store path: String) {
-        // The other replicas may have evicted these entries.
+        // Prefer eviction: the other replicas may have evicted these entries already.
         if !archiver.evictor.evict(store: path, of: group) { repairs.suspect(group, store: path) }
     }
 
@@ -212,9 +217,9 @@ package final class ReplicaHost {
 
     // MARK: Turns
 
-    /// Processes a message from another server, unless that was given up.
+    /// Processes a message from another server, unless that server was declared lost.
     ///
-    /// So a lost server that comes back cannot help to elect a leader beside those of restored groups.
+    /// A lost server that comes back could otherwise help to elect a second leader of a restored group.
     package func receive(_ message: NodeMessage) {
         if !isLost(message.from) { node.receive(message) }
     }
@@ -225,7 +230,7 @@ package final class ReplicaHost {
 
     /// Takes the next step towards each group's goal; the owner calls this once a second.
     ///
-    /// - Returns: The replicas to which something has happened lately.
+    /// - Returns: The replicas that have changed recently.
     package func tend() -> [Replica] {
         repairs.tend()
         stopPermits.tend()
@@ -236,8 +241,9 @@ package final class ReplicaHost {
         return reconciler.tend(into: &reports)
     }
 
-    /// Returns the inquiries about transactions that have been open for long; the owner calls this once a
-    /// second, and need not pass the replies back.
+    /// Returns inquiries about long-running transactions; the owner calls this once a second.
+    ///
+    /// The owner need not pass the replies back.
     package func takeInquiries() -> [TransactionCall] {
         guard node.now.milliseconds >= inquiries.nextTime else { return [] }
         let open = node.sortedReplicas.filter(\.isReady).flatMap { replica in
@@ -248,7 +254,7 @@ package final class ReplicaHost {
 
     /// Ends the node's turn, and returns its outputs.
     ///
-    /// The owner takes the reports before it performs these, and ignores
+    /// The owner takes the reports before it performs the outputs, and ignores
     /// ``Replication/ReplicaNode/Output/expired(_:)``.
     package func endTurn() -> [ReplicaNode.Output] {
         var outputs = node.endTurn()
@@ -313,7 +319,7 @@ package final class ReplicaHost {
             }
             if report.role == .follower, report.leader != nil { endDeparture(of: group) }
         case .membersChanged: noteMembers(of: replica)
-        // A replica that has lost the leadership waits for the next leader.
+        // After a successful transfer, the handover ends only when the new leader is known.
         case .transferEnded: if replica.raft.role == .leader { endDeparture(of: group) }
         default: break
         }
@@ -321,7 +327,7 @@ package final class ReplicaHost {
 
     private func noteMembers(of replica: Replica) {
         guard replica.group == .metadata else { return }
-        // The new copy passes through the members of earlier times.
+        // Do not report during a rebuild, which replays outdated configurations.
         owesMembers = replica.raft.isRebuilding
         guard !owesMembers else { return }
         reports.append(.controllers(replica.raft.configuration.voters.map(\.server)))
@@ -354,7 +360,7 @@ extension RemainingReplica {
 }
 
 extension ServerReport.Leadership {
-    /// Shows a follower with a permit as out of sync, so that no server counts on it.
+    /// Reports a follower with a stop permit as out of sync, so that no server relies on it.
     fileprivate init(_ replica: Replica, _ permits: StopPermits) {
         let commit = replica.raft.commit
         self.init(

@@ -8,16 +8,17 @@ package import Replication
 
 /// An event of a server's replicas, for its control plane.
 package enum ReplicaReport: Sendable {
-    /// A replica knows another leader, or none, or another term.
+    /// A replica has learned of a new leader or term, or has lost its leader.
     case leader(GroupID, server: UInt32?, term: Term)
-    /// A replica here was elected; follows its ``leader(_:server:term:)``.
+    /// A replica on this server was elected; always follows a ``leader(_:server:term:)`` report.
     case elected(GroupID, term: Term, voters: [UInt32])
-    /// The voters that are close to a leader here, ascending; once a term, and after each change.
+    /// The in-sync voters of a group that is led here, ascending; reported once a term and after
+    /// each change.
     case inSync(GroupID, term: Term, [UInt32])
     /// The voters of the metadata log, as the replica here knows them.
     case controllers([UInt32])
-    /// The replica of the metadata log leads and knows the end of the committed records; `nil` once
-    /// it does not.
+    /// This server leads the metadata log, with this term and high watermark; `nil` when it stops
+    /// leading.
     case controlling((term: Term, end: Offset)?)
     /// Groups led here have the members of their assignments; repeated until their goals change.
     case settled([SettledGroup])
@@ -25,22 +26,22 @@ package enum ReplicaReport: Sendable {
     case unconfirmed([UnconfirmedGoal])
     /// Records exceed their retention, if the settings are current.
     case expired([ExpiredRecords])
-    /// A pass of compaction may run, if the settings are current.
+    /// A compaction pass may run, if the settings are current.
     case planned(PlannedPass)
-    /// A group of a ``HostRequest/handOver`` has another leader, or keeps this one.
+    /// The transfer of a group in a ``HostRequest/handOver`` has succeeded or failed.
     case transferEnded(GroupID)
-    /// Replicas have to be copied anew; repeated until they are.
+    /// Replicas need a rebuild; repeated until they are rebuilt.
     case unsound([UnsoundReplica])
-    /// Replicas have met missing or damaged objects.
+    /// Replicas have found missing or damaged objects.
     case suspectArchives([SuspectArchive])
 
-    // The owner of the hosts reports these.
+    // The owner of the hosts sends the remaining reports.
 
     /// Whether appends are refused for lack of space.
     case diskIsFull(Bool)
-    /// The server's room for replicas was measured.
+    /// The server's capacity for replicas was measured.
     case capacity(ServerCapacity)
-    /// Everything is refused until a restart.
+    /// The server has failed, and refuses all requests until it is restarted.
     case failed(Fault)
 }
 
@@ -50,18 +51,19 @@ package struct SettledGroup: Sendable, Equatable {
     package var assignment: UInt32
 }
 
-/// A group whose leader here has not learned in its term whether its goal is current.
+/// A group whose leader has not yet confirmed in its term that the group's goal is current.
 package struct UnconfirmedGoal: Sendable, Equatable {
     package var group: GroupID
     package var term: Term
 }
 
-/// A replica that is left after other servers were lost, with the offset after its last record.
+/// A replica that survives the loss of other servers, with the offset after its last record.
 package struct RemainingReplica: Sendable, Equatable {
     package var group: GroupID
     package var survivor: Survivor
     package var end: Offset
-    /// The sequence of its latest manifest, or 0 if that is of a term before its last one.
+    /// The sequence number of its latest manifest; 0 if that manifest is from before the log's last
+    /// term.
     ///
     /// It is `nil` without an archive, and from servers that do not report it.
     package var uploadCount: UInt32?
@@ -73,15 +75,15 @@ package struct RemainingReplica: Sendable, Equatable {
     }
 }
 
-/// The order to restore a group from a replica.
+/// A command to restore a group from one surviving replica.
 package struct GroupRestoration: Sendable, Equatable {
     package var group: GroupID
-    /// The end of the replica's log when it was found to be the newest.
+    /// The last entry of the replica's log when it was chosen as the most up-to-date survivor.
     package var lastIndex: LogIndex
     package var lastTerm: Term
     /// The new term.
     package var term: Term
-    /// The other replicas that are left.
+    /// The other surviving replicas.
     package var learners: [ReplicaID]
 
     package init(

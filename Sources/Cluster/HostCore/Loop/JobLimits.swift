@@ -3,7 +3,7 @@
 internal import DequeModule
 internal import Replication
 
-/// The jobs of a shard that have not ended: no kind takes all threads from the syncs.
+/// Limits the concurrent jobs of a shard by kind, so that no kind takes all I/O threads from the syncs.
 struct JobLimits {
     /// Jobs that share a limit.
     enum Kind {
@@ -22,7 +22,8 @@ struct JobLimits {
     }
 
     private var runningCounts: [Kind: Int] = [:]
-    /// The jobs over their kind's limit, the latest last; one for each folder, run of segments or log.
+    /// The jobs that wait for their kind's limit, oldest first; at most one per folder, segment
+    /// range or log.
     private var waiting: [Kind: Deque<ShardJob>] = [:]
     /// The number of jobs that change each group's files.
     private var groupCounts: [GroupID: Int] = [:]
@@ -35,7 +36,7 @@ struct JobLimits {
     /// Whether a job changes a group's files, or waits to do so.
     func changeFiles(of group: GroupID) -> Bool { groupCounts[group] != nil }
 
-    /// Takes a job; returns whether it starts now.
+    /// Adds a job; returns whether it may start now.
     mutating func add(_ job: ShardJob) -> Bool {
         if let group = job.group { groupCounts[group, default: 0] += 1 }
         guard hasRoom(for: job.kind) else {
@@ -46,7 +47,7 @@ struct JobLimits {
         return true
     }
 
-    /// Notes that a job has run; returns the job that starts in its place.
+    /// Records that a job has ended; returns the waiting job that starts next, if any.
     mutating func end(_ job: ShardJob) -> ShardJob? {
         if let group = job.group, let count = groupCounts[group] {
             groupCounts[group] = count > 1 ? count - 1 : nil

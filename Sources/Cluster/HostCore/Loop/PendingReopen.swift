@@ -2,14 +2,14 @@
 
 internal import Faults
 
-/// A partition without a log, and the time of the next attempt to open it.
+/// A partition whose log is closed, and the schedule for reopening it.
 ///
-/// A log that ran out of disk space at a sync, of descriptors or of memory cannot tell which of its last
-/// writes are on the disk, so it fails as after a device error. But such a shortage passes, and recovery
-/// finds the durable end.
+/// A log that runs out of disk space during a sync, or out of file descriptors or memory, cannot
+/// tell which of its last writes are durable. So it fails as it would after a device error. But
+/// such a shortage is temporary, and reopening the log recovers its durable end.
 struct PendingReopen<Handle> {
     let partition: Handle
-    /// The spec with the present settings.
+    /// The spec with the current settings.
     var spec: ReplicaSpec
     /// Whether the files are set aside first, so that the replica is rebuilt.
     var setsAside = false
@@ -23,6 +23,6 @@ struct PendingReopen<Handle> {
 }
 
 extension Fault {
-    /// Whether a log that could not be opened for this reason may be opened later.
+    /// Whether the fault is a temporary shortage, so that opening the log may succeed later.
     var isShortage: Bool { code == .diskFull || code == .overloaded }
 }

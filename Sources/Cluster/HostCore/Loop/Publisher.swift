@@ -6,20 +6,21 @@ internal import RaftCore
 package import Records
 package import Replication
 
-/// Decides what the callers of a replica see of it.
+/// Decides which state of a replica its callers see.
 package struct Publisher {
     /// The next state for callers.
     package struct Publication {
         package enum Readers {
-            /// They keep the snapshot from before the log was reopened.
+            /// Readers keep the snapshot from before the log was reopened.
             case keep
-            /// They get the first snapshot of the reopened log.
+            /// Readers get the first snapshot of the reopened log.
             case resume
+            /// Readers get the log's current snapshot.
             case follow
         }
 
         package var readers: Readers
-        /// The error after which the replica takes no records.
+        /// The error that keeps the replica from accepting records.
         package var failure: FileError?
         /// The term in which the replica leads.
         package var term: Term?
@@ -29,12 +30,12 @@ package struct Publisher {
     package var journalFailure: FileError?
     private var isSucceeding: Bool
 
-    /// - Parameter isSucceeding: Whether the partition was in use before, with another log or none.
+    /// - Parameter isSucceeding: Whether the replica takes over a partition that callers already use.
     package init(of replica: Replica, isSucceeding: Bool) {
         self.isSucceeding = isSucceeding || replica.raft.isRebuilding
     }
 
-    /// The error after which a replica takes no records.
+    /// The error that keeps a replica from accepting records.
     package func failure(of replica: Replica) -> FileError? {
         replica.log.failure ?? journalFailure
     }
@@ -50,7 +51,8 @@ package struct Publisher {
         guard isSucceeding else {
             return Publication(readers: .follow, failure: failure, term: term)
         }
-        // After a restart a follower knows less to be committed, until it hears its leader.
+        // Never lower the high watermark: a reopened follower's commit index lags until it hears
+        // its leader.
         guard failure == nil, !replica.raft.isRebuilding,
             replica.isAlone || replica.log.highWatermark >= shown()
         else { return Publication(readers: .keep, failure: failure) }

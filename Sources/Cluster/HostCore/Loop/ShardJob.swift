@@ -10,18 +10,18 @@ package import Replication
 
 /// Slow work of a ``ShardLoop``, which shares no state with the loop while it runs.
 package enum ShardJob: Sendable {
-    /// Open a log again; the record is that of its group in the journal.
+    /// Reopen a log, with its group's record from the journal.
     case reopen(ReplicaSpec, HardStateRecord?, setsAside: Bool)
     case check(DamageCheck)
     case clean(CleaningStep)
-    /// Runs on threads of its own, since it may wait for the bucket.
+    /// Runs on the upload threads, since it may wait for the bucket.
     case upload(UploadStep)
-    /// Runs on other threads again, so that it does not wait for uploads.
+    /// Runs on separate threads, so that it does not queue behind uploads.
     case confirm(ArchiveCheck)
-    /// Runs on the threads of uploads, and only writes to a file that is open.
+    /// Runs on the upload threads; it only writes to a file that is already open.
     case download(DownloadStep)
     case removeSegments(GroupID, SegmentRemoval)
-    /// Delete the earlier files of a replica that was rebuilt.
+    /// Delete the old files of a replica that was rebuilt.
     case removeAside(ReplicaSpec)
     case removeFolder(ReplicaFolder)
 
@@ -38,7 +38,7 @@ package enum ShardJob: Sendable {
 
     /// A job that has run.
     ///
-    /// `@unchecked Sendable`: the thread that has opened a replica does not use it afterwards.
+    /// `@unchecked Sendable`: the thread that has opened a replica does not use the replica afterwards.
     package struct Ended: @unchecked Sendable {
         package let job: ShardJob
         package let outcome: Outcome

@@ -8,20 +8,21 @@ package import Faults
 internal import RaftCore
 package import Replication
 
-/// The decisions of one log shard: the order of commands, permits, reopening and stopping.
+/// The state machine of one log shard, which orders commands, permits, reopening and shutdown.
 ///
 /// ```
 /// running ──stop──▶ stopping ──endTurn──▶ finishing ──synced──▶ vouching ──synced, close──▶ closed
 /// ```
 ///
-/// A turn of the owner sets the node's time and makes calls, then calls ``advance()`` and ``endTurn()``.
-/// It performs the outputs after each call. Appends, reads and completed syncs go to the ``node``.
+/// In each turn the owner sets the node's time, passes in the inputs, and calls ``advance()`` and
+/// ``endTurn()``. It performs the outputs after each call. Appends, reads and completed syncs go to
+/// the ``node``.
 package final class ShardLoop<Open: ShardReplica> {
     private enum Phase: Comparable {
         case running
         /// The owner appends the last records.
         case stopping
-        /// These are being synced.
+        /// The last records are being synced.
         case finishing
         /// The journal's record of the logs' durable ends is being synced.
         case vouching
@@ -35,19 +36,20 @@ package final class ShardLoop<Open: ShardReplica> {
 
     package let host: ReplicaHost
     package let node: ReplicaNode
-    /// Whether the disk takes records; opening a log may copy its end.
+    /// Whether the disk has free space; reopening a log needs some, to copy the log's end.
     package var hasRoom = true
-    /// Whether the data directory must not be changed any more: another volume may lie in its place.
+    /// Whether the data directory must not be changed any more, because another volume may be
+    /// mounted there.
     package var isRetired = false
 
     private let directory: DataDirectory
     private var phase = Phase.running
     private var outputs: Deque<ShardOutput<Open>> = []
-    /// An order that has to wait, and those after it.
+    /// The first order that has to wait, and all later orders.
     private var backlog: Deque<Waiting> = []
     /// The permits for the releases and removals in the backlog, in their order.
     private var permits: Deque<DiscardPermit> = []
-    /// The shards that wait for a permit of this one.
+    /// The callbacks of the shards that wait for a discard permit from this shard.
     private var applicants: Deque<(DiscardPermit) -> Void> = []
     private var reopens: [GroupID: PendingReopen<Open.Handle>] = [:]
     private var jobs = JobLimits()
@@ -58,16 +60,17 @@ package final class ShardLoop<Open: ShardReplica> {
         node = host.node
     }
 
-    /// Whether the shard takes new records.
+    /// Whether the shard accepts new records.
     package var isRunning: Bool { phase == .running }
-    /// Whether all is durable after a ``ShardOrder/stop``, so that the owner calls ``close()``.
+    /// Whether everything is durable after a ``ShardOrder/stop``, so that the owner may call
+    /// ``close()``.
     package var isFinished: Bool { phase == .vouching && node.isSynced }
-    /// Whether the loop has let go of all replicas, and takes no more.
+    /// Whether the loop has released all replicas, and accepts no new replicas.
     package var isClosed: Bool { phase == .closed }
     /// Whether a job has yet to end.
     package var hasJobs: Bool { !jobs.isEmpty }
 
-    /// The time from the present turn until the next one has work without any input.
+    /// Milliseconds until the next turn is due if no input arrives.
     package var idleMilliseconds: Int64 {
         guard cleans else { return node.idleMilliseconds }
         return min(node.idleMilliseconds, max(now, host.cleaner.wakeTime) - now)
@@ -82,7 +85,8 @@ package final class ShardLoop<Open: ShardReplica> {
     package func nextOutput() -> ShardOutput<Open>? { outputs.popFirst() }
 
     private var now: Int64 { node.now.milliseconds }
-    /// Whether compaction and uploads go on; the next start removes the files of an unfinished pass.
+    /// Whether compaction, uploads and downloads may run; the next start removes their unfinished
+    /// files.
     private var cleans: Bool { phase == .running && !isRetired }
 
     private func partition(of group: GroupID) -> Open.Handle? {
@@ -95,7 +99,7 @@ package final class ShardLoop<Open: ShardReplica> {
 
     // MARK: Inputs
 
-    /// Runs a replica that was just opened.
+    /// Adds a replica that was just opened.
     package func adopt(_ open: Open) {
         guard !isClosed else {
             return outputs.append(.ended(open.partition, open, because: .stopping, nil))
@@ -107,7 +111,8 @@ package final class ShardLoop<Open: ShardReplica> {
 
     /// Processes a message from another server.
     package func receive(_ message: consuming NodeMessage) {
-        // More entries would have to be synced too, so a busy leader could delay the end for ever.
+        // Drop new entries while stopping: each needs a sync, so a busy leader could delay the stop
+        // forever.
         if phase != .running { message.messages.removeAll { !$0.entries.isEmpty } }
         host.receive(message)
     }
@@ -122,7 +127,8 @@ package final class ShardLoop<Open: ShardReplica> {
         runBacklog()
     }
 
-    /// Responds after the earlier orders; metrics and elections do not wait for a slow disk.
+    /// Responds after all earlier orders, except to leadership queries and handovers, which skip
+    /// the queue.
     package func request(
         _ request: HostRequest, then reply: @escaping (Result<HostResponse, Fault>) -> Void
     ) {
@@ -134,16 +140,16 @@ package final class ShardLoop<Open: ShardReplica> {
         }
     }
 
-    /// Issues a permit for a shard, once the events that are committed now survive a crash.
+    /// Issues a discard permit to a shard, once the metadata events committed so far are durable.
     package func issuePermit(to applicant: @escaping (DiscardPermit) -> Void) {
         applicants.append(applicant)
         runBacklog()
     }
 
-    /// Takes the answer to the earliest ``ShardOutput/needsPermit`` without one.
+    /// Receives the permit for the oldest unanswered ``ShardOutput/needsPermit``.
     package func receive(_ permit: DiscardPermit) { permits.append(permit) }
 
-    /// Takes the outcome of a job; the replicas may have changed since it was planned.
+    /// Handles the result of a job; the replicas may have changed since the job started.
     package func end(_ ended: ShardJob.Ended) {
         if let next = jobs.end(ended.job) { start(next) }
         switch (ended.job, ended.outcome) {
@@ -164,9 +170,9 @@ package final class ShardLoop<Open: ShardReplica> {
 
     // MARK: Turns
 
-    /// Takes the steps that the inputs of this turn allow.
+    /// Runs the orders, repairs and background work that this turn's inputs have made possible.
     ///
-    /// The end of the turn may begin a sync, for which a release or a rebuild would have to wait again.
+    /// It precedes ``endTurn()``, which may start a sync that would delay a release or a rebuild again.
     package func advance() {
         runBacklog()
         performRepairs()
@@ -190,9 +196,10 @@ package final class ShardLoop<Open: ShardReplica> {
         for (group, event) in host.archiver.takeEvents() { note(.archive(event), of: group) }
     }
 
-    /// Ends the turn; the owner performs the loop's outputs, and then the node's that are returned.
+    /// Ends the turn; the owner performs the loop's outputs first, and then the returned outputs of
+    /// the node.
     ///
-    /// The loop itself takes care of expired records and of the removal of segments.
+    /// The loop handles expired records and the removal of segments itself.
     package func endTurn() -> [ReplicaNode.Output] {
         precondition(outputs.isEmpty, "the owner has outputs to perform")
         if phase == .stopping {
@@ -218,7 +225,8 @@ package final class ShardLoop<Open: ShardReplica> {
         performRepairs()
         guard hasReads else { return ended }
         advanceUploads()
-        // Callers may read as soon as their leader is confirmed.
+        // Publish the replica before its confirmation, because callers read as soon as they are
+        // confirmed.
         for place in ended.indices.reversed() {
             guard case .event(let replica, .readReady) = ended[place] else { continue }
             ended.insert(.changed(replica), at: place)
@@ -226,9 +234,9 @@ package final class ShardLoop<Open: ShardReplica> {
         return ended
     }
 
-    /// Closes the logs whose failure can pass, and takes other slow steps; called once a second.
+    /// Reopens logs after temporary failures, and does other periodic work; called once a second.
     ///
-    /// - Returns: The replicas to which something has happened lately.
+    /// - Returns: The replicas that have changed recently.
     package func tend() -> [Open] {
         host.mirrors.mayWrite = cleans && hasRoom
         let active = host.tend().compactMap { $0.owner as? Open }
@@ -244,7 +252,7 @@ package final class ShardLoop<Open: ShardReplica> {
         return active
     }
 
-    /// Lets go of all replicas, and refuses all further commands.
+    /// Releases all replicas, and refuses all further commands.
     ///
     /// - Returns: The replicas, whose logs the owner closes.
     package func close() -> [Open] {
@@ -270,7 +278,7 @@ package final class ShardLoop<Open: ShardReplica> {
 
     // MARK: Orders
 
-    /// Carries out the orders up to the first one that has to wait.
+    /// Performs the queued orders, up to the first order that has to wait.
     private func runBacklog() {
         while !applicants.isEmpty, let permit = host.permitDiscard() {
             applicants.removeFirst()(permit)
@@ -294,7 +302,7 @@ package final class ShardLoop<Open: ShardReplica> {
             let permit = permits.popFirst()
             for group in groups { release(group, because: fault, by: permit) }
         case .order(.remove(let folders)):
-            // The next start removes them.
+            // The next start removes the folders.
             guard !isClosed else { return }
             for folder in host.filterRemovable(folders, by: permits.removeFirst()) {
                 add(.removeFolder(folder))
@@ -367,7 +375,7 @@ package final class ShardLoop<Open: ShardReplica> {
 
     // MARK: Reopening
 
-    /// Keeps a partition without a log until the shortage has passed, or until it is rebuilt.
+    /// Schedules the reopening of a partition's log: after a shortage has passed, or after a rebuild.
     private func keep(_ partition: Open.Handle, by spec: ReplicaSpec, after fault: Fault?) {
         guard !isClosed else {
             return outputs.append(.ended(partition, nil, because: .stopping, nil))

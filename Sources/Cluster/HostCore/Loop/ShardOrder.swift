@@ -4,18 +4,18 @@ package import ClusterCore
 package import Faults
 package import Replication
 
-/// A command of the control plane for a ``ShardLoop``; each takes effect after those before it.
+/// A command from the control plane to a ``ShardLoop``; orders take effect in sequence.
 package enum ShardOrder<Handle> {
-    /// Waits for a permit, and while a sync or a job uses the files of one of the groups.
+    /// Waits for a discard permit, and for all syncs and jobs that use the groups' files.
     case release([GroupID], because: Fault)
-    /// Waits for a permit.
+    /// Waits for a discard permit.
     case remove([ReplicaFolder])
-    /// Take a partition whose log is not open; with a fault if the opening has failed.
+    /// Reopen a partition's log later; the fault is that of a failed attempt to open it.
     case reopen(Handle, ReplicaSpec, after: Fault?)
     case configure([GroupID], TopicSettings)
     /// An urgent command overtakes the orders that wait.
     case host(HostCommand)
-    /// Make all records durable, until ``ShardLoop/isFinished``.
+    /// Make all records durable; ``ShardLoop/isFinished`` tells when that is done.
     case stop
 }
 

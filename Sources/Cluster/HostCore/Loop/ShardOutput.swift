@@ -7,25 +7,26 @@ package import Replication
 
 /// An action for the owner of a ``ShardLoop``, to be performed in order.
 package enum ShardOutput<Open: ShardReplica> {
-    /// Publish a replica that runs from now on, and append the batches that wait for it.
+    /// Publish a newly opened replica, and append the batches that wait for it.
     case adopted(Open)
-    /// Fail the calls that a closed log has begun; queued batches wait until it is opened again.
+    /// Fail the calls in progress on a closed log; queued batches wait until the log is reopened.
     case closed(Open)
-    /// Fail the batches that are queued, and those that wait for the coordinators of their transactions.
+    /// Fail the queued batches, and the batches that wait for their transaction coordinators.
     case refuseQueued(Open, Fault)
-    /// Fail only the latter.
+    /// Fail only the batches that wait for their transaction coordinators.
     case refuseUnadmitted(Open, Fault)
     /// Refuse all calls until a new copy of the log has caught up.
     case rebuilding(Open.Handle)
     /// Fail the callers of a replica, since terms and votes cannot be saved.
     case journalFailed(Open, FileError)
-    /// Fail the callers of a partition for good.
+    /// Fail the callers of a partition permanently.
     case ended(Open.Handle, Open?, because: Fault, DiscardPermit?)
     /// Another replica of the group may be opened, with this record of the journal.
     case released(GroupID, HardStateRecord?)
-    /// Refuse new batches, and append those that wait.
+    /// Append the queued batches, and refuse new batches.
     case appendLast(Open)
-    /// Call ``ShardLoop/issuePermit(to:)`` in the shard with the metadata log, and pass the permit in.
+    /// Call ``ShardLoop/issuePermit(to:)`` on the shard with the metadata log, and pass the permit
+    /// back.
     case needsPermit
     /// Run a job on another thread; then call ``ShardLoop/end(_:)``.
     case run(ShardJob, for: Open.Handle?)
@@ -38,7 +39,7 @@ package enum ShardOutput<Open: ShardReplica> {
 
 /// An event of a partition in a ``ShardLoop``.
 package enum ShardEvent {
-    /// The log was recovered; as an empty one, if it is rebuilt.
+    /// The log was reopened; it is empty if it is being rebuilt.
     case reopened(Log, forRebuild: Bool)
     case reopeningFailed(Fault)
     case settingsFailed(LogError)

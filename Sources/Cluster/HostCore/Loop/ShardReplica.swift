@@ -4,14 +4,14 @@ package import Replication
 
 /// The state that the owner of a ``ShardLoop`` keeps for an open replica, such as its waiting callers.
 package protocol ShardReplica: AnyObject {
-    /// The replica as its callers know it, which outlasts a reopening of its log.
+    /// The partition as callers know it, which stays the same when its log is reopened.
     associatedtype Handle: AnyObject
 
     var partition: Handle { get }
     var replica: Replica { get }
-    /// How the log was opened, with the present settings.
+    /// The spec from which the log was opened, with the current settings.
     var spec: ReplicaSpec { get set }
 
-    /// - Parameter isSucceeding: Whether the partition was in use before, with another log or none.
+    /// - Parameter isSucceeding: Whether the replica takes over a partition that callers already use.
     init(partition: Handle, replica: Replica, spec: ReplicaSpec, isSucceeding: Bool)
 }

@@ -4,10 +4,10 @@ package import CommitLog
 package import Records
 package import Replication
 
-/// A checked batch of a mirror's source.
+/// A validated batch from a mirror's source cluster.
 package struct SourceBatch: Sendable {
     package var offsets: Range<Offset>
-    /// The leader epoch that it has at the source.
+    /// The batch's leader epoch in the source cluster.
     package var epoch: Int32
     /// `nil` for a batch that becomes a gap.
     package var buffer: BatchBuffer?
@@ -17,18 +17,19 @@ package struct SourceBatch: Sendable {
     }
 }
 
-/// A request to the leader of a mirrored partition for its ``MirrorPosition``, and for an append.
+/// Asks the leader of a mirrored partition for its ``MirrorPosition``, after an optional append.
 package struct MirrorStep: Sendable {
     package struct Append: Sendable {
-        /// The append is dropped unless the log is led in this term, and has this end.
+        /// The expected term and end of the log; the append is dropped if either differs.
         package var term: Term
         package var end: Offset
-        /// The offset below which the source has deleted records that the log lacks; 0 if it has not.
+        /// The offset up to which to pad the log, because the source has deleted those records; 0
+        /// for none.
         package var padEnd = Offset.zero
-        /// Ascending, from the greater of the two ends on.
+        /// The batches in offset order, starting at or after both `end` and `padEnd`.
         package var batches: [SourceBatch] = []
         package var sourceStart = Offset.zero
-        /// See ``CommitLog/MirrorMark/caughtUp``; it holds before the append.
+        /// The value of ``CommitLog/MirrorMark/caughtUp`` before this append.
         package var caughtUp = Timestamp.none
 
         package init(after position: MirrorPosition) { (term, end) = (position.term, position.end) }
@@ -52,10 +53,10 @@ package struct MirrorPosition: Sendable {
     /// The offset after the last record, which may not be committed.
     package var end: Offset
     package var mark: MirrorMark?
-    /// Whether the log is sealed, whoever leads next.
+    /// Whether the seal is committed, so that it survives a change of leader.
     package var isSealed: Bool
     package var hasOpenTransaction: Bool
-    /// The reason why the log takes no records of the source; `nil` if it does.
+    /// The reason why the log accepts no records from the source; `nil` if it accepts them.
     package var obstacle: String?
     /// The number of the step's batches that were appended; `nil` if the append was dropped.
     package var takenCount: Int?

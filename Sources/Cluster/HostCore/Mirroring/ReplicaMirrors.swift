@@ -6,23 +6,23 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// The appends of the leaders of mirrored partitions: records of the source, gaps, marks and the seal.
+/// Appends to mirrored partitions at their leaders: source batches, gaps, marks and the seal.
 ///
 /// ```
 /// copying   mark ─▶ padding ─▶ forget, once the log starts after it ─▶ mark of an epoch ─▶ batches, gaps
 /// sealing   mark ─▶ padding ─▶ abort markers ─▶ sealed
 /// ```
 ///
-/// It keeps no progress: each step follows from the log's last mark, so any leader continues.
+/// It stores no progress: each step follows from the log's last mark, so any leader can continue.
 final class ReplicaMirrors {
-    /// The milliseconds by which the time in the last mark may be behind.
+    /// Milliseconds by which the `caughtUp` time in the last mark may lag before a new mark is written.
     private static let markInterval: Int64 = 600_000
-    /// The size from which batches are written, in bytes.
+    /// The target size of one write, in bytes.
     private static let writeSize = 1 << 20
-    /// The most gaps in one step; every other one begins a segment.
+    /// The most gaps in one step, because every second gap starts a new segment.
     private static let gapsMax = 16
 
-    /// Whether the disk takes records, and the shard is not stopping.
+    /// Whether the disk has free space, and the shard is not stopping.
     var mayWrite = true
 
     private let node: ReplicaNode
@@ -35,7 +35,7 @@ final class ReplicaMirrors {
         self.settings[group] = settings
     }
 
-    /// Continues paddings and seals.
+    /// Continues padding and sealing the logs; called once a second.
     func tend() {
         for replica in node.sortedReplicas where replica.log.isMirroring { _ = advance(replica) }
     }
@@ -46,7 +46,7 @@ final class ReplicaMirrors {
         let log = replica.log
         var takenCount: Int?
         if let append = step.append {
-            // The padding is the only thing that grows without a step.
+            // Accept an end within the padding, which grows between steps.
             let padded = append.end...max(append.end, log.mirrorMark?.padEnd ?? .zero)
             if append.term == replica.raft.term, padded.contains(log.nextOffset), isCopying(replica)
             {
@@ -96,7 +96,7 @@ final class ReplicaMirrors {
         return append.batches.count - rest.count
     }
 
-    /// Appends the first mark, or one that skips the records which the source has deleted.
+    /// Appends the log's first mark, or a mark that skips the records which the source has deleted.
     private func markPadding(of append: MirrorStep.Append, in replica: Replica) -> Bool {
         let (last, end) = (replica.log.mirrorMark, replica.log.nextOffset)
         var mark = last ?? MirrorMark(caughtUp: append.caughtUp)
@@ -112,7 +112,8 @@ final class ReplicaMirrors {
         return write(mark, to: replica)
     }
 
-    /// Appends the mark and the gaps that precede a batch, or stand for it; returns whether that is done.
+    /// Appends the mark and the gaps that precede or replace a batch; returns whether all were
+    /// appended.
     private func prepare(_ replica: Replica, for batch: SourceBatch, caughtUp: Timestamp) -> Bool {
         let log = replica.log
         guard var mark = log.mirrorMark else {
@@ -128,7 +129,7 @@ final class ReplicaMirrors {
             replica, to: batch.buffer == nil ? batch.offsets.upperBound : batch.offsets.lowerBound)
     }
 
-    /// The entries of the first batches, as far as one write takes them.
+    /// The entries for the leading batches that fit into one write.
     private func entries(of batches: ArraySlice<SourceBatch>, in log: Log) -> [LogEntry] {
         var entries: [LogEntry] = []
         var (end, room) = (log.nextOffset, min(Self.writeSize, log.settings.segmentSizeMax))
@@ -145,14 +146,15 @@ final class ReplicaMirrors {
         return entries
     }
 
-    // MARK: The steps that marks and settings demand
+    // MARK: Padding and sealing
 
-    /// Returns whether the log takes further records of the source.
+    /// Continues padding or sealing; returns whether the log accepts further records from the source.
     private func advance(_ replica: Replica) -> Bool {
         let log = replica.log
         gapsLeft = Self.gapsMax
         guard replica.isReady else { return false }
-        // Without settings, a restore or a recovery has taken the seal of a promoted topic.
+        // A log without mirror settings belongs to a promoted topic whose seal a restore or
+        // recovery has lost.
         let isPromoted = settings[replica.group]?.phase ?? .promoted >= .sealing
         guard !isPromoted, log.mirrorMark?.phase != .sealing else {
             seal(replica)
@@ -161,7 +163,8 @@ final class ReplicaMirrors {
         guard let mark = log.mirrorMark else { return true }
         guard pad(replica, to: mark.padEnd) else { return false }
         guard let open = log.firstOpenOffset, open < mark.padEnd else { return true }
-        // The markers may be among the missed records. Readers could not skip a transaction without one.
+        // Open transactions may have lost their markers. Forget them only once readers cannot reach
+        // their records.
         guard log.logStartOffset >= mark.padEnd else { return false }
         return write(mark, to: replica, forgetting: true)
     }
@@ -187,7 +190,8 @@ final class ReplicaMirrors {
 
     // MARK: Writing
 
-    /// Appends gaps, each alone so that the segment can roll; returns whether the log has reached the end.
+    /// Appends gaps one by one, so that the segment can roll; returns whether the log has reached
+    /// `end`.
     private func pad(_ replica: Replica, to end: Offset) -> Bool {
         while replica.log.nextOffset < end {
             let gap = replica.log.gap(before: end)

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Limits how often something is repaired in an hour, so that a failing disk is reported instead.
+/// Limits the repairs per hour, so that a failing disk is reported rather than repaired forever.
 struct RepairBudget {
     private static let window: Int64 = 3_600_000
 
     private let countMax: Int
-    /// The latest repairs, in milliseconds of the monotonic clock.
+    /// The times of the latest repairs, in milliseconds of the monotonic clock.
     private var times: [Int64] = []
 
     init(perHour countMax: Int) { self.countMax = countMax }

@@ -11,7 +11,7 @@ package enum RepairWork: Sendable {
     /// Remove the replica if it is open, set its files aside, and open it again with these
     /// ``ReplicaSpec/formerMembers``.
     case rebuild(GroupID, formerMembers: [ReplicaID])
-    /// Mark the replica on the disk as one that has to catch up.
+    /// Mark the replica on disk as incomplete, so that it does not vote until it has caught up.
     case mark(GroupID)
     /// Remove the files that were set aside: the new copy is complete.
     case removeAside(GroupID)
@@ -19,32 +19,32 @@ package enum RepairWork: Sendable {
     case event(GroupID, RepairEvent)
 }
 
-/// The check of a segment in which something could not be read.
+/// A scan of a segment in which a read has failed.
 package struct DamageCheck: Sendable {
     let group: GroupID
     let path: String
     package let segment: SegmentCheck
 }
 
-/// A step of a repair.
+/// An event of a repair, for the server's log and metrics.
 package enum RepairEvent: Sendable, Equatable {
     /// A segment has damaged frames, which are rewritten in place.
     case damageFound(path: String)
     /// All known damage is rewritten.
     case repaired
-    /// The replica has to be copied anew, as soon as its group can do without it.
+    /// The replica will be rebuilt as soon as its group can do without it.
     case rebuildNeeded(reason: String)
     case rebuildBegan
     case rebuilt
-    /// The replica is not rebuilt for now, since that has not lasted before.
+    /// The rebuild is postponed, because the replica has failed again after several recent rebuilds.
     case keepsFailing
 }
 
-/// A replica that has to be copied anew.
+/// A replica that needs a rebuild.
 package struct UnsoundReplica: Sendable, Equatable {
     package var group: GroupID
-    /// Whether it takes no more part in its group.
+    /// Whether the replica has stopped taking part in its group.
     package var isStopped: Bool
-    /// While it leads and cannot commit: the sets of servers in which a successor needs a majority.
+    /// If the replica leads but cannot commit: the voter sets in which a successor needs a majority.
     package var stalledVoters: [[UInt32]] = []
 }

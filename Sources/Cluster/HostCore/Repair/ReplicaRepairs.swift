@@ -8,7 +8,7 @@ internal import RaftCore
 internal import Records
 package import Replication
 
-/// Heals the replicas of a host from those on other servers.
+/// Repairs the replicas of a host from the replicas on other servers.
 ///
 /// ```
 /// a read fails ──▶ check the segment ──damaged frames──▶ rewritten from any replica, in place
@@ -19,22 +19,24 @@ package import Replication
 /// the opening fails
 /// ```
 ///
-/// The group's leader allows the stop and the copy once the group has a majority without the replica. So a
-/// repair never takes more from a group than the damage has.
+/// The group's leader permits the stop and the rebuild only if the group has a majority without the
+/// replica. So a repair never reduces availability more than the damage already has.
 package final class ReplicaRepairs {
-    /// A replica that is not known to be sound.
+    /// The repair state of a replica that is damaged or suspected of damage.
     private struct Case {
-        /// The reason why the replica has to be copied anew.
+        /// The reason why the replica needs a rebuild; `nil` if it needs none.
         var flaw: String?
-        /// Whether its log contradicts the leader's, so that it may be the only one with some records.
+        /// Whether its log contradicts the leader's; it is then kept, since it may have the only
+        /// copy of records.
         var isContradicted = false
         var isUnopened = false
         var isRebuilding = false
-        /// When entries were found to be damaged that are not rewritten yet.
+        /// The time at which damaged entries were found; `nil` once all are rewritten.
         var damagedSince: Int64?
         var isFailingReported = false
-        /// The stores to check, and when each store's last check began.
+        /// The paths of the stores to check.
         var suspects: [String] = []
+        /// The time of each store's last check.
         var checkTimes: [String: Int64] = [:]
         var isChecking = false
     }
@@ -46,7 +48,7 @@ package final class ReplicaRepairs {
 
     /// Milliseconds before a segment with known damage is checked again.
     private static let recheckPause: Int64 = 10_000
-    /// Milliseconds for which entries are requested that the other replicas may have removed.
+    /// Milliseconds for which to request damaged entries that the other replicas may have deleted.
     private static let expiredPatience: Int64 = 5000
 
     private let node: ReplicaNode
@@ -70,7 +72,7 @@ package final class ReplicaRepairs {
 
     // MARK: Replicas
 
-    /// Takes a replica that was just added to the node.
+    /// Starts repairs for a replica that was just added to the node, if it needs any.
     func add(_ replica: Replica) {
         guard hasPeers else { return }
         cases[replica.group] = replica.isReplacement ? Case(isRebuilding: true) : nil
@@ -110,14 +112,17 @@ package final class ReplicaRepairs {
                 because: "entry \(index) is damaged, and another replica's copy does not fit")
         case .observed(.lostEntries) where replica.raft.hasLostEntries:
             cases[replica.group, default: Case()].isRebuilding = true
-            // The journal is the mark of lost pinned entries, and `debug repair` can make up for them.
+            // Lost pinned entries need no mark: the journal reveals them, and `debug repair` can
+            // replace them.
             if !replica.raft.lacksPinnedEntries { work.append(.mark(replica.group)) }
         case .roleChanged(let report) where report.leader != nil && replica.needsRebuild:
-            // The lost entries have named the other voters.
+            // The replica had lost the entries that name the other voters; now it knows a leader to
+            // rebuild from.
             guard hasPeers, report.role == .follower else { return }
             condemn(replica.group, because: lossDescription(of: replica))
         case .failed(.unusable(let path, let reason)) where replica.raft.lacksPinnedEntries:
-            // Its store is known to be damaged, and may be an older copy with replaced entries.
+            // The store is known to be damaged, so the conflict may come from an outdated copy of
+            // the store.
             condemn(replica.group, because: "\(path) \(reason)")
         case .failed(.unusable(let path, let reason)):
             guard hasPeers, cases[replica.group]?.flaw == nil else { return }
@@ -134,7 +139,7 @@ package final class ReplicaRepairs {
         replica.log.recovery.damages.first?.description ?? "entries are lost"
     }
 
-    /// Has a replica copied anew, once its group allows that.
+    /// Schedules the rebuild of a replica, which starts once its group permits it.
     func condemn(_ group: GroupID, because reason: String) {
         guard cases[group]?.flaw == nil else { return }
         cases[group, default: Case()].flaw = reason
@@ -145,7 +150,8 @@ package final class ReplicaRepairs {
 
     // MARK: Checks
 
-    /// Has a store checked in which a read has failed; all stores of the log if `path` is `nil`.
+    /// Schedules a check of a store in which a read has failed; of all stores of the log if `path`
+    /// is `nil`.
     package func suspect(_ group: GroupID, store path: String?) {
         guard let replica = node.replica(of: group), replica.hasCopies, cases[group]?.flaw == nil
         else { return }
@@ -172,7 +178,7 @@ package final class ReplicaRepairs {
         }
     }
 
-    /// Takes the result of a check.
+    /// Handles the result of a check.
     package func end(_ check: DamageCheck, _ result: SegmentCheck.Result) {
         let group = check.group
         guard let replica = node.replica(of: group), cases[group]?.isChecking == true else {
@@ -180,7 +186,7 @@ package final class ReplicaRepairs {
         }
         cases[group]?.isChecking = false
         switch node.apply(result, to: replica) {
-        // The next look repeats it.
+        // The next tick retries the check.
         case .inconclusive: return
         case .sound: break
         case .beyondRepair(let error): condemn(group, because: error.description)
@@ -221,7 +227,7 @@ package final class ReplicaRepairs {
         stop(groups.filter { state(of: $0)?.stalledVoters.isEmpty == false })
     }
 
-    /// Takes unsound replicas out of their groups; a leader among them names its successor.
+    /// Stops unsound replicas; a replica that leads names its successor first.
     private func stop(_ groups: [GroupID]) {
         for group in groups where cases[group]?.flaw != nil {
             guard let replica = node.replica(of: group) else { continue }
@@ -230,11 +236,11 @@ package final class ReplicaRepairs {
         }
     }
 
-    /// Has stopped replicas copied anew.
+    /// Starts the rebuilds of stopped replicas.
     func rebuild(_ groups: [GroupID]) {
         for group in groups where state(of: group)?.isStopped == true {
             let replica = node.replica(of: group)
-            // The control plane repeats the command.
+            // Skip a syncing replica; the control plane retries.
             guard replica?.isSyncing != true else { continue }
             budgets[group, default: Budgets()].rebuilds.spend(at: now)
             cases[group] = Case(isRebuilding: true)
@@ -247,7 +253,8 @@ package final class ReplicaRepairs {
         budgets[group]?.rebuilds.isSpent(at: now) ?? false
     }
 
-    /// A replica that has to be copied anew, if it may be or if it stalls its group.
+    /// The report for a replica that needs a rebuild; `nil` if the rebuild is postponed and the
+    /// group can commit.
     private func state(of group: GroupID) -> UnsoundReplica? {
         guard let found = cases[group], found.flaw != nil, !found.isContradicted,
             node.journalFailure == nil
@@ -268,9 +275,9 @@ package final class ReplicaRepairs {
         return canCommit ? [] : sets.map { $0.map(\.server) }
     }
 
-    // MARK: Looks
+    // MARK: Ticks
 
-    /// Takes the next step with each replica that is not known to be sound.
+    /// Advances the repair of each damaged or suspect replica; called once a second.
     func tend() {
         for group in cases.keys.sorted() {
             if let replica = node.replica(of: group) { tend(replica) }
@@ -297,7 +304,8 @@ package final class ReplicaRepairs {
         guard let found = cases[group], found.flaw == nil, !replica.raft.hasLostEntries else {
             return
         }
-        // Without the mark of the rebuild, the journal's start of the earlier copy would count.
+        // Keep the rebuild's mark while the journal has the old copy's log start, which would apply
+        // without it.
         guard !found.isRebuilding || !replica.hasOutdatedStart else { return }
         if found.isRebuilding {
             cases[group]?.isRebuilding = false
@@ -306,10 +314,10 @@ package final class ReplicaRepairs {
         if found.damagedSince == nil, found.suspects.isEmpty { cases[group] = nil }
     }
 
-    /// The replicas that have to be copied anew.
+    /// The groups whose replicas need a rebuild, ascending.
     var condemned: [GroupID] { cases.filter { $0.value.flaw != nil }.keys.sorted() }
 
-    /// The replicas to report to the control plane, if that is due.
+    /// The unsound replicas to report to the control plane; empty unless a report is due.
     func takeUnsound() -> [UnsoundReplica] {
         guard hasNews else { return [] }
         hasNews = false

@@ -15,23 +15,24 @@ package struct StopPermit: Sendable, Equatable {
     }
 }
 
-/// Decides, for the groups that are led here, which unsound replicas stop next.
+/// Decides which unsound replicas may stop, for the groups that are led here.
 ///
-/// Invariant: a majority of the voters is in sync and has no valid permit. A leader counts each holder as
-/// absent for the rest of its term, whether or not the permit has arrived. A later leader counts only
-/// replicas that have answered in its term, and so have voided their permits. No clock is involved.
+/// Invariant: a majority of the voters is in sync and holds no valid permit. A leader counts each
+/// permit holder as absent for the rest of its term, whether or not the permit was delivered. A
+/// later leader counts only replicas that have responded in its term, which voids their permits.
+/// Safety depends on no clock.
 ///
-/// A voter that does not use its permit would block the others, so the leader then ends its term.
+/// An unused permit would block the other voters, so the leader then ends its term by a transfer.
 final class StopPermits {
     /// The permits of one term.
     private struct Issue {
         let term: Term
-        /// For each holder's server, the time by which its replica should have stopped.
+        /// For each permit holder's server, the time by which its replica should have stopped.
         var deadlines: [UInt32: Int64] = [:]
         var transferCount = 0
     }
 
-    /// Milliseconds in which a permit is used and the leader notices the stop.
+    /// Milliseconds for a replica to use its permit, and for the leader to notice the stop.
     private static let patience: Int64 = 10_000
 
     private let node: ReplicaNode
@@ -39,13 +40,13 @@ final class StopPermits {
 
     init(_ node: ReplicaNode) { self.node = node }
 
-    /// Whether a member of a leader's group may stop at any moment.
+    /// Whether a member of a leader's group holds a permit, and so may stop at any moment.
     func isHeld(by member: ReplicaID, from leader: Replica) -> Bool {
         guard let issue = issues[leader.group], issue.term == leader.raft.term else { return false }
         return issue.deadlines[member.server] != nil
     }
 
-    /// Lets the replica on a server stop, if its group is led here and can do without it.
+    /// Permits the replica on a server to stop, if its group is led here and has a majority without it.
     func grant(_ group: GroupID, to server: UInt32) -> StopPermit? {
         guard let leader = node.replica(of: group), leader.isReady else { return nil }
         let raft = leader.raft
@@ -61,8 +62,9 @@ final class StopPermits {
 
     private func hasMajority(_ leader: Replica, without member: ReplicaID) -> Bool {
         let raft = leader.raft
-        // A rebuilt replica votes only after a heartbeat has told it the commit index. A quiet group has
-        // had that heartbeat, and counts no ticks.
+        // Count only followers that have been in sync for a while: a rebuilt replica votes only
+        // after a heartbeat has told it the commit index. A quiet group has had that heartbeat, and
+        // counts no ticks.
         let steady = raft.followers.filter {
             $0.isInSync && (raft.isQuiet || $0.closeTicks >= raft.settings.electionTicks / 2)
         }
@@ -74,7 +76,7 @@ final class StopPermits {
         }
     }
 
-    /// Ends the permits that were not used in time; the owner calls this once a second.
+    /// Revokes the permits that were not used in time; the owner calls this once a second.
     func tend() {
         for (group, issue) in issues.sorted(by: { $0.key < $1.key }) {
             guard let leader = node.replica(of: group), leader.raft.term == issue.term else {
@@ -92,12 +94,14 @@ final class StopPermits {
 
     private func revoke(from holder: FollowerReport, by leader: Replica) {
         let group = leader.group
-        // No majority depends on a learner, and an only voter could not end its term.
+        // Just drop a learner's permit: no majority depends on it, and a sole voter could not end
+        // its term.
         guard holder.isVoter else {
             issues[group]?.deadlines[holder.id.server] = nil
             return
         }
-        // The holder first: as a leader, it gets its permit without the network. It may be unable to lead.
+        // Try the holder first, since a leader gets its permit without the network; then the other
+        // voters.
         let others = leader.raft.followers.filter { $0.isVoter && $0.isInSync }.map(\.id)
         let heirs = [holder.id] + others.filter { $0 != holder.id }
         let attempt = issues[group]?.transferCount ?? 0
@@ -108,7 +112,7 @@ final class StopPermits {
 }
 
 extension Replica {
-    /// The sets of voters of which this leader, or its successor, needs a majority.
+    /// The voter sets in each of which this leader, or its successor, needs a majority.
     var quorums: [[ReplicaID]] {
         let members = raft.configuration
         return members.isJoint

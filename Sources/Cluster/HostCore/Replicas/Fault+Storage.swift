@@ -26,7 +26,7 @@ extension Fault {
         }
     }
 
-    /// The fault for records that break the rules of their topic; there is at least one.
+    /// The fault for records that violate their topic's rules; `violations` must not be empty.
     package init(_ violations: [RecordRules.Violation]) {
         let records = violations.map(RefusedRecord.init)
         let isFinal = violations.map { if case .undecidedSchema = $0 { false } else { true } }
@@ -46,7 +46,7 @@ extension Fault {
         refusedRecords = zip(records, isFinal).filter(\.1).map(\.0)
     }
 
-    /// The fault for a batch that does not follow its producer's last one.
+    /// The fault for a batch that is invalid in its producer's current state.
     package init(_ error: ProducerError, of name: String) {
         switch error {
         case .outOfOrder: self.init(.outOfOrderSequence, "\(name): \(error)")
@@ -107,7 +107,7 @@ extension Fault {
         }
     }
 
-    /// The hint of all faults that the bucket causes, which have no code of their own.
+    /// The hint for all faults that the bucket causes, which have no error code of their own.
     package static let bucketHint =
         "cordwood remote check, on the machine of a server, tests the bucket."
 

@@ -8,11 +8,12 @@ package enum GroupsTopic {
     package static let name = TopicName.internalPrefix + "groups"
     /// The topic's id, the same in every cluster.
     package static let id = TopicID.groupLog
-    /// The number of partitions, which never changes: it decides where each group is.
+    /// The number of partitions; it never changes, because groups are assigned to partitions by hash.
     package static let partitionCount = 8
     /// Limit of a batch of facts, in bytes; the facts of one request form one batch.
     package static let batchSizeMax = 64 << 20
-    /// Small, so that records replaced by a snapshot are deleted soon.
+    /// The segment size in bytes; small, so that records are deleted soon after a snapshot replaces
+    /// them.
     package static let segmentSize = 1 << 20
 
     /// The settings of the topic, whatever the defaults of other topics are.
@@ -24,7 +25,7 @@ package enum GroupsTopic {
         ("retention.bytes", "-1"), ("retention.ms", "-1"), ("segment.bytes", "\(segmentSize)"),
     ].map { TopicOverride(name: $0.0, value: $0.1) }
 
-    /// The partition that has a group.
+    /// The partition that stores a consumer group.
     package static func partition(of group: String) -> Int {
         Int(CRC32C.checksum(Array(group.utf8)) % UInt32(partitionCount))
     }

@@ -12,9 +12,9 @@ extension LogSnapshot {
     ///
     /// - Parameters:
     ///   - name: The log's name in messages.
-    ///   - damagedIndex: Gets the base offset of each segment whose index has to be rebuilt.
-    ///   - fault: Makes the fault for a failed read, in place of the usual one.
-    /// - Returns: The offset after the last record, even if a repair has given that up.
+    ///   - damagedIndex: Called with the base offset of each segment whose index needs a rebuild.
+    ///   - fault: Replaces the default conversion of a read error into a fault.
+    /// - Returns: The offset after the last record, even if a repair has discarded that record.
     @discardableResult
     package func replay(
         from start: Offset, of name: String, damagedIndex: (Offset) -> Void,
@@ -29,7 +29,7 @@ extension LogSnapshot {
                 result = try stable.read(from: offset, bytesMax: 1 << 20, verifying: true)
             } catch {
                 if let fault { throw fault(error) }
-                // A replay cannot go on after the damage, as the usual hint tells a consumer.
+                // Omit the usual hint to read on after the damage: a replay cannot skip records.
                 guard case .damaged(let damage) = error else { throw Fault(error, of: name) }
                 throw Fault(.dataLoss, "\(name): \(damage)")
             }

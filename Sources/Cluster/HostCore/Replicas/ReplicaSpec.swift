@@ -11,7 +11,7 @@ package import Replication
 /// A replica's id, and the members with which its group begins.
 package struct ReplicaPlace: Sendable, Equatable {
     package var id: ReplicaID
-    /// The one that should lead, then the others.
+    /// The initial voters, starting with the preferred leader.
     ///
     /// Empty for a replica that joins its group later and learns the members from the log.
     package var voters: [ReplicaID]
@@ -23,7 +23,7 @@ package struct ReplicaPlace: Sendable, Equatable {
         self.learners = learners
     }
 
-    /// The place of a group's only replica.
+    /// The membership of a group with a single replica.
     package init(only id: ReplicaID) { self.init(id: id, voters: [id]) }
 }
 
@@ -46,17 +46,20 @@ package struct ReplicaSpec: Sendable, Equatable {
     package var place: ReplicaPlace
     /// The term before the group's first election.
     package var initialTerm = Term.zero
-    /// Ticks without work after which the group stops its clock; `nil` for never.
+    /// The idle ticks after which the group goes quiet and sends no heartbeats; `nil` for never.
     package var quietTicks: Int?
     private let hasPeers: Bool
-    /// Whether the topic's durability applies even with other replicas, which only benchmarks want:
-    /// a power cut may then lose acknowledged records.
-    package var relaxesReplication = false
-    /// Whether the placement has replicas on other servers, and whether these certainly vote.
+    /// Whether the topic's relaxed durability applies even with other replicas.
     ///
-    /// A damaged log may have lost the entries that say so.
+    /// It is meant for benchmarks only: a power cut may then lose acknowledged records.
+    package var relaxesReplication = false
+    /// Whether the metadata places replicas on other servers, and whether any of these certainly votes.
+    ///
+    /// The replica's own log cannot be trusted for this: damage may have destroyed its
+    /// configuration entries.
     package var (hasCopies, hasOtherVoters) = (false, false)
-    /// The members that the replica knew before this process set its files aside; `nil` if it has not.
+    /// The group's members before this process set the replica's files aside; `nil` if it has not
+    /// done so.
     package var formerMembers: [ReplicaID]?
     package var limits = HistoryLimits()
 
@@ -67,22 +70,23 @@ package struct ReplicaSpec: Sendable, Equatable {
         self.topic = topic
         self.content = content
         self.place = place
-        // Without other replicas none depends on this one's clock, so it need not run.
+        // A standalone replica sends no heartbeats, so it can go quiet at once.
         self.hasPeers = hasPeers
         quietTicks = hasPeers ? 20 : 1
     }
 
     /// The replica of the metadata log.
     ///
-    /// - Parameter segmentSize: Events before a snapshot go with their segments.
+    /// - Parameter segmentSize: In bytes; events before a snapshot are deleted in whole segments.
     package static func metadata(
         of identity: NodeIdentity, segmentSize: Int, hasPeers: Bool
     ) -> ReplicaSpec {
         var settings = LogSettings()
         settings.segmentSizeMax = segmentSize
-        // Write a checkpoint with each event: nothing else could reveal a lost tail at once.
+        // Write a checkpoint after each event, so that a lost tail is always detected.
         settings.checkpointInterval = 0
-        // The log begins with a snapshot, without which a server would not know its peers after a crash.
+        // The log must start at a committed snapshot, or the server would not know its peers after
+        // a crash.
         settings.startsAtCommittedRecord = true
         let isFounder = identity.server == ClusterState.founder
         var spec = ReplicaSpec(
@@ -113,7 +117,7 @@ package struct ReplicaSpec: Sendable, Equatable {
         if let folder { content = .partition(folder, settings) }
     }
 
-    /// When the log is synced while no other server has a replica.
+    /// The log's sync policy while no other server has a replica.
     package var syncingAlone: SyncPolicy {
         topicSettings.map { SyncPolicy($0.durability) } ?? .always
     }
@@ -139,7 +143,8 @@ package struct ReplicaSpec: Sendable, Equatable {
         }
     }
 
-    /// Has the replica start without a vote until ``removeAside(in:)``; blocks.
+    /// Marks the replica as incomplete, so that it starts without a vote until
+    /// ``removeAside(in:)``; blocks.
     package func markIncomplete(in directory: DataDirectory) throws(Fault) {
         try onDisk { () throws(FileError) in try aside(in: directory).make() }
     }
@@ -153,17 +158,19 @@ package struct ReplicaSpec: Sendable, Equatable {
     ///
     /// Blocks while the log is recovered.
     ///
-    /// - Parameter record: The group's latest record in the journal of votes, of whichever replica.
+    /// - Parameter record: The group's latest record in the journal, which may be of an earlier
+    ///   replica.
     /// - Throws: Also ``Faults/ErrorCode/partitionReadOnly`` for a damaged internal log.
     package func open(
         in directory: DataDirectory, record: HardStateRecord?, now: Timestamp, seed: UInt64
     ) throws(Fault) -> Replica {
-        // The record of an earlier replica here says nothing about a later one.
+        // Ignore the record of an earlier replica of the group on this server.
         let own = record.flatMap { $0.life == place.id.life ? $0 : nil }
         var (settings, logGroup): (ReplicaSettings, UInt64)
         switch content {
         case .partition(let folder, let topic):
-            // A replica that has voted had a folder: its loss is the loss of records.
+            // Create the folder only for a new replica: if a replica has voted, a missing folder
+            // means lost records.
             if record == nil || own == nil && folder.assignment > 1 {
                 try make(folder, in: directory)
             }
@@ -174,7 +181,8 @@ package struct ReplicaSpec: Sendable, Equatable {
         let isMarked = try prepareFolder(in: directory, hasVoted: own?.isForgotten == false)
         if isMarked, let folder { settings.isFreshCopy = try checkFreshCopy(folder, in: directory) }
         do throws(WALError) {
-            // A replica that is being rebuilt gets all its records again.
+            // A replica that is being rebuilt may lose parked records, since it fetches all records
+            // again.
             if let folder {
                 try LogReplay.replayParked(folder.name, in: directory.wal, acceptsLoss: isMarked)
             }
@@ -208,8 +216,8 @@ package struct ReplicaSpec: Sendable, Equatable {
             settings.isRebuilding = isMarked
             return try open()
         }
-        // A server starts from its metadata log, so one of the two copies has to have all that the
-        // journal records as durable.
+        // A server starts from its metadata log, so either the new copy or the old copy must have
+        // all entries that the journal records as durable. Try the new copy first.
         settings.mayHaveLostEntries = true
         do throws(Fault) {
             return try open()
@@ -221,7 +229,8 @@ package struct ReplicaSpec: Sendable, Equatable {
         }
     }
 
-    /// Returns whether a marked log has lost nothing, nor can by the replay of parked records.
+    /// Returns whether a log under rebuild is a fresh copy: it has lost nothing, and has no parked
+    /// records.
     private func checkFreshCopy(
         _ folder: ReplicaFolder, in directory: DataDirectory
     ) throws(Fault) -> Bool {
@@ -234,16 +243,17 @@ package struct ReplicaSpec: Sendable, Equatable {
 
     private func isUsable(_ replica: Replica) -> Bool {
         guard folder != nil else { return !replica.isDamaged && !replica.log.hasDamagedEntries }
-        // The other voters have got their votes by entries of this log, so it would lead beside them.
+        // Refuse a log that has lost its configuration: it would elect itself while other voters exist.
         let lacksMembers = replica.isDamaged || replica.log.termHistory.configurations.isEmpty
         return !(lacksMembers && replica.isAlone && hasOtherVoters)
     }
 
-    /// Returns whether a rebuild of the replica has begun; throws if its files are gone otherwise.
+    /// Returns whether the replica is being rebuilt; otherwise throws if its files are missing.
     private func prepareFolder(in directory: DataDirectory, hasVoted: Bool) throws(Fault) -> Bool {
         let (aside, path) = (aside(in: directory), path(in: directory))
         guard try onDisk({ () throws(FileError) in try aside.exists }) else {
-            // The journal may not know of any entry yet.
+            // Check for the files here: the journal may have a vote, but no durable entry that
+            // recovery would miss.
             let files = directory.fileSystem
             let isGone = try onDisk { () throws(FileError) -> Bool in
                 guard hasVoted else { return false }
@@ -278,8 +288,8 @@ package struct ReplicaSpec: Sendable, Equatable {
         var settings = ReplicaSettings(
             id: place.id, group: group,
             bootstrap: Configuration(voters: place.voters, learners: place.learners), log: log)
-        // An acknowledgement of several replicas promises that each has synced the record. The log
-        // may know of others by now, which the host checks.
+        // With several replicas, an acknowledgement promises that each has synced the record. The
+        // host tightens the policy if the log knows of members that were added later.
         settings.syncing =
             place == ReplicaPlace(only: place.id) || relaxesReplication ? syncingAlone : .always
         settings.leadsFirst = place.voters.first == place.id
@@ -287,7 +297,7 @@ package struct ReplicaSpec: Sendable, Equatable {
         settings.formerMembers = formerMembers ?? []
         settings.limits = limits
         settings.raft.rotation = group.low &+ UInt64(group.partition)
-        // Each server carries out the changes of the cluster as soon as it knows of them.
+        // Announce commits at once, so that every server applies metadata changes without delay.
         settings.raft.announcesCommits = group == .metadata
         settings.raft.quietTicks = quietTicks
         return settings

@@ -43,7 +43,8 @@ extension TopicSettings {
 
     private var archiveSettings: ArchiveSettings {
         var settings = ArchiveSettings()
-        // A setting that this release does not know may be what protects the records.
+        // Archive nothing while the topic has a setting unknown to this release, which may protect
+        // its records.
         guard !suspendsCompaction else { return settings }
         guard remote.isEnabled else {
             if remote.deletesOnDisable { settings.mode = .deleting }

@@ -4,12 +4,12 @@ internal import ClusterCore
 internal import Disk
 package import Replication
 
-/// A directory in which a server may have records of a group, although no replica runs on them.
+/// A directory that may contain records of a group, but has no open replica.
 package struct UnopenedLog: Sendable, Hashable {
     package var group: GroupID
     /// The assignment that brought the replica to its server; 0 for the metadata log.
     package var assignment: UInt32
-    /// Whether the directory has the files that a rebuild has set aside, and is not the replica's own.
+    /// Whether the directory holds the old files that a rebuild has set aside.
     package var isAside: Bool
 
     package init(group: GroupID, assignment: UInt32, isAside: Bool) {

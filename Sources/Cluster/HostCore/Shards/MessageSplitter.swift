@@ -2,20 +2,21 @@
 
 package import Replication
 
-/// Divides the messages of other servers among the log shards, keeping the order of each group.
+/// Splits the messages from other servers among the log shards, and keeps each group's order.
 ///
-/// Any message is a sign of life for all shards, since the sender's shards divide the groups differently.
+/// Every message counts as a heartbeat for all shards, because the sender shards its groups
+/// differently.
 package struct MessageSplitter: Sendable {
-    /// The least milliseconds between two signs of life that are derived for one sender.
+    /// The minimum milliseconds between two heartbeats that are derived from one sender's messages.
     private static let signPause: Int64 = 50
 
     private let router: ShardRouter
-    /// When all shards last got a part of a sender's message.
+    /// For each sender, the time at which all shards last got a part of its message.
     private var signTimes: [UInt64: Int64] = [:]
 
     package init(_ router: ShardRouter) { self.router = router }
 
-    /// At least one part; one without messages is a sign of life.
+    /// Splits a message into at least one part; an empty part is a heartbeat.
     ///
     /// - Parameter now: Milliseconds of the monotonic clock.
     package mutating func split(

@@ -2,14 +2,14 @@
 
 package import Faults
 
-/// Adds up the responses of several shards; the first failure wins.
+/// Merges the responses of several shards; the first failure becomes the result.
 package struct ResponseSum: Sendable {
     private var missingCount: Int
     private var sum: Result<HostResponse, Fault> = .success(HostResponse())
 
     package init(of count: Int) { missingCount = count }
 
-    /// Returns the sum with the last part.
+    /// Adds a shard's response; returns the merged result once all shards have responded.
     package mutating func add(_ part: Result<HostResponse, Fault>) -> Result<HostResponse, Fault>? {
         if case .success(var response) = sum {
             sum = part.map { other in

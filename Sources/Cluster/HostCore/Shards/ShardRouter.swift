@@ -4,7 +4,7 @@ package import Replication
 
 /// Divides a server's groups, and the commands for them, among its log shards.
 ///
-/// The first shard has the metadata log. The count may change with each start.
+/// The first shard has the metadata log. The number of shards may change at each start.
 package struct ShardRouter: Sendable {
     /// The numbers of shards that can be configured.
     package static let counts = 1...8
@@ -16,12 +16,12 @@ package struct ShardRouter: Sendable {
         self.count = count
     }
 
-    /// The shard of a group; a topic's partitions go round the shards.
+    /// The shard of a group; a topic's partitions are assigned round-robin.
     package func shard(of group: GroupID) -> Int {
         Int((group.low &+ UInt64(group.partition)) % UInt64(count))
     }
 
-    /// The items of each shard that has some, in their order.
+    /// Groups items by shard, keeping their order; omits the shards without items.
     package func split<Item>(
         _ items: [Item], by group: (Item) -> GroupID
     ) -> [(shard: Int, items: [Item])] {
@@ -50,7 +50,7 @@ package struct ShardRouter: Sendable {
         }
     }
 
-    /// At least one part, whose responses a ``ResponseSum`` adds up.
+    /// Splits a request into at least one part; a ``ResponseSum`` merges the responses.
     package func split(_ request: HostRequest) -> [(shard: Int, request: HostRequest)] {
         switch request {
         case .transfer(let group, _): [(shard(of: group), request)]

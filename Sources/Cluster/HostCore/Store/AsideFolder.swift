@@ -2,12 +2,12 @@
 
 internal import Disk
 
-/// The files of a replica that is being rebuilt, which are kept until the new copy is complete.
+/// The folder that keeps a replica's old files until its rebuild is complete.
 ///
-/// The folder also is the durable mark of the rebuild: while it exists, the replica starts without a vote,
-/// unless its log is a fresh copy that had caught up.
+/// The folder is also the durable mark of the rebuild. While it exists, the replica starts without
+/// a vote, unless its log is a fresh copy that has caught up.
 struct AsideFolder {
-    /// The end of the folder's name; the rest is that of the replica's folder.
+    /// The suffix that is appended to the name of the replica's folder.
     static let suffix = ".damaged"
 
     private let logPath: String
@@ -25,17 +25,17 @@ struct AsideFolder {
         get throws(FileError) { try files.status(of: path) != nil }
     }
 
-    /// The replica's earlier folder, inside of this one.
+    /// The replica's old folder, after it was moved into this folder.
     private var keptPath: String { path + "/log" }
 
     private var freshPath: String { path + "/fresh" }
 
-    /// Whether the replica's log began empty after the latest loss.
+    /// Whether the replica's log was started empty after the latest loss.
     var hasFreshCopy: Bool {
         get throws(FileError) { try files.status(of: freshPath) != nil }
     }
 
-    /// Marks a loss in the present log, durably.
+    /// Durably marks the current log as having lost entries.
     func make() throws(FileError) {
         try files.createDirectory(path)
         try files.removeTree(freshPath)
@@ -43,7 +43,8 @@ struct AsideFolder {
         try files.syncDirectory(parent)
     }
 
-    /// Takes the replica's files; after an unfinished rebuild it keeps the earlier ones instead.
+    /// Moves the replica's files aside; if an unfinished rebuild has already done so, deletes them
+    /// instead.
     func fill() throws(FileError) {
         try make()
         if try files.status(of: keptPath) != nil {
@@ -57,7 +58,8 @@ struct AsideFolder {
         try files.syncDirectory(path)
     }
 
-    /// Puts the earlier files in place of the new copy, and keeps the mark; returns whether there are any.
+    /// Replaces the new copy with the old files, and keeps the mark; returns `false` if there are
+    /// no old files.
     func restore() throws(FileError) -> Bool {
         guard try files.status(of: keptPath) != nil else { return false }
         try make()
@@ -76,7 +78,7 @@ struct AsideFolder {
 
     func remove() throws(FileError) {
         guard try exists else { return }
-        // This takes long, and the copy has to stay fresh meanwhile.
+        // Remove the old files first: that takes long, and the `fresh` mark must exist until the end.
         try files.removeTree(keptPath)
         try files.removeTree(path)
         try files.syncDirectory(parent)

@@ -7,13 +7,12 @@ package import ClusterCore
 package import Disk
 package import Faults
 
-/// The content of `bucket`: the identity that the server's cluster has in its bucket, and where the
-/// server has found it.
+/// The content of the file `bucket`: the cluster's identity token, and where this server last found it.
 ///
-/// The file tells an emptied bucket from wrong settings, and `cordwood remote check` reads it. Earlier
-/// releases ignore it.
+/// The file distinguishes an emptied bucket from wrong settings, and `cordwood remote check` reads
+/// it. Earlier releases ignore it.
 package struct BucketMark: Sendable, Equatable {
-    /// An identity that the server has read.
+    /// An identity token that the server has found in a bucket.
     package struct Sighting: Sendable, Equatable {
         package var token: UInt64
         /// The endpoint, the bucket and the prefix, in one line.

@@ -5,14 +5,15 @@ internal import Disk
 package import Faults
 internal import Replication
 
-/// Replaces the store of a member whose votes or metadata log are damaged by an empty one.
+/// Replaces a cluster member's store with an empty store, if its votes or metadata log are damaged.
 ///
 /// ```
 /// admitted as the successor ──▶ move the votes, then all logs ──▶ replace store.id ──▶ replace cluster.id
 /// ```
 ///
-/// The cluster admits the successor only if other servers have all the data. Until the last step the
-/// store has a membership without votes, so a start after a crash finds it damaged and goes on.
+/// The cluster admits the new store only if other servers have all the data. Until the last step,
+/// the store has a membership but no votes, so a restart after a crash finds it damaged and
+/// continues.
 package struct DamagedStore {
     private let directory: DataDirectory
 
@@ -20,17 +21,18 @@ package struct DamagedStore {
 
     private var files: any FileSystem { directory.fileSystem }
 
-    /// The folder that gets the store's files.
+    /// The folder into which the damaged store's files are moved.
     package var asidePath: String { directory.path + "/damaged-" + directory.storeID.text }
 
-    /// The same directory with the id of the store that is to replace this one.
+    /// The same directory with the id of the replacement store.
     package var successor: DataDirectory { DataDirectory(succeeding: directory) }
 
     /// Whether a start has failed because the store's own state is damaged; reads the journal.
     package func explains(_ fault: Fault) -> Bool {
         switch fault.code {
         case .dataLoss, .partitionReadOnly: true
-        // The start has reported a file that cannot be read.
+        // This code has other causes too, so check the journal; an error here leaves the fault
+        // unexplained.
         case .dataDirectoryUnusable:
             (try? StoreCheck(directory.path, on: files))?.hasLostVotes ?? false
         default: false
@@ -62,7 +64,7 @@ package struct DamagedStore {
     private func move(_ names: [String]) throws(FileError) {
         for name in names {
             let (source, target) = (directory.path + "/" + name, asidePath + "/" + name)
-            // A start after a crash has made the folders again, and left them empty.
+            // Skip what was already moved: a restart after a crash recreates the source folders empty.
             guard try files.status(of: source) != nil, try files.status(of: target) == nil else {
                 continue
             }

@@ -4,7 +4,7 @@ package import ClusterCore
 internal import Disk
 package import Faults
 
-// The files that record a store's place in its cluster.
+// The files that record a store's membership in its cluster.
 extension DataDirectory {
     static let membershipName = "cluster.id"
     static let (promiseName, lostName) = ("cluster.promise", "cluster.lost")
@@ -12,9 +12,9 @@ extension DataDirectory {
 
     private func file(_ name: String) -> LineFile { LineFile(name, in: path, on: fileSystem) }
 
-    /// Whether the path leads to no store or to another one; a successor still finds its predecessor.
+    /// Whether the path now leads to no store, or to a store other than this store or its predecessor.
     private var isReplaced: Bool {
-        // A mark that cannot be read says nothing about the directory.
+        // An unreadable `store.id` is no evidence that the directory was replaced.
         do throws(Fault) {
             let found = try file(StoreMark.fileName).read(as: StoreMark.init)?.id
             return found != storeID && found?.successor != storeID
@@ -23,7 +23,7 @@ extension DataDirectory {
         }
     }
 
-    /// Replaces a file, unless another directory has taken this one's path.
+    /// Replaces a file, unless another directory now has this directory's path.
     func write(_ lines: [String], to name: String) throws(Fault) {
         guard !isReplaced else {
             throw Fault(.storageFailed, "\(path) is no longer this server's data directory")
@@ -45,7 +45,8 @@ extension DataDirectory {
         try write(membership.lines, to: Self.membershipName)
     }
 
-    /// Reads `cluster.promise`; a damaged one means nothing once `cluster.id` exists.
+    /// Reads `cluster.promise`; ignores damage once `cluster.id` exists, which makes the promise
+    /// obsolete.
     package func readPromise() throws(Fault) -> StoreID? {
         let promise = file(Self.promiseName)
         guard try file(Self.membershipName).readLines() != nil else {
@@ -54,7 +55,8 @@ extension DataDirectory {
         return try promise.readLines().flatMap(Self.promise)
     }
 
-    /// Parses the head, and the store whose cluster this one joins.
+    /// Parses `cluster.promise`: a header line, and the id of the founder whose cluster this store
+    /// will join.
     static func promise(in lines: [Substring]) -> StoreID? {
         lines.count == 2 && lines[0] == promiseHead ? StoreID(text: String(lines[1])) : nil
     }
@@ -69,7 +71,7 @@ extension DataDirectory {
         try file(Self.lostName).read(as: Self.lostServers) ?? []
     }
 
-    /// Parses the head, and a line for each server that was given up for good.
+    /// Parses `cluster.lost`: a header line, and a line for each server that was declared lost.
     static func lostServers(in lines: [Substring]) -> Set<UInt32>? {
         let numbers = lines.dropFirst().compactMap { UInt32($0) }
         return lines.first == lostHead[...] && numbers.count == lines.count - 1 ? Set(numbers) : nil
@@ -80,7 +82,7 @@ extension DataDirectory {
         try write([Self.lostHead] + servers.sorted().map(String.init), to: Self.lostName)
     }
 
-    /// The feature level in `store.id`; 3 for all levels up to that one.
+    /// The feature level in `store.id`; levels below 3 are reported as 3.
     package func readFeatureLevel() throws(Fault) -> UInt16 {
         try file(StoreMark.fileName).read(as: StoreMark.init)?.featureLevel
             ?? StoreMark.unmarkedLevel

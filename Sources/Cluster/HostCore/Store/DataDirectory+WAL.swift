@@ -14,7 +14,8 @@ extension WALFolder {
             path + "/" + DataDirectory.walName, forLogsIn: path + "/partitions", on: fileSystem)
     }
 
-    /// Writes all records to their stores or parks them, and retires the log; blocks.
+    /// Replays all records into their stores, or parks them, and then retires the write-ahead log;
+    /// blocks.
     ///
     /// - Parameter runAll: Runs the replays, in parallel if it can.
     /// - Returns: The number of records, and the folders of the parked logs.

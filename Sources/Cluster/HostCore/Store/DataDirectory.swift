@@ -40,14 +40,14 @@ package struct DataDirectory: Sendable {
     /// The path of the file that reserves space in a data directory.
     package static func reservePath(in directory: String) -> String { directory + "/reserve" }
 
-    /// Locks a data directory, creating it if needed; keeps other servers out while the lock lives.
+    /// Locks a data directory against other servers for the lifetime of the lock; creates it if needed.
     package static func lock(
         _ path: String, on fileSystem: any FileSystem
     ) throws(Fault) -> any FileLock {
         do throws(FileError) {
             let isNew = try fileSystem.status(of: path) == nil
             try fileSystem.createDirectory(path)
-            // Without this sync a power cut may remove the folder, with all that was synced in it.
+            // Without this sync, a power cut could remove the directory with all its synced content.
             if isNew { try fileSystem.syncDirectory(parent(of: path)) }
             if let lock = try fileSystem.lock(path + "/lock") { return lock }
         } catch {
@@ -108,7 +108,7 @@ package struct DataDirectory: Sendable {
         return mark
     }
 
-    /// The same files with the id of their store's successor; changes nothing.
+    /// The same directory with the id of the replacement store; changes no file.
     init(succeeding directory: DataDirectory) {
         (path, fileSystem) = (directory.path, directory.fileSystem)
         storeID = directory.storeID.successor
@@ -135,7 +135,7 @@ package struct DataDirectory: Sendable {
         return (known, strays)
     }
 
-    /// Whether a folder holds the earlier files of a log that is being rebuilt.
+    /// Whether a folder holds the old files of a log that is being rebuilt.
     package static func isAside(_ name: String) -> Bool { name.hasSuffix(AsideFolder.suffix) }
 
     /// Makes the folders of replicas, durably.
@@ -149,7 +149,7 @@ package struct DataDirectory: Sendable {
         try fileSystem.syncDirectory(path + "/partitions")
     }
 
-    /// Has a replica's folder built elsewhere, and moves it into place durably; blocks.
+    /// Builds a replica's folder in a staging directory, and then moves it into place durably; blocks.
     ///
     /// Does nothing if the folder exists, so a replica that is in use is never replaced.
     package func build(_ folder: ReplicaFolder, by fill: (String) throws(Fault) -> Void)
@@ -168,7 +168,7 @@ package struct DataDirectory: Sendable {
             do throws(Fault) {
                 try fill(staging)
             } catch {
-                // The next build removes what is left, and the first error is the cause.
+                // The error can be dropped: the next build removes the leftovers.
                 try? fileSystem.removeTree(staging)
                 throw error
             }
@@ -191,7 +191,7 @@ package struct DataDirectory: Sendable {
 }
 
 extension FileSystem {
-    /// The most replicas that a server may write at once, with files left for readers and the
-    /// server's own logs.
+    /// The most replicas that a server may write at once; it reserves files for readers and
+    /// internal logs.
     package var replicasMax: Int { max(1, writtenFilesMax - 32) }
 }

@@ -3,12 +3,13 @@
 internal import ClusterCore
 package import Faults
 
-/// The content of `deletions`: what a standalone server keeps of the topics that it has deleted.
+/// The content of the file `deletions`: the count and the terms of a standalone server's deleted
+/// topics.
 ///
 /// Earlier releases ignore the file, so a deletion does not prevent a rollback.
 package struct DeletionCount {
     package var count: UInt64 = 0
-    /// A term above those of all deleted topics.
+    /// A term above the terms of all deleted topics.
     package var termFloor: UInt64 = 0
 
     static let fileName = "deletions"
@@ -16,7 +17,7 @@ package struct DeletionCount {
 
     package init() {}
 
-    /// Reads the file; ``StoreCheck`` has refused a damaged one.
+    /// Reads the file; ignores damage, which ``StoreCheck`` has already reported.
     package init(in directory: DataDirectory) {
         let file = LineFile(Self.fileName, in: directory.path, on: directory.fileSystem)
         self = (try? file.read(as: Self.init(lines:))) ?? DeletionCount()

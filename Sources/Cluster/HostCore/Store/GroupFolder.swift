@@ -43,7 +43,7 @@ package struct GroupFolder: Sendable {
 
     /// Removes the folder after its facts have moved to a cluster.
     ///
-    /// It is renamed first: a folder with half of its files would pass for older facts.
+    /// It is renamed first, because a half-deleted folder would look like an older state of the log.
     package func remove() throws(Fault) {
         if try exists() {
             try onDisk { () throws(FileError) in try files.rename(path, to: emptiedPath) }
@@ -51,11 +51,11 @@ package struct GroupFolder: Sendable {
         try finishRemoval()
     }
 
-    /// Removes what an interrupted ``remove()`` has left.
+    /// Completes an interrupted ``remove()``.
     package func finishRemoval() throws(Fault) {
         try onDisk { () throws(FileError) in
             guard try files.status(of: emptiedPath) != nil else { return }
-            // The rename must be durable before any file goes.
+            // The rename must be durable before any file is deleted.
             try files.syncDirectory(directory.path)
             for name in try files.list(emptiedPath) { try files.remove(emptiedPath + "/" + name) }
             try files.removeDirectory(emptiedPath)

@@ -9,7 +9,7 @@ struct LineFile {
     private let directory: String
     private let fileSystem: any FileSystem
 
-    /// More than the longest of these files has, in bytes: 10,000 lost servers.
+    /// The most bytes that are read; enough for the largest file, `cluster.lost` with 10,000 servers.
     private static let sizeMax = 128 << 10
 
     init(_ name: String, in directory: String, on fileSystem: any FileSystem) {
@@ -43,7 +43,8 @@ struct LineFile {
 
     /// Replaces the file, durably.
     ///
-    /// A server has to start on a full disk as well, so the file may take the room of the reserve.
+    /// A server must be able to start on a full disk, so this deletes the reserve file if it needs
+    /// the space.
     func write(_ lines: [String]) throws(FileError) {
         let bytes = Array((lines.joined(separator: "\n") + "\n").utf8)
         do throws(FileError) {
@@ -58,7 +59,7 @@ struct LineFile {
         }
     }
 
-    /// A rename shows the new file only once it is complete.
+    /// Writes a temporary file and renames it, so that readers never see a partial file.
     private func replace(by bytes: [UInt8]) throws(FileError) {
         let temporary = path + ".new"
         if try fileSystem.status(of: temporary) != nil { try fileSystem.remove(temporary) }

@@ -10,10 +10,10 @@ package struct NodeIdentity: Sendable {
     package var store: StoreID
     /// The id of the server's cluster, in messages between replicas.
     package var cluster: UInt64 = 0
-    /// The number of the present start.
+    /// The number of the server's current start.
     package var incarnation: UInt64 = 1
 
-    /// The identity of a store's server; a standalone one has no membership.
+    /// The identity of a store's server; `membership` is `nil` for a standalone server.
     package init(store: StoreID, membership: StoreMembership? = nil) {
         self.store = store
         guard let membership else { return }
@@ -25,7 +25,7 @@ package struct NodeIdentity: Sendable {
     /// The id of this store's first replica of a group.
     package var replica: ReplicaID { ReplicaID(server, of: store, assignment: 1) }
 
-    /// Whether the state of the metadata log shows that another server, or another cluster, wrote it.
+    /// Whether the metadata log was written by another server or by another cluster.
     package func contradicts(_ state: ClusterState, asMemberOf own: StoreID?) -> Bool {
         guard let cluster = state.clusterID else { return false }
         let isOwn = state.server(server).map { $0.store == store } ?? true

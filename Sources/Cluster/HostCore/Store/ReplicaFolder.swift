@@ -4,8 +4,8 @@ package import ClusterCore
 
 /// The folder of a replica, in `partitions/`.
 ///
-/// A replica that comes back to a server is a new one with a folder of its own, so the files of the
-/// earlier one can be removed at any time.
+/// A replica that returns to a server gets a new folder, so the folder of the earlier replica can
+/// be removed at any time.
 package struct ReplicaFolder: Hashable, Sendable {
     package var topic: TopicID
     package var partition: Int
@@ -18,14 +18,14 @@ package struct ReplicaFolder: Hashable, Sendable {
         self.assignment = assignment
     }
 
-    /// The folder's name: topic id and partition number, and the assignment from 2 on.
+    /// The folder's name: topic id and partition number, plus the assignment if it is above 1.
     package var name: String {
         "\(topic.text)-\(partition)" + (assignment == 1 ? "" : "-\(assignment)")
     }
 }
 
 extension ReplicaFolder {
-    /// Parses a folder's name; `nil` if it is not that of a replica.
+    /// Parses a folder's name; `nil` if it is not a replica's folder.
     package init?(name: String) {
         let parts = name.split(separator: "-", omittingEmptySubsequences: false)
         guard (2...3).contains(parts.count), let topic = TopicID(text: String(parts[0])),

@@ -11,14 +11,15 @@ internal import Faults
 ///                         the feature level, 4 or more
 /// ```
 ///
-/// Releases up to level 3 refuse the second form. They would take newer formats for damage.
+/// Releases up to level 3 refuse the second form. Otherwise they would mistake newer formats for
+/// damage.
 struct StoreMark {
     var id: StoreID
     /// The feature level whose formats the directory may hold.
     var featureLevel = StoreMark.unmarkedLevel
 
     static let fileName = "store.id"
-    /// The highest level that the first form stands for.
+    /// The highest feature level that is written in the first form.
     static let unmarkedLevel = ClusterState.accessLevel
     private static let (firstHead, secondHead) = ("cordwood-store-1", "cordwood-store-2")
 

@@ -2,15 +2,15 @@
 
 public import ClusterCore
 
-/// A store's place in the cluster that it belongs to.
+/// A store's membership in its cluster.
 public struct StoreMembership: Sendable, Equatable {
-    /// The id of the cluster: that of the store that founded it.
+    /// The cluster's id, which is the id of its founding store.
     public var cluster: StoreID
     /// This server's number in the cluster.
     public var server: UInt32
-    /// The present start, whose incarnation is raised before anything else.
+    /// The current start; the server increments its incarnation before it does anything else.
     public var start = StartID.admission
-    /// The starts that the cluster may have recorded last; the present one once it is asked to.
+    /// The starts that the cluster may have on record; includes the current start once it is submitted.
     public var lineage = StartLineage()
 
     package init(cluster: StoreID, server: UInt32, start: StartID = .admission) {
@@ -20,11 +20,11 @@ public struct StoreMembership: Sendable, Equatable {
     }
 }
 
-/// The lines of `cluster.id`: the head, the cluster, the server's number, incarnation and mark of the
-/// present start, then a line with both for each start of the lineage.
+/// The lines of `cluster.id`: a header, the cluster id, the server's number, the incarnation and
+/// the mark of the current start, and then the incarnation and mark of each start in the lineage.
 extension StoreMembership {
     private static let head = "cordwood-cluster-2"
-    /// The head of files without a lineage.
+    /// The header line of files without a lineage.
     private static let earlierHead = "cordwood-cluster-1"
 
     var lines: [String] {
@@ -47,11 +47,12 @@ extension StoreMembership {
                 lineage.starts.count == starts.count
             else { return nil }
             self.lineage = lineage
-            // The file has no checksum. With a lower incarnation, the next start would pass for a copy's.
+            // The file has no checksum. If damage lowered the incarnation, this store would look
+            // like a stale copy.
             self.start.incarnation = lineage.starts.map(\.incarnation).reduce(
                 start.incarnation, max)
         case Self.earlierHead[...] where lines.count == 5:
-            // Earlier starts are older than any that this server asks the cluster to record.
+            // This format has no lineage, so the lineage begins at the stored start.
             lineage = StartLineage(since: start)
         default: return nil
         }

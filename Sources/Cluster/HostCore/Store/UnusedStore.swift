@@ -6,14 +6,14 @@ internal import Disk
 package import Faults
 internal import Replication
 
-/// Recognizes a data directory in which nobody has stored anything, and empties it.
+/// Detects and empties a data directory in which no client has stored anything.
 ///
 /// ```
 /// replace cluster.id by a marker ──▶ remove logs and votes ──▶ remove cluster.id
 /// ```
 ///
-/// A start that finds the marker finishes the removal. Earlier releases cannot read it and do not
-/// start, so they cannot store anything that would be removed then.
+/// A start that finds the marker finishes the removal. Earlier releases cannot parse the marker and
+/// refuse to start, so they cannot store data that the removal would then delete.
 package struct UnusedStore {
     private let directory: DataDirectory
 
@@ -21,7 +21,7 @@ package struct UnusedStore {
 
     /// The only line of `cluster.id` while the directory is emptied.
     static let marker = "cordwood-reset-1"
-    /// A larger file in a log counts as use without being read, in bytes.
+    /// The largest log file that is inspected, in bytes; a larger file counts as use.
     private static let fileSizeMax: UInt64 = 16 << 20
 
     private var files: any FileSystem { directory.fileSystem }
@@ -30,7 +30,7 @@ package struct UnusedStore {
 
     /// Whether the directory holds only what a server writes when it starts alone.
     ///
-    /// Changes nothing. Whatever is damaged, unknown or unreadable counts as use.
+    /// Changes nothing. Any damaged, unknown or unreadable file counts as use.
     package func isUnused(by store: StoreID, bookTopic: String) -> Bool {
         do {
             guard try files.status(of: directory.path + "/" + DataDirectory.groupsName) == nil,
@@ -51,7 +51,7 @@ package struct UnusedStore {
             // The journal may know of records that are gone.
             return try areEmpty && check.logs().allSatisfy { try $0.verify(on: replayed).isSound }
         } catch {
-            // The start that follows reports it.
+            // The server's start reports the error afterwards.
             return false
         }
     }
@@ -88,7 +88,8 @@ package struct UnusedStore {
         try directory.write([Self.marker], to: DataDirectory.membershipName)
     }
 
-    /// Removes all that a server has written except the store's id, if `cluster.id` is the marker.
+    /// If `cluster.id` is the marker, removes everything that the server has written except the
+    /// store's id.
     package func finishReset() throws(Fault) {
         do throws(FileError) {
             let path = directory.path + "/" + DataDirectory.membershipName
@@ -111,7 +112,7 @@ package struct UnusedStore {
                 try files.remove(directory.path + "/" + name)
             }
             try directory.wal.remove()
-            // The directory holds no format of a later level any more.
+            // Reset the feature level: the directory no longer holds any newer format.
             try LineFile(StoreMark.fileName, in: directory.path, on: files)
                 .write(StoreMark(id: directory.storeID).lines)
             try files.remove(path)

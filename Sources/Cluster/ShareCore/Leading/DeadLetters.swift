@@ -5,11 +5,11 @@ package import CommitLog
 package import GroupCore
 package import Records
 
-/// The dead letters for archiving records of one share partition (KIP-1191).
+/// The records of one share partition that wait to be written to the dead-letter topic (KIP-1191).
 package struct DeadLetters: Sendable {
     /// The largest batch with a copy of a record, in bytes.
     private static let copySizeMax = 8 << 20
-    /// The size from which a batch takes no further letter.
+    /// The size in bytes at which a batch of dead letters is full.
     private static let batchSize = 256 << 10
 
     package let key: ShareKey
@@ -17,27 +17,27 @@ package struct DeadLetters: Sendable {
     package let target: String
     let source: String
     let copiesRecords: Bool
-    /// Ascending, and not empty.
+    /// The records that need dead letters; ascending, and not empty.
     let spans: [ShareState.Span]
 
-    /// The letters for the first records, and the offset after the last of these.
+    /// A batch of dead letters, and the offset after the last source record that it covers.
     package struct Batch: Sendable {
         package var call: DeadLettersCall
         package var end: Int64
     }
 
-    /// The bytes that building a batch takes: the read, the copied records, the batch and its call.
+    /// The memory in bytes for building a batch: the read, the copied records, the batch and its call.
     package func footprint(sizeMax: Int) -> Int {
         guard !copiesRecords else { return 4 * min(sizeMax, Self.copySizeMax) }
         return 3 * min(Self.batchSize, spans.reduce(0) { $0 + $1.offsets.count } * overhead)
     }
 
-    /// An upper bound of a letter's size without key and value.
+    /// An upper bound of a dead letter's size in bytes, without key and value.
     private var overhead: Int { 400 + source.utf8.count + key.group.utf8.count }
 
-    /// Builds one batch for the target; blocks if it copies records.
+    /// Builds one batch for the dead-letter topic; blocks if it copies records.
     ///
-    /// - Parameter sizeMax: The target's limit for a batch, in bytes.
+    /// - Parameter sizeMax: The dead-letter topic's limit for a batch, in bytes.
     package func batch(
         for topic: GroupTopic, sizeMax: Int, from log: WholeLog, inflatedSizeMax: Int,
         at time: Timestamp
@@ -73,7 +73,7 @@ package struct DeadLetters: Sendable {
             end: end)
     }
 
-    // Applications compare the message with these values of Kafka's.
+    // Applications match on these messages, so they equal Kafka's.
     private static let rejected = "Offset rejected by client."
     private static let exhausted = "Offset delivery count exceeded the threshold."
 
@@ -88,7 +88,7 @@ package struct DeadLetters: Sendable {
 
     // MARK: Copies
 
-    /// The archiving records before an offset; retention or compaction has removed all others.
+    /// The source records to copy; a record before `end` that is absent was deleted or compacted away.
     private struct Originals {
         var end = Int64.max
         var records: [Int64: Record] = [:]

@@ -12,15 +12,16 @@ internal import Records
 /// It ends with the term, when a write is fenced, and when nothing needs it; a session then opens
 /// another one.
 final class ShareLeader {
-    /// The bytes for a record in flight, which may come to have a span of its own.
+    /// The estimated memory of a record in flight in bytes, assuming that it has its own span.
     private static let recordSize = 96
-    /// The records that may be in flight even if the node's memory is used up.
+    /// The number of records that may be in flight even if the node's memory is used up.
     private static let reservedCount = 16
-    /// Milliseconds before a failed load or read is repeated.
+    /// Milliseconds before a failed load or read is retried.
     private static let retryDelay: Int64 = 250
-    /// Milliseconds before a change that no client waits for is stored, and between attempts at dead letters.
+    /// Milliseconds before storing a change that no client waits for, and before retrying dead letters.
     private static let idleDelay: Int64 = 1000
-    /// Milliseconds after which a write of dead letters counts as blocked; longer than its call may take.
+    /// Milliseconds after which a write of dead letters is reported as blocked; above its call's
+    /// timeout.
     private static let letterPatience: Int64 = 15_000
 
     let key: ShareKey
@@ -28,7 +29,7 @@ final class ShareLeader {
     private(set) var hasEnded = false
     /// The reason why the last load or read has failed, until it may be repeated.
     private(set) var fault: Fault?
-    /// The sessions with the partition, in the order in which they are offered records.
+    /// The sessions that consume the partition, in the order in which they are offered records.
     var sessions: [ShareSession] = [] { didSet { wake() } }
 
     private unowned let context: ShareContext
@@ -43,7 +44,8 @@ final class ShareLeader {
     private var letterTime = Int64.min
     /// The time at which the write of dead letters in flight counts as blocked.
     private var letterAlarm = Int64.max
-    /// The bytes of an offset in the last read, which size the next one.
+    /// The average bytes per offset in the last read, from which the size of the next read is
+    /// estimated.
     private(set) var offsetSize = 256
 
     init(_ key: ShareKey, _ log: ShareLog, _ context: ShareContext) {
@@ -63,14 +65,14 @@ final class ShareLeader {
         }.begin()
     }
 
-    /// The bytes of a leader without further records in flight.
+    /// The memory of a leader in bytes, including its reserved records.
     static func baseSize(of key: ShareKey) -> Int {
         1024 + key.group.utf8.count + reservedCount * recordSize
     }
 
     private var settings: ShareSettings {
         var settings = context.settings(of: key.group)
-        // Dead letters of dead letters would never end.
+        // A topic cannot be its own dead-letter topic: rejected dead letters would loop forever.
         if settings.deadLetterTopic == log.topic { settings.deadLetterTopic = nil }
         return settings
     }
@@ -108,7 +110,7 @@ final class ShareLeader {
         }
     }
 
-    /// Takes the state of the log; returns `false` if the leader has ended.
+    /// Reloads the log's term and bounds; returns `false` if the leader has ended.
     private func followLog() -> Bool {
         guard !hasEnded else { return false }
         do throws(Fault) {
@@ -190,9 +192,9 @@ final class ShareLeader {
 
     // MARK: Dead letters
 
-    /// Writes the letters of records that are archiving in the durable state too.
+    /// Writes dead letters for the records that the durable state marks as archiving.
     ///
-    /// Otherwise a new leader could deliver a record that has a dead letter.
+    /// The mark must be durable first, or a new leader could redeliver a record that has a dead letter.
     private func writeDeadLetters() {
         guard let current = records else { return }
         let spans = writer.durable.spans.lazy.filter(\.status.isArchiving).flatMap { span in
@@ -234,7 +236,9 @@ final class ShareLeader {
 
     // MARK: Sessions
 
-    /// Asks whether the state epoch still holds; it does once the returned sequence is durable.
+    /// Requests a state write, which verifies that the state epoch is still current.
+    ///
+    /// - Returns: The write's sequence number; the epoch is verified once that write is durable.
     func confirm() -> UInt64 {
         wake()
         return writer.request(at: context.now)
@@ -242,12 +246,12 @@ final class ShareLeader {
 
     func isDurable(_ sequence: UInt64) -> Bool { sequence <= writer.durable.sequence }
 
-    /// The most records in flight, within the group's limit and the node's memory.
+    /// The limit of records in flight, from the group's setting and the node's free memory.
     private var countMax: Int {
-        // Members could not acknowledge further records.
+        // Deliver no new records while state writes fail: members could not acknowledge them.
         guard let records, !writer.hasFailed else { return 0 }
         let room = context.recordRoom / Self.recordSize
-        // Half of it, so that one partition leaves some to the others.
+        // Take only half of the free memory, so that other partitions get a share.
         return min(
             records.settings.inFlightLimit,
             max(Self.reservedCount, records.spans.recordCount + room / 2))
@@ -270,7 +274,7 @@ final class ShareLeader {
         }
     }
 
-    /// Locks records of a read, and returns their batches.
+    /// Locks the records that a read has returned, and returns the batches that contain them.
     func endRead(
         _ read: ShareRead, _ result: Result<FetchedBatches, Fault>,
         into acquisition: inout Acquisition
@@ -284,7 +288,7 @@ final class ShareLeader {
             defer { account() }
             return acquire(
                 found.filtered(for: read.isolation), from: read.offset.rawValue, &acquisition)
-        // The read got no memory, which another one has used.
+        // An empty read means that other reads have used up the memory.
         case .success: if acquisition.recordCount == 0 { pause(because: nil) }
         case .failure(let fault): if read.offset >= log.bounds.lowerBound { pause(because: fault) }
         }
@@ -303,7 +307,8 @@ final class ShareLeader {
             let (before, isWanted) = (acquisition.recordCount, acquisition.takes(size: slice.count))
             let whole = header.baseOffset.rawValue..<header.endOffset.rawValue
             let isThinned = isWanted && header.recordCount < whole.count
-            // librdkafka never acknowledges a delivery that has only removed offsets.
+            // Leave out offsets that compaction has removed: librdkafka never acknowledges a
+            // delivery without records.
             let runs = isThinned ? found.keeping([slice]).recordRuns : nil
             for place in runs?.indices ?? 0..<1 {
                 let run = (runs?[place] ?? whole).clamped(to: next..<Int64.max)
@@ -317,13 +322,13 @@ final class ShareLeader {
             acquisition.bytesLeft -= slice.count
         }
         records?.skip(next..<max(next, found.nextOffset.rawValue))
-        // Reads grow while they find only markers and aborted batches.
+        // Read more next time if this read found only markers and aborted batches.
         offsetSize = min(
             offsetCount > 0 ? found.byteCount / offsetCount + 1 : 4 * offsetSize, 1 << 20)
         return kept.isEmpty ? nil : found.keeping(kept)
     }
 
-    /// Applies acknowledgements, and calls back in a later step once they are durable.
+    /// Applies acknowledgements, and calls back once they are durable; never before returning.
     func acknowledge(
         _ runs: [Acknowledgement.Run], by owner: UInt64,
         then callback: @escaping StateWriter.Callback

@@ -14,12 +14,13 @@ internal import Records
 /// catch up with the metadata ─▶ find the start ─▶ fence and load ─▶ find the end of the stored term
 /// ```
 ///
-/// With outdated settings, a leader would start at a wrong offset or discard dead letters.
+/// The metadata comes first: with stale settings, a leader would start at a wrong offset or drop
+/// dead letters.
 struct StateLoader {
     let key: ShareKey
     let term: Term
     unowned let context: ShareContext
-    /// Gets the state, and the offset at which to cut it.
+    /// Gets the state, and the offset from which the log may have been truncated since it was stored.
     let completion: Completion<(state: ShareState, cut: Int64)>
 
     func begin() { context.host.catchUp(then: next(findStart)) }
@@ -47,7 +48,7 @@ struct StateLoader {
             ShareStateCall(key: key, step: .load(term, start: start.rawValue)), then: next(cut))
     }
 
-    /// A log that has lost its tail gives those offsets again, in a later term.
+    /// Finds where the stored state stops being valid: a truncated log reuses offsets in a later term.
     private func cut(_ answer: ShareStateRequest.Answer) {
         guard let state = answer.state else {
             return completion(.failure(fault(for: answer.error)))

@@ -6,14 +6,14 @@ internal import GroupCore
 
 /// Orders the writes of a share partition's state, and the callers that wait for them.
 ///
-/// One write is in flight, and later changes share the next. Each has the whole state, so the write
-/// after a failed one makes up for it.
+/// At most one write is in flight, and later changes are batched into the next write. Each write
+/// contains the whole state, so a successful write also covers earlier failed writes.
 struct StateWriter {
     typealias Callback = (Fault?) -> Void
 
     /// Milliseconds before a failed write is repeated, doubled with each failure.
     private static let retryDelays: ClosedRange<Int64> = 100...1600
-    /// Milliseconds for which a caller waits; less than the request timeouts of clients.
+    /// Milliseconds for which a caller waits for a write; less than the request timeouts of clients.
     static let waitMax: Int64 = 15_000
 
     /// The last state that is known to be durable.
@@ -34,14 +34,15 @@ struct StateWriter {
         min(isWriting ? .max : max(dueTime, pauseEnd), waiters.first?.deadline ?? .max)
     }
 
-    /// Asks for a write no later than at a time, and returns its least sequence.
+    /// Requests a write by a deadline, and returns the sequence number of the first write that
+    /// covers it.
     @discardableResult
     mutating func request(at time: Int64) -> UInt64 {
         dueTime = min(dueTime, time)
         return sequence + 1
     }
 
-    /// Calls back once the changes so far are durable, or with the reason why that is unknown.
+    /// Calls back once all changes so far are durable, or with a fault if their outcome is unknown.
     mutating func wait(at now: Int64, then callback: @escaping Callback) {
         waiters.append((request(at: now), now + Self.waitMax, callback))
     }
@@ -56,7 +57,7 @@ struct StateWriter {
         return state
     }
 
-    /// Ends the write with its state, or with `nil` if that is not known to be durable.
+    /// Ends the write in flight; `written` is `nil` if it has failed or its outcome is unknown.
     mutating func end(_ written: ShareState?, at now: Int64) {
         precondition(isWriting, "no write of the share state is in flight")
         (isWriting, hasFailed) = (false, written == nil)

@@ -12,9 +12,9 @@ final class ShareContext {
     let footprintMax: Int
     /// An estimate of the memory of all sessions and leaders, in bytes.
     var footprint = 0
-    /// The same for the records in flight, which have a part of the limit to themselves.
+    /// An estimate of the memory of all records in flight, in bytes; they have a separate budget.
     var recordFootprint = 0
-    /// The reasons why dead letters cannot be written.
+    /// The share partitions whose dead letters cannot be written, with the reasons.
     var blocked: [ShareKey: String] = [:]
     private var configs = GroupConfigs()
     /// Rises with each change of a group's settings.
@@ -29,7 +29,7 @@ final class ShareContext {
 
     var now: Int64 { host.time.milliseconds }
 
-    /// Whether sessions and leaders may grow.
+    /// Whether sessions and leaders may take more memory.
     func admits(_ bytes: Int) -> Bool {
         bytes <= 0 || bytes <= ShareNode.admissionLimit(of: footprintMax) - footprint
     }
@@ -47,7 +47,7 @@ final class ShareContext {
     func followSettings() {
         let current = host.groupConfigs
         let hasChanged = current != configs
-        // Even an equal value: the next comparison then finds the same storage.
+        // Assign even an equal value: the next comparison is then a fast check for identical storage.
         configs = current
         guard hasChanged else { return }
         configsVersion += 1
@@ -66,7 +66,8 @@ final class ShareContext {
         leaders[key.partition]?.first { $0.key == key }
     }
 
-    /// Returns the leader of a share partition, which begins to load if it is new.
+    /// Returns the leader of a share partition; creates it and begins to load its state if there is
+    /// none.
     func open(_ key: ShareKey) throws(Fault) -> ShareLeader {
         if let leader = leader(of: key) { return leader }
         let log = try host.log(of: key.partition)

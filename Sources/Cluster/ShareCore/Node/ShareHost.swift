@@ -10,8 +10,8 @@ package import Records
 
 /// The server around a ``ShareNode``: its clocks, metadata, logs and calls to other servers.
 ///
-/// Each completion runs once, on the node's thread, after the call has returned and before an
-/// ``ShareNode/endTurn()``.
+/// The host runs each completion once, on the node's thread, after the call has returned. It calls
+/// ``ShareNode/endTurn()`` afterwards.
 package protocol ShareHost: AnyObject {
     var time: GroupTime { get }
     /// The settings of all groups, as far as this server has applied the metadata.
@@ -19,16 +19,18 @@ package protocol ShareHost: AnyObject {
 
     /// The state of a partition; throws unless this server leads it.
     func log(of partition: GroupPartition) throws(Fault) -> ShareLog
-    /// Begins or ends calls of ``ShareNode/noteChange(of:)`` whenever that state changes.
+    /// Starts or stops calling ``ShareNode/noteChange(of:)`` when the state of a partition changes.
     func watch(_ partition: GroupPartition, _ isWatched: Bool)
 
-    /// Applies all changes of the metadata that were acknowledged before the call.
+    /// Waits until this server has applied all metadata changes that were acknowledged before the call.
     func catchUp(then completion: @escaping Completion<Void>)
     /// Asks a majority of the replicas whether this server still leads a partition.
     func confirmLeadership(
         of partition: GroupPartition, then completion: @escaping Completion<Void>)
 
-    /// Reads with markers and aborted batches; all reads but one may be empty for lack of memory.
+    /// Reads batches, including markers and aborted batches.
+    ///
+    /// If memory is short, all reads but one may return no batches.
     func read(
         _ reads: [ShareRead], then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void)
     /// Finds an offset in a log, with a query that may block and decompress.
@@ -41,11 +43,11 @@ package protocol ShareHost: AnyObject {
     /// Calls the coordinator of a group.
     func call(
         _ call: ShareStateCall, then completion: @escaping Completion<ShareStateRequest.Answer>)
-    /// Checks the target, and appends one batch of dead letters; the result is the batch's end.
+    /// Validates the dead-letter topic and appends one batch; the result is ``DeadLetters/Batch/end``.
     func write(_ letters: DeadLetters, then completion: @escaping Completion<Int64>)
 }
 
-/// A partition that this server leads, at one moment.
+/// The term and offsets of a partition that this server leads.
 package struct ShareLog: Sendable {
     let topic: String
     let term: Term

@@ -7,8 +7,8 @@ package import GroupCore
 
 /// The share sessions of a server, and the share partitions that it leads.
 ///
-/// One thread owns it. After inputs and completions, and no later than at ``nextDeadline``, that thread
-/// calls ``endTurn()``.
+/// One thread owns the node. It calls ``endTurn()`` after inputs and completions, and at
+/// ``nextDeadline`` at the latest.
 package final class ShareNode {
     private struct SessionKey: Hashable {
         var group: HashedID
@@ -20,9 +20,10 @@ package final class ShareNode {
     private static let idSizeMax = 1024
 
     private let context: ShareContext
-    // Only for lookups: their order differs in each process.
+    // Never iterate over these dictionaries unsorted: their order differs between processes.
     private var sessions: [SessionKey: ShareSession] = [:]
-    /// The sessions that each connection has opened; others can only acknowledge in them.
+    /// The sessions that each connection has opened; other connections may acknowledge in them, but
+    /// not fetch.
     private var opened: [UInt64: [SessionKey]] = [:]
 
     /// A node without sessions; the host must outlive it, and it must outlive its completions.
@@ -35,7 +36,7 @@ package final class ShareNode {
     /// An estimate of the memory of all sessions, states and locks, in bytes.
     package var footprint: Int { context.footprint + context.recordFootprint }
 
-    /// The part of it that sessions and partitions take.
+    /// The part of ``footprint`` that sessions and leaders take, without the records in flight.
     package var admittedFootprint: Int { context.footprint }
 
     /// The limit of ``admittedFootprint``; the rest is left to records in flight.
@@ -98,18 +99,19 @@ package final class ShareNode {
         session.close()
     }
 
-    /// Closes the sessions of a connection that has ended, and releases their records.
+    /// Closes the sessions of a closed connection, and releases their records.
     package func disconnect(_ connection: UInt64) {
         for key in opened.removeValue(forKey: connection) ?? [] { close(key) }
     }
 
-    /// Closes the sessions of a connection that the server has sent away; their deliveries do not count.
+    /// Closes the sessions of a connection that the server has closed, without counting their
+    /// deliveries.
     package func dismiss(_ connection: UInt64) {
         for key in opened[connection] ?? [] { sessions[key]?.unlock() }
         disconnect(connection)
     }
 
-    /// Ends the fetches in the sessions of a connection without records.
+    /// Completes the waiting fetches of a connection with empty responses.
     package func interrupt(_ connection: UInt64) {
         for key in opened[connection] ?? [] { sessions[key]?.endFetch() }
     }
@@ -127,9 +129,9 @@ package final class ShareNode {
         for leader in context.leaders(of: partition) { leader.wake() }
     }
 
-    /// Loads a share partition, or confirms its state, since its coordinator has work for the leader.
+    /// Loads a share partition or verifies its state epoch, at the request of its coordinator.
     package func resume(_ key: ShareKey) {
-        // After a failure the coordinator asks again.
+        // The error can be dropped: the coordinator retries.
         _ = try? context.open(key).confirm()
     }
 }

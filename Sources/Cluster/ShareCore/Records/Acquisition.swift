@@ -7,19 +7,19 @@ package struct AcquiredRecords: Sendable, Equatable {
     package var deliveryCount: Int16
 }
 
-/// The records that one response takes, over all of its partitions.
+/// The records that one response acquires, across all its partitions.
 struct Acquisition {
     let owner: UInt64
     let lockEnd: Int64
     var recordsMax: Int
-    /// Whether ``recordsMax`` holds within a batch too.
+    /// Whether ``recordsMax`` is a strict limit, rather than rounded up to whole batches.
     let isExact: Bool
     var bytesLeft: Int
     var recordCount = 0
-    /// The records of the present partition.
+    /// The records acquired in the current partition.
     var acquired: [AcquiredRecords] = []
 
-    /// Whether the response has room for a batch; the first may have any size.
+    /// Whether the response has room for a batch; its first batch may have any size.
     func takes(size: Int) -> Bool {
         recordCount < recordsMax && (recordCount == 0 || size <= bytesLeft)
     }

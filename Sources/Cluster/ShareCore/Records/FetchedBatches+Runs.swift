@@ -7,7 +7,7 @@ extension FetchedBatches {
     /// The most bytes that the node's thread decompresses for a batch.
     private static let inflatedSizeMax = 8 << 20
 
-    /// The ranges of offsets that have records; `nil` if the batches are too large to open.
+    /// The ranges of offsets that have records; `nil` if a batch is too large to decompress.
     var recordRuns: [Range<Int64>]? {
         var runs: [Range<Int64>] = []
         func note(_ offset: Offset, size: Int) -> Bool {
@@ -20,7 +20,8 @@ extension FetchedBatches {
             try forEachRecord(inflatedSizeMax: Self.inflatedSizeMax, where: note) { _ in true }
             return runs
         } catch {
-            // Clients then report the removed offsets as gaps.
+            // The caller then delivers all offsets, and clients acknowledge the removed offsets as
+            // gaps.
             return nil
         }
     }

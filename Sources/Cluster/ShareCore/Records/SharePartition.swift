@@ -13,15 +13,16 @@ internal import GroupCore
 ///               rejected, or the last delivery  └──▶ archiving ────────┘ dead letter
 /// ```
 ///
-/// Only records in flight are kept, so their limit bounds the state. Invariant: an offset below ``end``
-/// that no span has is finished, and never gets a span again.
+/// Only the records in flight are stored, so their limit bounds the memory. Invariant: an offset
+/// below ``end`` that is in no span is finished, and never enters a span again.
 struct SharePartition: Sendable {
     /// Offsets that a read should cover.
     struct Offer {
         var offsets: Range<Int64>
-        /// Whether the record must be the only one in its response.
+        /// Whether the record must be delivered in a response of its own.
         var isAlone = false
-        /// Whether the records were delivered before; others may wait behind them.
+        /// Whether the records were delivered before, so that a fetch does not wait for its minimum
+        /// size.
         var isRepeat = false
     }
 
@@ -31,9 +32,10 @@ struct SharePartition: Sendable {
     private(set) var spans = SpanList()
     private(set) var counts: ShareState.Counts
 
-    /// Restores a stored state; backoffs begin again.
+    /// Restores a stored state, and restarts its backoffs.
     ///
-    /// - Parameter cut: The first offset that may have been given to another record since.
+    /// - Parameter cut: The offset from which the log may have been truncated since the state was
+    ///   stored.
     init(_ stored: ShareState, cutAt cut: Int64, _ settings: ShareSettings, at now: Int64) {
         self.settings = settings
         (end, counts) = (min(stored.end, cut), stored.counts)
@@ -46,7 +48,7 @@ struct SharePartition: Sendable {
         }
     }
 
-    /// Copies the durable part of the state; locks are not in it.
+    /// Copies the durable part of the state, which excludes locks.
     func store(in state: inout ShareState) {
         (state.end, state.counts) = (end, counts)
         state.spans = spans.all.map {
@@ -54,7 +56,7 @@ struct SharePartition: Sendable {
         }
     }
 
-    /// Takes other settings, which may shorten the backoffs that have begun.
+    /// Applies new settings; a lower backoff also shortens the running backoffs.
     mutating func follow(_ settings: ShareSettings, at now: Int64) {
         guard settings != self.settings else { return }
         self.settings = settings
@@ -90,7 +92,8 @@ struct SharePartition: Sendable {
         return count > 0 ? Offer(offsets: end..<(end + count)) : nil
     }
 
-    /// The last two deliveries are made alone, so that a poison record fails no other one.
+    /// Whether a record is in its last two deliveries, which are isolated so that a poison record
+    /// fails alone.
     private func goesAlone(_ state: SpanList.State) -> Bool {
         state.deliveries > 0 && state.deliveries >= settings.deliveryLimit - 2
     }
@@ -109,7 +112,7 @@ struct SharePartition: Sendable {
     /// Locks consecutive records of one batch.
     mutating func acquire(_ batch: Range<Int64>, countMax: Int, into acquisition: inout Acquisition)
     {
-        // The limit of a response that takes whole batches applies between them.
+        // Unless the limit is strict, a response takes the whole batch.
         let wanted = acquisition.isExact ? acquisition.recordsMax : .max
         func lock(_ offsets: Range<Int64>, deliveries: Int16) -> SpanList.State {
             acquisition.add(offsets, deliveryCount: deliveries + 1)
@@ -166,7 +169,7 @@ struct SharePartition: Sendable {
         spans.update { $0.state.owner == owner ? .init(deliveries: $0.state.deliveries) : $0.state }
     }
 
-    /// Ends the locks and backoffs that are due; returns whether any were.
+    /// Ends the expired locks and backoffs; returns whether there were any.
     mutating func expire(at now: Int64) -> Bool {
         guard deadline <= now else { return false }
         endLocks(0..<end, as: .release, at: now) { $0.owner != nil && $0.deadline <= now }
@@ -203,7 +206,7 @@ struct SharePartition: Sendable {
         }
     }
 
-    /// Finishes the archiving records among some offsets.
+    /// Finishes the archiving records in a range of offsets.
     mutating func archive(_ offsets: Range<Int64>, hasDeadLetters: Bool) {
         let before = spans.recordCount
         spans.update(offsets) { $0.state.status.isArchiving ? nil : $0.state }

@@ -5,11 +5,11 @@ internal import GroupCore
 
 /// The records in flight of a share partition, as ranges of offsets with one state each.
 ///
-/// Invariant: the spans are ascending and not empty, and two that touch have different states.
+/// Invariant: the spans are ascending and not empty, and adjacent spans have different states.
 struct SpanList: Sendable {
     struct State: Sendable, Equatable {
         var status = ShareState.Status.available
-        /// The number of deliveries that have ended.
+        /// The number of completed deliveries.
         var deliveries: Int16 = 0
         /// The session that has acquired the records.
         var owner: UInt64?
@@ -27,13 +27,13 @@ struct SpanList: Sendable {
     private(set) var all: [Span] = []
     private(set) var recordCount = 0
 
-    /// The spans that have any of some offsets.
+    /// The spans that overlap a range of offsets.
     func overlapping(_ offsets: Range<Int64>) -> ArraySlice<Span> {
         let first = all.partitionPoint { $0.offsets.upperBound <= offsets.lowerBound }
         return all[first...].prefix { $0.offsets.overlaps(offsets) }
     }
 
-    /// Adds records behind all others.
+    /// Appends records after the last span.
     mutating func append(_ offsets: Range<Int64>, _ state: State) {
         guard !offsets.isEmpty else { return }
         recordCount += offsets.count
@@ -46,7 +46,7 @@ struct SpanList: Sendable {
         }
     }
 
-    /// Replaces the states of the records among some offsets; `nil` finishes them.
+    /// Replaces the states of the records in a range; `change` returns `nil` to finish records.
     ///
     /// - Returns: Whether any state has changed.
     @discardableResult
@@ -55,7 +55,7 @@ struct SpanList: Sendable {
     {
         let found = overlapping(offsets).indices
         guard !found.isEmpty else { return false }
-        // With the neighbours, which may merge with the changed spans.
+        // Include both neighbouring spans, which may merge with the changed spans.
         let places = max(0, found.lowerBound - 1)..<min(all.count, found.upperBound + 1)
         var (new, hasChanged) = (SpanList(), false)
         for span in all[places] {

@@ -14,7 +14,7 @@ package struct Acknowledgement: Sendable, Equatable {
         case renew = 4
     }
 
-    /// Valid offsets with one outcome.
+    /// A validated range of offsets with one outcome.
     struct Run: Equatable {
         var offsets: Range<Int64>
         var kind: Kind
@@ -24,16 +24,17 @@ package struct Acknowledgement: Sendable, Equatable {
     private let last: Int64
     private let kinds: [Int8]
 
-    /// Takes the fields of a request, unchecked.
+    /// Stores the fields of a request without validating them.
     ///
-    /// - Parameter kinds: One ``Kind`` for all offsets, or one for each.
+    /// - Parameter kinds: One ``Kind`` for all offsets, or one per offset.
     package init(first: Int64, last: Int64, kinds: [Int8]) {
         self.first = first
         self.last = last
         self.kinds = kinds
     }
 
-    /// Validates the acknowledgements of a partition, and merges equal outcomes.
+    /// Validates the acknowledgements of a partition, and merges adjacent offsets with the same
+    /// outcome.
     static func runs(of all: [Acknowledgement], mayRenew: Bool) throws(ShareError) -> [Run] {
         var runs: [Run] = []
         // Some clients list gaps after all other offsets.

@@ -6,20 +6,20 @@ package import GroupCore
 
 /// A ShareFetch or ShareAcknowledge request.
 package struct ShareRequest: Sendable {
-    /// The epoch that opens a session, and the one that closes it.
+    /// The session epochs that open and close a session.
     package static let (openingEpoch, closingEpoch): (Int32, Int32) = (0, -1)
 
-    /// The records that a member asks for.
+    /// The limits of a ShareFetch request.
     package struct Fetch: Sendable {
-        /// None is acquired with 0.
+        /// The most records to acquire; with 0, the request only acknowledges and updates the session.
         package var recordsMax: Int
         /// Milliseconds to wait for records.
         package var waitMax: Int64
-        /// Milliseconds for which the fetch takes no records, since the client has used up its quota.
+        /// Milliseconds for which the fetch is throttled, because the client has exceeded its quota.
         package var delay: Int64 = 0
-        /// Whether ``recordsMax`` holds within a batch too.
+        /// Whether ``recordsMax`` is a strict limit, rather than rounded up to whole batches.
         package var isExact = false
-        /// The estimated size of the records that ends the wait.
+        /// The fetch waits until an estimated number of bytes is available.
         package var bytesMin = 1
         package var bytesMax = 1 << 20
         /// The partitions that leave the session.
@@ -35,13 +35,13 @@ package struct ShareRequest: Sendable {
     package var member: String
     package var epoch: Int32
     package var connection: UInt64
-    /// The client's user; no other one reaches its sessions, or could use up its deliveries.
+    /// The client's principal; part of the session's key, so that other users cannot use the session.
     package var principal = ""
-    /// The named partitions; a fetch adds them to its session.
+    /// The partitions in the request, with their acknowledgements; a fetch adds them to its session.
     package var partitions: [GroupPartition: [Acknowledgement]] = [:]
     package var mayRenew = false
     package var fetch: Fetch?
-    /// Throws if the client may not consume a partition; it is asked before each use.
+    /// Throws if the client may not consume a partition; called before each fetch and acknowledgement.
     package var authorize: @Sendable (GroupPartition) throws(Fault) -> Void = { _ in }
 
     package init(group: String, member: String, epoch: Int32, connection: UInt64) {
@@ -54,23 +54,23 @@ package struct ShareRequest: Sendable {
 
 /// The response to a ``ShareRequest``.
 package struct ShareResponse: Sendable {
-    /// The results in one partition.
+    /// The response for one partition.
     package struct Row: Sendable {
         /// `nil` if the acknowledgements are durable; after a fault their outcome may be unknown.
         package var acknowledgementError: ShareError?
         package var fetchFault: Fault?
         package var acquired: [AcquiredRecords] = []
-        /// The batches with the acquired records, and perhaps others.
+        /// The batches that contain the acquired records; they may contain other records too.
         package var batches: FetchedBatches?
     }
 
-    /// The error of the whole request, which has no rows then.
+    /// An error of the whole request; the response then has no rows.
     package var error: ShareError?
     /// The duration of the group's locks in milliseconds.
     package var lockDuration: Int64 = 0
-    /// Milliseconds in which the request has waited for records.
+    /// Milliseconds for which the request has waited for records.
     package var waited: Int64 = 0
-    /// The partitions that the request names, and those with records or a fault.
+    /// The results for the partitions in the request, and for other partitions with records or a fault.
     package var rows: [GroupPartition: Row] = [:]
 
     package init(error: ShareError? = nil) { self.error = error }

@@ -5,7 +5,7 @@ internal import Faults
 internal import GroupCore
 internal import Records
 
-/// The reads for one response, sized by the records that it has room for.
+/// The log reads for one response, sized to the limits of its fetch.
 struct ReadPlan {
     private let fetch: ShareRequest.Fetch
     private let isolation: Isolation
@@ -23,7 +23,7 @@ struct ReadPlan {
     var isFull: Bool { recordCount >= fetch.recordsMax || size >= fetch.bytesMax }
     var isEnough: Bool { isFull || hasRepeats || size >= fetch.bytesMin }
 
-    /// Adds a read for an offer, unless that needs a response of its own.
+    /// Adds a read for an offer; returns `false` if the offer needs a response of its own.
     mutating func add(_ offer: SharePartition.Offer, of leader: ShareLeader) -> Bool {
         guard reads.isEmpty || !offer.isAlone else { return false }
         let count = min(offer.offsets.count, fetch.recordsMax - recordCount)
@@ -32,7 +32,7 @@ struct ReadPlan {
         size += bytes
         hasRepeats = hasRepeats || offer.isRepeat
         leaders.append(leader)
-        // With a margin for larger records, and for those that arrive meanwhile.
+        // Add a margin for larger records, and for records that arrive before the read.
         let bytesMax = min(bytes + bytes / 2 + 4096, fetch.bytesMax)
         reads.append(
             ShareRead(
@@ -42,9 +42,9 @@ struct ReadPlan {
         return true
     }
 
-    /// Confirms the leaderships, and then reads.
+    /// Confirms that this server still leads the partitions, and then reads.
     ///
-    /// A deposed leader would deliver records that were acknowledged at its successor.
+    /// Otherwise a deposed leader could deliver records that were acknowledged at the new leader.
     func run(
         on host: any ShareHost, then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void
     ) {

@@ -13,19 +13,20 @@ internal import Records
 /// request ─▶ acknowledge ─▶ durable ─▶ wait for offers ─▶ confirm leadership ─▶ read ─▶ lock ─▶ response
 /// ```
 ///
-/// A fetch looks for records only once its acknowledgements are durable, so no record waits behind a sync
-/// while another member is idle.
+/// A fetch acquires records only after its acknowledgements are durable. Otherwise it would hold
+/// locks during the write, while another member could process these records.
 final class ShareSession {
     private struct Row {
         var partition: GroupPartition
         weak var leader: ShareLeader?
-        /// The write that confirms the leader's state epoch since the row has the leader.
+        /// The sequence number of the write that verifies the leader's state epoch for this session.
         var confirmation: UInt64 = 0
-        /// Whether a fault has ended a fetch early; its repeats do not, or clients would spin.
+        /// Whether the last fetch got a fault; only the first fault ends a fetch early, or clients
+        /// would spin.
         var hasFailed = false
     }
 
-    /// A request without a response yet.
+    /// A request that has no response yet.
     private final class Call {
         let request: ShareRequest
         let respond: (ShareResponse) -> Void
@@ -43,9 +44,9 @@ final class ShareSession {
         }
     }
 
-    /// The bytes of a partition in a session, with its share of a request and a response.
+    /// The memory of a partition in a session in bytes, including its part of a request and a response.
     private static let rowSize = 256
-    /// Milliseconds after its deadline at which a fetch gives up its reads.
+    /// Milliseconds after its deadline at which a fetch stops waiting for its reads.
     private static let patience: Int64 = 5000
 
     let connection: UInt64
@@ -60,11 +61,11 @@ final class ShareSession {
     private var partitions: Set<GroupPartition> = []
     /// Forgotten partitions in which the session may have locks.
     private var forgotten: [GroupPartition] = []
-    /// The row that is offered the next response first.
+    /// The index of the partition that the next fetch tries first, so that partitions take turns.
     private var firstPlace = 0
     private var fetching: Call?
     private var isReading = false
-    /// Whether the last look has found fewer records than the fetch waits for.
+    /// Whether the fetch has found records, but fewer than its minimum size.
     private var isGathering = false
     private var settings: (version: Int, values: ShareSettings)
 
@@ -170,7 +171,7 @@ final class ShareSession {
         call.respond(call.response)
     }
 
-    /// Ends the fetch with the records that it has; it responds once its acknowledgements have an outcome.
+    /// Ends the current fetch, which responds as soon as its acknowledgements have an outcome.
     func endFetch() {
         guard let call = fetching.take() else { return }
         call.response.waited = call.waitStart.map { context.now - $0 } ?? 0
@@ -193,13 +194,13 @@ final class ShareSession {
 
     // MARK: Fetching
 
-    /// Lets a waiting fetch take an offer before other sessions do.
+    /// Tells a waiting fetch that a leader has records; it may take them before other sessions do.
     func noteOffer() {
-        // A fetch that gathers a minimum size looks once for the offers of all partitions.
+        // Defer a fetch that waits for its minimum size, so that it checks all partitions only once.
         if isGathering { context.agenda.wake(id) } else { look() }
     }
 
-    /// Reads offered records, or responds, or waits.
+    /// Advances the current fetch: reads the offered records, responds, or keeps waiting.
     func look() {
         guard let call = fetching, let fetch = call.request.fetch, call.unconfirmedCount == 0 else {
             return
@@ -235,7 +236,7 @@ final class ShareSession {
         if now >= call.deadline { endFetch() }
     }
 
-    /// The records of a row that the call may get; notes the fault of a row that has none.
+    /// The offer of a partition's leader; adds the partition's fault to the response if there is one.
     private func offer(at place: Int, _ call: Call) -> (ShareLeader, SharePartition.Offer)? {
         let partition = rows[place].partition
         do throws(Fault) {
@@ -260,7 +261,7 @@ final class ShareSession {
         try call.request.authorize(rows[place].partition)
         let leader = try context.open(ShareKey(group: group, rows[place].partition))
         leader.sessions.append(self)
-        // An idle leader would not learn of a reset otherwise.
+        // Verify the state epoch: an idle leader makes no writes, and would miss a reset of the group.
         (rows[place].leader, rows[place].confirmation) = (leader, leader.confirm())
         return leader
     }
