@@ -38,7 +38,8 @@ final class LastCopyGuard {
     private var states: [GroupID: State] = [:]
     private var due: [GroupID] = []
     private var running: Set<GroupID> = []
-    private var lastSuccess = Int64.min
+    /// The time at which a check of any group last succeeded.
+    private var lastSuccess: Int64?
 
     init(_ node: ReplicaNode) { self.node = node }
 
@@ -73,7 +74,7 @@ final class LastCopyGuard {
         }
         guard 2 * (others.count + 1) > leader.raft.configuration.voters.count else { return true }
         guard case .wanted(let since) = states[leader.group] else { return false }
-        return node.now.milliseconds - max(since, lastSuccess) >= Self.snapshotPatience
+        return node.now.milliseconds - max(since, lastSuccess ?? since) >= Self.snapshotPatience
     }
 
     private func permitsDrop(at member: ReplicaID, by leader: Replica) -> Bool {
@@ -109,8 +110,9 @@ final class LastCopyGuard {
     func end(_ check: ArchiveCheck, _ error: BucketError?) {
         running.remove(check.group)
         guard error == nil else { return }
-        lastSuccess = node.now.milliseconds
-        if states[check.group] != nil { states[check.group] = .intact(at: lastSuccess) }
+        let now = node.now.milliseconds
+        lastSuccess = now
+        if states[check.group] != nil { states[check.group] = .intact(at: now) }
     }
 }
 

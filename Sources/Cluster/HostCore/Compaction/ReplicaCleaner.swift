@@ -13,15 +13,23 @@ package import Replication
 /// Invariant: as with retention, a record is removed only under settings that were current at some moment
 /// after it was committed.
 package final class ReplicaCleaner {
+    private enum Phase: Equatable {
+        /// The pass waits for the control plane to confirm that its settings are current.
+        case unconfirmed(deadline: Int64)
+        /// The next step may run.
+        case ready
+        /// A step runs on another thread.
+        case running
+        /// The log has yet to apply the result of the last step, or to check the confirmed settings.
+        case awaitingLog
+    }
+
     /// The compaction pass in progress.
     private struct Current {
         let replica: Replica
         let pass: CleaningPass
-        /// The time until which the pass waits for the confirmation of its settings; `nil` after that.
-        var unconfirmedUntil: Int64?
-        var isRunning = false
-        /// Whether the log has yet to take the result of the last step.
-        var needsAdvance = false
+        var phase = Phase.ready
+        /// Whether the pass was abandoned, so that its next step only removes its file.
         var isGivenUp = false
         /// The bytes that the earlier steps have read and written.
         var readBytes = 0
@@ -52,7 +60,8 @@ package final class ReplicaCleaner {
     /// The groups that needed compaction at the last scan; the most urgent group is last.
     private var due: [GroupID] = []
     private var failures: [GroupID: (error: LogError, time: Int64)] = [:]
-    private var nextLook = Int64.min
+    /// `nil` before the first scan.
+    private var nextLook: Int64?
     /// The earliest time of the next step that the rate limit allows.
     private var nextStepTime: Int64 = 0
     private var events: [(GroupID, CleaningEvent)] = []
@@ -72,9 +81,13 @@ package final class ReplicaCleaner {
 
     /// The time at which ``nextStep()`` must be called even if nothing else happens.
     package var wakeTime: Int64 {
-        guard let current else { return due.isEmpty ? nextLook : min(nextLook, nextStepTime) }
-        return current.isRunning
-            ? nextLook : min(nextLook, current.unconfirmedUntil ?? nextStepTime)
+        guard let nextLook else { return now }
+        switch current?.phase {
+        case nil: return due.isEmpty ? nextLook : min(nextLook, nextStepTime)
+        case .unconfirmed(let deadline): return min(nextLook, deadline)
+        case .ready, .awaitingLog: return min(nextLook, nextStepTime)
+        case .running: return nextLook
+        }
     }
 
     /// The state of each compacted replica.
@@ -106,9 +119,8 @@ package final class ReplicaCleaner {
     /// Lets a pass run: its log now has the current settings, against which each segment swap is
     /// checked.
     func confirm(_ pass: PlannedPass) {
-        guard pass.number == passCount, current?.unconfirmedUntil != nil else { return }
-        current?.unconfirmedUntil = nil
-        current?.needsAdvance = true
+        guard pass.number == passCount, case .unconfirmed = current?.phase else { return }
+        current?.phase = .awaitingLog
     }
 
     /// Forgets a removed replica; the result of its running step is discarded.
@@ -118,26 +130,25 @@ package final class ReplicaCleaner {
         current?.isGivenUp = true
         // Do not touch the folder, which may get another log. Reopening this log removes the pass's
         // file.
-        if current?.isRunning == false { endPass() }
+        if current?.phase != .running { endPass() }
     }
 
     /// The step to run now, if any.
     package func nextStep() -> CleaningStep? {
-        if now >= nextLook { look() }
-        if let deadline = current?.unconfirmedUntil, now >= deadline { endPass() }
+        if now >= nextLook ?? now { look() }
+        if case .unconfirmed(let deadline) = current?.phase, now >= deadline { endPass() }
         guard now >= nextStepTime else { return nil }
         if current == nil { begin() }
-        guard current?.isRunning == false, current?.unconfirmedUntil == nil else { return nil }
-        if current?.needsAdvance == true { advance() }
-        guard let next = current, !next.needsAdvance else { return nil }
-        current?.isRunning = true
+        if current?.phase == .awaitingLog { advance() }
+        guard let next = current, next.phase == .ready else { return nil }
+        current?.phase = .running
         nextStepTime = now
         return CleaningStep(group: next.replica.group, pass: next.pass, discards: next.isGivenUp)
     }
 
     /// Handles the result of a step.
     package func end(_ step: CleaningStep, _ error: LogError?) {
-        guard let ended = current, ended.pass === step.pass else {
+        guard let ended = current, ended.pass === step.pass, ended.phase == .running else {
             preconditionFailure("no step of this pass is running")
         }
         let (read, written) = (
@@ -151,7 +162,7 @@ package final class ReplicaCleaner {
         }
         current?.readBytes = step.pass.readBytes
         current?.writtenBytes = step.pass.writtenBytes
-        current?.isRunning = false
+        current?.phase = .ready
         if let error, !ended.isGivenUp { fail(step.group, error) }
         if ended.isGivenUp || error != nil { endPass() } else { advance() }
     }
@@ -191,7 +202,7 @@ package final class ReplicaCleaner {
             current = Current(replica: replica, pass: pass)
             guard node.settings.confirmsRetention else { return }
             passCount += 1
-            current?.unconfirmedUntil = now + Self.patience
+            current?.phase = .unconfirmed(deadline: now + Self.patience)
             unreported = PlannedPass(group: group, number: passCount)
             return
         }
@@ -210,7 +221,7 @@ package final class ReplicaCleaner {
 
     private func advance() {
         guard let (replica, pass) = current.map({ ($0.replica, $0.pass) }) else { return }
-        current?.needsAdvance = false
+        current?.phase = .ready
         do throws(LogError) {
             switch try node.advance(pass, of: replica) {
             case .continuing, .swapped: break
@@ -237,7 +248,7 @@ package final class ReplicaCleaner {
             current?.isGivenUp = true
             return
         }
-        current?.needsAdvance = true
+        current?.phase = .awaitingLog
         nextStepTime = max(nextStepTime, now + Self.pause)
     }
 

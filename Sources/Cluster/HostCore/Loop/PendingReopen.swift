@@ -8,18 +8,37 @@ internal import Faults
 /// tell which of its last writes are durable. So it fails as it would after a device error. But
 /// such a shortage is temporary, and reopening the log recovers its durable end.
 struct PendingReopen<Handle> {
+    /// The condition for the next attempt.
+    enum Schedule {
+        case immediately
+        /// The last attempt has met a shortage; the time is that of the monotonic clock.
+        case retry(at: Int64)
+        /// The log is damaged, and stays closed until the control plane orders its rebuild.
+        case awaitingRebuild
+    }
+
     let partition: Handle
     /// The spec with the current settings.
     var spec: ReplicaSpec
     /// Whether the files are set aside first, so that the replica is rebuilt.
     var setsAside = false
-    /// No attempt before this time of the monotonic clock; `.max` until a rebuild.
-    var next: Int64 = 0
+    var schedule = Schedule.immediately
     /// Milliseconds to wait after a failed attempt, since each attempt may copy the end of a log.
     var pause: Int64 = 1000
 
-    /// Doubles the pause after an attempt that has met a shortage.
-    mutating func backOff(at now: Int64) { (next, pause) = (now + pause, min(2 * pause, 60_000)) }
+    func isDue(at now: Int64) -> Bool {
+        switch schedule {
+        case .immediately: true
+        case .retry(let time): time <= now
+        case .awaitingRebuild: false
+        }
+    }
+
+    /// Schedules a retry after an attempt that has met a shortage.
+    mutating func backOff(at now: Int64) {
+        schedule = .retry(at: now + pause)
+        pause = min(2 * pause, 60_000)
+    }
 }
 
 extension Fault {

@@ -382,7 +382,7 @@ package final class ShardLoop<Open: ShardReplica> {
         }
         reopens[spec.group] = PendingReopen(partition: partition, spec: spec)
         guard let fault, !fault.isShortage else { return }
-        reopens[spec.group]?.next = .max
+        reopens[spec.group]?.schedule = .awaitingRebuild
         host.repairs.noteUnopened(spec.group, because: fault)
     }
 
@@ -402,7 +402,9 @@ package final class ShardLoop<Open: ShardReplica> {
         guard !isRetired else { return }
         closeLog(of: group, forRebuild: true)
         guard var reopen = reopens[group] else { return }
-        (reopen.spec.formerMembers, reopen.setsAside, reopen.next) = (formerMembers, true, 0)
+        reopen.spec.formerMembers = formerMembers
+        reopen.setsAside = true
+        reopen.schedule = .immediately
         reopens[group] = reopen
         outputs.append(.rebuilding(reopen.partition))
         beginReopenings()
@@ -411,7 +413,7 @@ package final class ShardLoop<Open: ShardReplica> {
     private func beginReopenings() {
         guard !reopens.isEmpty, hasRoom else { return }
         let due = reopens.filter { group, reopen in
-            reopen.next <= now && !jobs.changeFiles(of: group)
+            reopen.isDue(at: now) && !jobs.changeFiles(of: group)
                 && host.mayReopen(reopen.spec, in: directory)
         }
         for (group, reopen) in due.sorted(by: { $0.key < $1.key }) {

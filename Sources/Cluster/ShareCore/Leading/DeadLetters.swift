@@ -53,8 +53,8 @@ package struct DeadLetters: Sendable {
             let record = originals.records[offset]
             let size =
                 builder.size + overhead + (record?.key?.count ?? 0) + (record?.value?.count ?? 0)
-            guard builder.isEmpty || offset < originals.end && size <= min(sizeMax, Self.batchSize)
-            else { break }
+            let wasRead = originals.end.map { offset < $0 } ?? true
+            guard builder.isEmpty || wasRead && size <= min(sizeMax, Self.batchSize) else { break }
             var message = span.status == .rejected ? Self.rejected : Self.exhausted
             if copiesRecords, record == nil {
                 let reason = originals.large.contains(offset) ? "is too large" : "has expired"
@@ -90,7 +90,8 @@ package struct DeadLetters: Sendable {
 
     /// The source records to copy; a record before `end` that is absent was deleted or compacted away.
     private struct Originals {
-        var end = Int64.max
+        /// The offset after the range that was read; `nil` if the records are not copied.
+        var end: Int64?
         var records: [Int64: Record] = [:]
         var large: Set<Int64> = []
     }

@@ -9,9 +9,37 @@ internal import Records
 
 /// Runs a ``SharePartition`` for one state epoch: loads it, stores it and writes its dead letters.
 ///
-/// It ends with the term, when a write is fenced, and when nothing needs it; a session then opens
-/// another one.
+/// ```
+/// loading ──▶ ready ◀──▶ reading         every phase ──▶ ended
+///    │          ▲           │
+///    ▼          └─ paused ◀─┘
+/// loadFailed
+/// ```
+///
+/// The leader ends when the term ends, when a write is fenced, and when it has no sessions and no work.
+/// The next fetch then opens a new leader.
 final class ShareLeader {
+    private enum Phase {
+        case loading
+        /// Fetches get the fault until the leader ends, which delays the next attempt to load.
+        case loadFailed(Fault, until: Int64)
+        /// A session may begin a read.
+        case ready
+        /// A session is reading the offered records, so no other session gets an offer.
+        case reading
+        /// The last read has failed; without a fault, it has got no memory.
+        case paused(Fault?, until: Int64)
+        case ended
+    }
+
+    private enum DeadLetterPhase {
+        case idle
+        /// A write is in flight, and is reported as blocked from the given time on.
+        case writing(blockedAt: Int64)
+        /// The last write has failed.
+        case failed(retryAt: Int64)
+    }
+
     /// The estimated memory of a record in flight in bytes, assuming that it has its own span.
     private static let recordSize = 96
     /// The number of records that may be in flight even if the node's memory is used up.
@@ -26,9 +54,6 @@ final class ShareLeader {
 
     let key: ShareKey
     private(set) var id: UInt64 = 0
-    private(set) var hasEnded = false
-    /// The reason why the last load or read has failed, until it may be repeated.
-    private(set) var fault: Fault?
     /// The sessions that consume the partition, in the order in which they are offered records.
     var sessions: [ShareSession] = [] { didSet { wake() } }
 
@@ -38,12 +63,8 @@ final class ShareLeader {
     private var records: SharePartition?
     private var writer = StateWriter()
     private var recordFootprint = 0
-    /// The time from which a read may begin; ``Int64/max`` during a load or a read.
-    private var readTime = Int64.max
-    /// The same for a write of dead letters.
-    private var letterTime = Int64.min
-    /// The time at which the write of dead letters in flight counts as blocked.
-    private var letterAlarm = Int64.max
+    private var phase = Phase.loading
+    private var deadLetterPhase = DeadLetterPhase.idle
     /// The average bytes per offset in the last read, from which the size of the next read is
     /// estimated.
     private(set) var offsetSize = 256
@@ -54,15 +75,18 @@ final class ShareLeader {
         self.context = context
         id = context.agenda.add { [self] in advance() }
         context.footprint += Self.baseSize(of: key)
-        StateLoader(key: key, term: log.term, context: context) { [self] result in
-            switch result {
-            case .failure(let fault): pause(because: fault)
-            case .success(let (state, cut)):
-                records = SharePartition(state, cutAt: cut, settings, at: context.now)
-                (writer.durable, readTime) = (state, .min)
-            }
-            wake()
-        }.begin()
+        StateLoader(key: key, term: log.term, context: context) { [self] in endLoad($0) }.begin()
+    }
+
+    var hasEnded: Bool { if case .ended = phase { true } else { false } }
+
+    /// The fault of the last load or read, until the leader may retry.
+    var fault: Fault? {
+        switch phase {
+        case .loadFailed(let fault, _): fault
+        case .paused(let fault, _): fault
+        case .loading, .ready, .reading, .ended: nil
+        }
     }
 
     /// The memory of a leader in bytes, including its reserved records.
@@ -85,28 +109,66 @@ final class ShareLeader {
 
     func wake() { context.agenda.wake(id) }
 
-    // MARK: Upkeep
+    // MARK: Loading
 
+    private func endLoad(_ result: Result<(state: ShareState, cut: Int64), Fault>) {
+        guard case .loading = phase else {
+            return precondition(hasEnded, "\(key) is loaded a second time")
+        }
+        switch result {
+        case .success(let (state, cut)):
+            records = SharePartition(state, cutAt: cut, settings, at: context.now)
+            writer.durable = state
+            phase = .ready
+        case .failure(let fault):
+            phase = .loadFailed(fault, until: retryTime(after: fault))
+            wakeSessions()
+        }
+        wake()
+    }
+
+    private func retryTime(after fault: Fault?) -> Int64 {
+        context.now + (fault?.code == .groupNotFound ? Self.idleDelay : Self.retryDelay)
+    }
+
+    // MARK: Turns
+
+    /// Does the work that is due, sets the timers, and offers records to the waiting sessions.
     private func advance() {
         let now = context.now
         guard followLog() else { return }
-        if readTime <= now { fault = nil }
-        if records != nil {
-            maintain(at: now)
-        } else if readTime <= now {
+        switch phase {
+        case .loadFailed(_, let retryTime) where retryTime <= now:
             return end(because: Fault(.unreachable, "the share partition was not loaded"))
+        case .paused(_, let retryTime) where retryTime <= now: phase = .ready
+        default: break
         }
-        let deadline = records?.deadline ?? .max
-        if sessions.isEmpty, writer.isIdle, deadline == .max, writer.durable.archivingCount == 0 {
+        if records != nil { maintain(at: now) }
+        let deadline = records?.deadline
+        if sessions.isEmpty, writer.isIdle, deadline == nil, writer.durable.archivingCount == 0 {
             return end(because: Fault(.cancelled, "the share partition is not in use"))
         }
-        for time in [deadline, writer.deadline, readTime, letterTime, letterAlarm] where time > now
-        {
+        for case let time? in [deadline, writer.deadline, pauseEnd, deadLetterDeadline]
+        where time > now {
             context.agenda.wake(id, at: time)
         }
         for session in sessions where session.isWaiting {
             guard offer != nil else { break }
             session.noteOffer()
+        }
+    }
+
+    private var pauseEnd: Int64? {
+        switch phase {
+        case .loadFailed(_, let time), .paused(_, let time): time
+        case .loading, .ready, .reading, .ended: nil
+        }
+    }
+
+    private var deadLetterDeadline: Int64? {
+        switch deadLetterPhase {
+        case .writing(let time), .failed(let time): time
+        case .idle: nil
         }
     }
 
@@ -131,16 +193,11 @@ final class ShareLeader {
         if records?.skip(0..<log.bounds.lowerBound.rawValue) == true {
             writer.request(at: now + Self.idleDelay)
         }
-        if letterTime <= now { writeDeadLetters() }
-        if letterAlarm <= now {
-            context.blocked[key] = "a write has not ended; it may be waiting for memory.responses"
-        }
+        advanceDeadLetters(at: now)
         if let records, let state = writer.begin(records, at: now) { write(state) }
-        answerWaiters(
-            at: now,
-            Fault(
-                .deadlineExceeded,
-                "the coordinator of \(key.group) has not stored the acknowledgements"))
+        while let waiter = writer.takeFinishedWaiter(at: now) {
+            waiter.callback(waiter.isDurable ? nil : writeTimeoutFault)
+        }
         account()
     }
 
@@ -160,10 +217,9 @@ final class ShareLeader {
         }
     }
 
-    private func answerWaiters(at now: Int64, _ fault: @autoclosure () -> Fault) {
-        while let waiter = writer.takeWaiter(at: now) {
-            waiter.callback(waiter.isDurable ? nil : fault())
-        }
+    private var writeTimeoutFault: Fault {
+        Fault(
+            .deadlineExceeded, "the coordinator of \(key.group) has not stored the acknowledgements")
     }
 
     private func account() {
@@ -173,24 +229,34 @@ final class ShareLeader {
         recordFootprint = size
     }
 
-    private func pause(because fault: Fault?) {
-        let delay = fault?.code == .groupNotFound ? Self.idleDelay : Self.retryDelay
-        (self.fault, readTime) = (fault, context.now + delay)
+    private func wakeSessions() {
         for session in sessions { context.agenda.wake(session.id) }
     }
 
+    /// Drops all locks, and fails the acknowledgements that are not durable yet.
     func end(because fault: Fault) {
         guard !hasEnded else { return }
-        (hasEnded, records) = (true, nil)
+        phase = .ended
+        records = nil
         account()
         context.footprint -= Self.baseSize(of: key)
         context.remove(self)
-        answerWaiters(at: .max, fault)
-        for session in sessions { context.agenda.wake(session.id) }
+        while let waiter = writer.takeWaiter() { waiter.callback(waiter.isDurable ? nil : fault) }
+        wakeSessions()
         sessions = []
     }
 
     // MARK: Dead letters
+
+    private func advanceDeadLetters(at now: Int64) {
+        switch deadLetterPhase {
+        case .idle: writeDeadLetters()
+        case .failed(let retryTime): if retryTime <= now { writeDeadLetters() }
+        case .writing(let blockedTime):
+            guard blockedTime <= now else { return }
+            context.blocked[key] = "a write has not ended; it may be waiting for memory.responses"
+        }
+    }
 
     /// Writes dead letters for the records that the durable state marks as archiving.
     ///
@@ -206,31 +272,34 @@ final class ShareLeader {
         let due = Array(spans)
         guard !due.isEmpty else { return }
         guard let target = current.settings.deadLetterTopic else {
-            return archive(due, before: .max, hasDeadLetters: false)
+            return archive(due.map(\.offsets), hasDeadLetters: false)
         }
-        (letterTime, letterAlarm) = (.max, context.now + Self.letterPatience)
+        deadLetterPhase = .writing(blockedAt: context.now + Self.letterPatience)
         let letters = DeadLetters(
             key: key, target: target, source: log.topic,
             copiesRecords: current.settings.deadLettersCopy, spans: due)
-        context.host.write(letters) { [self] result in
-            guard !hasEnded else { return }
-            letterAlarm = .max
-            switch result {
-            case .success(let end): archive(due, before: end, hasDeadLetters: true)
-            case .failure(let fault):
-                (context.blocked[key], letterTime) = (fault.message, context.now + Self.idleDelay)
-                // Only a write tells whether the group was deleted meanwhile.
-                writer.request(at: context.now + 5 * Self.idleDelay)
-            }
-            wake()
-        }
+        context.host.write(letters) { [self] in endDeadLetterWrite(of: due, $0) }
     }
 
-    private func archive(_ spans: [ShareState.Span], before end: Int64, hasDeadLetters: Bool) {
-        for span in spans {
-            records?.archive(span.offsets.clamped(to: 0..<end), hasDeadLetters: hasDeadLetters)
+    /// - Parameter result: The offset after the last record whose dead letter was written.
+    private func endDeadLetterWrite(of spans: [ShareState.Span], _ result: Result<Int64, Fault>) {
+        guard !hasEnded else { return }
+        switch result {
+        case .success(let end):
+            archive(spans.map { $0.offsets.clamped(to: 0..<end) }, hasDeadLetters: true)
+        case .failure(let fault):
+            context.blocked[key] = fault.message
+            deadLetterPhase = .failed(retryAt: context.now + Self.idleDelay)
+            // Write the state too: only its response reveals that the group was deleted.
+            writer.request(at: context.now + 5 * Self.idleDelay)
         }
-        (context.blocked[key], letterTime) = (nil, .min)
+        wake()
+    }
+
+    private func archive(_ ranges: [Range<Int64>], hasDeadLetters: Bool) {
+        for offsets in ranges { records?.archive(offsets, hasDeadLetters: hasDeadLetters) }
+        context.blocked[key] = nil
+        deadLetterPhase = .idle
         writer.request(at: context.now)
     }
 
@@ -257,18 +326,26 @@ final class ShareLeader {
             max(Self.reservedCount, records.spans.recordCount + room / 2))
     }
 
+    private var mayBeginRead: Bool {
+        switch phase {
+        case .ready: true
+        case .paused(_, let retryTime): retryTime <= context.now
+        case .loading, .loadFailed, .reading, .ended: false
+        }
+    }
+
     /// The records that a session may read now.
     var offer: SharePartition.Offer? {
-        guard readTime == .min || readTime <= context.now,
-            let isolation = records?.settings.isolation
-        else { return nil }
+        guard mayBeginRead, let isolation = records?.settings.isolation else { return nil }
         let end = isolation == .committed ? log.lastStableOffset : log.bounds.upperBound
         return records?.offer(before: end.rawValue, countMax: countMax)
     }
 
     /// Reserves the offer, so that no other session reads the same records.
     func beginRead(by session: ShareSession) {
-        readTime = .max
+        precondition(mayBeginRead, "a read of \(key) begins in the phase \(phase)")
+        phase = .reading
+        // Move the session to the back, so that the sessions take turns.
         if let place = sessions.firstIndex(where: { $0 === session }) {
             sessions.append(sessions.remove(at: place))
         }
@@ -280,7 +357,10 @@ final class ShareLeader {
         into acquisition: inout Acquisition
     ) -> FetchedBatches? {
         guard followLog() else { return nil }
-        readTime = .min
+        guard case .reading = phase else {
+            preconditionFailure("a read of \(key) ends in the phase \(phase)")
+        }
+        phase = .ready
         wake()
         switch result {
         case .success(let found) where found.nextOffset > read.offset:
@@ -293,6 +373,11 @@ final class ShareLeader {
         case .failure(let fault): if read.offset >= log.bounds.lowerBound { pause(because: fault) }
         }
         return nil
+    }
+
+    private func pause(because fault: Fault?) {
+        phase = .paused(fault, until: retryTime(after: fault))
+        wakeSessions()
     }
 
     private func acquire(

@@ -22,23 +22,32 @@ struct StateWriter {
     private(set) var hasFailed = false
     private var sequence: UInt64 = 0
     private var isWriting = false
-    private var dueTime = Int64.max
-    private var pauseEnd = Int64.min
+    /// The time at which the next write is due; `nil` if none is requested.
+    private var dueTime: Int64?
+    /// The end of the backoff after the last failed write.
+    private var pauseEnd: Int64?
     private var retryDelay = retryDelays.lowerBound
     private var waiters: Deque<(sequence: UInt64, deadline: Int64, callback: Callback)> = []
 
-    var isIdle: Bool { !isWriting && dueTime == .max }
+    var isIdle: Bool { !isWriting && dueTime == nil }
 
-    /// The next time at which a write begins or a wait ends.
-    var deadline: Int64 {
-        min(isWriting ? .max : max(dueTime, pauseEnd), waiters.first?.deadline ?? .max)
+    /// The next time at which a write begins or a waiter times out.
+    var deadline: Int64? {
+        guard let timeout = waiters.first?.deadline else { return nextWriteTime }
+        return min(timeout, nextWriteTime ?? timeout)
+    }
+
+    /// The time at which the next write may begin; `nil` while a write is in flight or none is requested.
+    private var nextWriteTime: Int64? {
+        guard !isWriting, let dueTime else { return nil }
+        return max(dueTime, pauseEnd ?? dueTime)
     }
 
     /// Requests a write by a deadline, and returns the sequence number of the first write that
     /// covers it.
     @discardableResult
     mutating func request(at time: Int64) -> UInt64 {
-        dueTime = min(dueTime, time)
+        dueTime = min(dueTime ?? time, time)
         return sequence + 1
     }
 
@@ -49,8 +58,10 @@ struct StateWriter {
 
     /// Returns the state to write, if a write is due.
     mutating func begin(_ records: SharePartition, at now: Int64) -> ShareState? {
-        guard !isWriting, max(dueTime, pauseEnd) <= now else { return nil }
-        (isWriting, dueTime, sequence) = (true, .max, sequence + 1)
+        guard let nextWriteTime, nextWriteTime <= now else { return nil }
+        isWriting = true
+        dueTime = nil
+        sequence += 1
         var state = durable
         (state.sequence, state.term) = (sequence, durable.leaderTerm)
         records.store(in: &state)
@@ -69,11 +80,14 @@ struct StateWriter {
         }
     }
 
-    /// Removes the next caller whose wait is over.
-    mutating func takeWaiter(at now: Int64) -> (callback: Callback, isDurable: Bool)? {
+    /// Removes the oldest waiter if its changes are durable or its wait has timed out.
+    mutating func takeFinishedWaiter(at now: Int64) -> (callback: Callback, isDurable: Bool)? {
         guard let first = waiters.first else { return nil }
-        let isDurable = first.sequence <= durable.sequence
-        return isDurable || first.deadline <= now
-            ? (waiters.removeFirst().callback, isDurable) : nil
+        return first.sequence <= durable.sequence || first.deadline <= now ? takeWaiter() : nil
+    }
+
+    /// Removes the oldest waiter.
+    mutating func takeWaiter() -> (callback: Callback, isDurable: Bool)? {
+        waiters.popFirst().map { ($0.callback, $0.sequence <= durable.sequence) }
     }
 }

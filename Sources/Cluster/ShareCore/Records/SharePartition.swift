@@ -61,15 +61,17 @@ struct SharePartition: Sendable {
         guard settings != self.settings else { return }
         self.settings = settings
         spans.update { span in
+            guard span.state.status == .delayed, let deadline = span.state.deadline else {
+                return span.state
+            }
             var state = span.state
-            let end = now + settings.backoff(afterDeliveries: state.deliveries)
-            if state.status == .delayed { state.deadline = min(state.deadline, end) }
+            state.deadline = min(deadline, now + settings.backoff(afterDeliveries: state.deliveries))
             return state
         }
     }
 
     /// The earliest end of a lock or a backoff.
-    var deadline: Int64 { spans.all.reduce(.max) { min($0, $1.state.deadline) } }
+    var deadline: Int64? { spans.all.lazy.compactMap(\.state.deadline).min() }
 
     // MARK: Acquiring
 
@@ -171,10 +173,10 @@ struct SharePartition: Sendable {
 
     /// Ends the expired locks and backoffs; returns whether there were any.
     mutating func expire(at now: Int64) -> Bool {
-        guard deadline <= now else { return false }
-        endLocks(0..<end, as: .release, at: now) { $0.owner != nil && $0.deadline <= now }
+        guard let deadline, deadline <= now else { return false }
+        endLocks(0..<end, as: .release, at: now) { $0.owner != nil && $0.hasExpired(at: now) }
         spans.update {
-            $0.state.deadline <= now ? .init(deliveries: $0.state.deliveries) : $0.state
+            $0.state.hasExpired(at: now) ? .init(deliveries: $0.state.deliveries) : $0.state
         }
         return true
     }

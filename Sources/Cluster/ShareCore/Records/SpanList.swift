@@ -13,10 +13,12 @@ struct SpanList: Sendable {
         var deliveries: Int16 = 0
         /// The session that has acquired the records.
         var owner: UInt64?
-        /// The end of the lock or of the backoff.
-        var deadline = Int64.max
+        /// The end of the lock or of the backoff; `nil` if the records have neither.
+        var deadline: Int64?
 
         var isDeliverable: Bool { status == .available && owner == nil }
+
+        func hasExpired(at now: Int64) -> Bool { deadline.map { $0 <= now } ?? false }
     }
 
     struct Span: Sendable {

@@ -31,16 +31,20 @@ final class ShareSession {
         let request: ShareRequest
         let respond: (ShareResponse) -> Void
         var response = ShareResponse()
-        /// The time from which the call may take records.
-        var start = Int64.min
+        /// The time from which the request may acquire records.
+        let start: Int64
         /// The end of the wait for records.
-        var deadline = Int64.min
+        var deadline: Int64
+        /// The time at which the request began to wait for records.
         var waitStart: Int64?
+        /// The number of partitions whose acknowledgements wait for a state write.
         var unconfirmedCount = 0
 
-        init(_ request: ShareRequest, _ respond: @escaping (ShareResponse) -> Void) {
+        init(_ request: ShareRequest, at now: Int64, _ respond: @escaping (ShareResponse) -> Void) {
             self.request = request
             self.respond = respond
+            start = now + (request.fetch?.delay ?? 0)
+            deadline = now + (request.fetch?.waitMax ?? 0)
         }
     }
 
@@ -93,7 +97,7 @@ final class ShareSession {
         let named = request.partitions.sorted { $0.key < $1.key }
         if let fetch { try change(adding: named.map(\.key), forgetting: fetch.forgotten) }
         followSettings()
-        let call = Call(request, respond)
+        let call = Call(request, at: context.now, respond)
         for (partition, acknowledgements) in named {
             var row = ShareResponse.Row()
             do throws(ShareError) {
@@ -105,10 +109,7 @@ final class ShareSession {
             }
             call.response.rows[partition] = row
         }
-        if let fetch, fetch.recordsMax > 0 {
-            fetching = call
-            (call.start, call.deadline) = (context.now + fetch.delay, context.now + fetch.waitMax)
-        }
+        if let fetch, fetch.recordsMax > 0 { fetching = call }
         proceed(call)
     }
 
