@@ -194,38 +194,46 @@ package struct ReplicaSpec: Sendable, Equatable {
         if group == .metadata, hasPeers {
             settings.termMin = Term(DeletionCount(in: directory).termFloor)
         }
-        func open() throws(Fault) -> Replica {
-            do throws(LogError) {
-                let replica = try Replica(
-                    settings, directory: path(in: directory), logGroup: logGroup,
-                    on: directory.fileSystem, record: own, now: now, seed: seed)
-                guard isUsable(replica) else { throw .readOnly(replica.log.recovery.damages) }
-                return replica
-            } catch {
-                var fault = Fault(error, of: name)
-                // No record of a log that does not open can be read, so the usual remedy applies.
-                if case .damaged = error { fault.hint = nil }
-                // The next attempt begins with a new log, so the failure does not last.
-                if case .failed(let file) = error, file.isPassing {
-                    fault = Fault(LogError.file(file), of: name)
-                }
-                throw fault
-            }
-        }
         guard isMarked, folder == nil, formerMembers == nil else {
             settings.isRebuilding = isMarked
-            return try open()
+            return try recover(
+                with: settings, logGroup: logGroup, in: directory, record: own, now: now, seed: seed)
         }
         // A server starts from its metadata log, so either the new copy or the old copy must have
         // all entries that the journal records as durable. Try the new copy first.
         settings.mayHaveLostEntries = true
         do throws(Fault) {
-            return try open()
+            return try recover(
+                with: settings, logGroup: logGroup, in: directory, record: own, now: now, seed: seed)
         } catch {
             guard try onDisk({ () throws(FileError) in try aside(in: directory).restore() }) else {
                 throw error
             }
-            return try open()
+            return try recover(
+                with: settings, logGroup: logGroup, in: directory, record: own, now: now, seed: seed)
+        }
+    }
+
+    /// Recovers the log in the replica's folder, and throws unless the replica can run on it.
+    private func recover(
+        with settings: ReplicaSettings, logGroup: UInt64, in directory: DataDirectory,
+        record: HardStateRecord?, now: Timestamp, seed: UInt64
+    ) throws(Fault) -> Replica {
+        do throws(LogError) {
+            let replica = try Replica(
+                settings, directory: path(in: directory), logGroup: logGroup,
+                on: directory.fileSystem, record: record, now: now, seed: seed)
+            guard isUsable(replica) else { throw .readOnly(replica.log.recovery.damages) }
+            return replica
+        } catch {
+            var fault = Fault(error, of: name)
+            // Drop the hint to read on after the damage: a log that does not open serves no record.
+            if case .damaged = error { fault.hint = nil }
+            // Report a shortage as temporary: the next attempt opens the log afresh.
+            if case .failed(let file) = error, file.isPassing {
+                fault = Fault(LogError.file(file), of: name)
+            }
+            throw fault
         }
     }
 

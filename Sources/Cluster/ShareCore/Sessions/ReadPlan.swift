@@ -48,19 +48,27 @@ struct ReadPlan {
     func run(
         on host: any ShareHost, then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void
     ) {
+        confirmLeaderships(on: host) { [reads, unowned host] confirmations in
+            host.read(reads) { results in
+                completion(
+                    zip(confirmations, results).map { confirmation, found in
+                        confirmation.flatMap { found }
+                    })
+            }
+        }
+    }
+
+    /// Starts all confirmations at once, so that a fetch waits for one round trip however many it needs.
+    private func confirmLeaderships(
+        on host: any ShareHost, then completion: @escaping ([Result<Void, Fault>]) -> Void
+    ) {
         var confirmations = reads.map { _ in Result<Void, Fault>.success(()) }
         var missingCount = reads.count
-        for (place, read) in reads.enumerated() {
-            host.confirmLeadership(of: read.partition) { [reads, unowned host] result in
-                confirmations[place] = result
+        for (index, read) in reads.enumerated() {
+            host.confirmLeadership(of: read.partition) { result in
+                confirmations[index] = result
                 missingCount -= 1
-                guard missingCount == 0 else { return }
-                host.read(reads) { results in
-                    completion(
-                        zip(confirmations, results).map { confirmation, found in
-                            confirmation.flatMap { found }
-                        })
-                }
+                if missingCount == 0 { completion(confirmations) }
             }
         }
     }
