@@ -223,7 +223,7 @@ final class ShareServer: ShareHost {
 
     func find(
         in partition: GroupPartition,
-        _ query: @escaping @Sendable (WholeLog, Int) throws(LogError) -> Offset,
+        _ query: @escaping @Sendable (WholeLog, Int) throws(WholeLogError) -> Offset,
         then completion: @escaping Completion<Offset>
     ) { later(completion) { try query(self.whole, 1 << 20) } }
 

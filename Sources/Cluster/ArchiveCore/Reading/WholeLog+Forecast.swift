@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ClusterCore
-package import CommitLog
+internal import CommitLog
 package import Records
 
 extension WholeLog {
@@ -19,7 +19,7 @@ extension WholeLog {
     /// were evicted.
     ///
     /// Retention deletes whole segments. A segment without usable timestamps counts as expired.
-    package func forecast(under limits: RetentionForecast.Limits, now: Timestamp) throws(LogError)
+    package func forecast(under limits: RetentionForecast.Limits, now: Timestamp) throws(WholeLogError)
         -> RetentionForecast
     {
         let pieces = try pieces()
@@ -44,7 +44,7 @@ extension WholeLog {
     }
 
     /// All segments, oldest first.
-    private func pieces() throws(LogError) -> [Piece] {
+    private func pieces() throws(WholeLogError) -> [Piece] {
         let evicted = try evictedObjects().map {
             Piece(
                 place: .evicted, end: min($0.end.offset, snapshot.localStart), size: $0.size,

@@ -13,7 +13,6 @@ package import Records
 package struct WholeLog: Sendable {
     package typealias Match = (offset: Offset, timestamp: Timestamp)
 
-    package static let path = "the bucket"
     /// The smallest read that triggers prefetching, in bytes; smaller reads are taken for lookups.
     private static let sequentialSize = 128 << 10
 
@@ -43,7 +42,7 @@ package struct WholeLog: Sendable {
     // MARK: Records
 
     /// Reads whole batches into heap memory; a read of archived batches stays within one object.
-    package func read(from offset: Offset, bytesMax: Int) throws(LogError) -> FetchedBatches {
+    package func read(from offset: Offset, bytesMax: Int) throws(WholeLogError) -> FetchedBatches {
         var next = offset
         while snapshot.isArchived(next) {
             let row = try row(of: next)
@@ -56,7 +55,9 @@ package struct WholeLog: Sendable {
             guard found.isEmpty, found.nextOffset > next else { return found }
             next = found.nextOffset
         }
-        return try snapshot.read(from: next, bytesMax: bytesMax, verifying: true).batches
+        return try onDisk { () throws(LogError) in
+try snapshot.read(from: next, bytesMax: bytesMax, verifying: true).batches
+}
     }
 
     private func prefetch(after offset: Offset, in row: Manifest.Row, _ file: ObjectFile) {
@@ -86,7 +87,7 @@ package struct WholeLog: Sendable {
     }
 
     /// The first record with a timestamp at or after `time`; `nil` if all records are older.
-    package func firstRecord(atOrAfter time: Timestamp, inflatedSizeMax: Int) throws(LogError)
+    package func firstRecord(atOrAfter time: Timestamp, inflatedSizeMax: Int) throws(WholeLogError)
         -> Match?
     {
         var next = archivedTimeMax.map { $0 >= time } == true ? logStartOffset : end
@@ -97,12 +98,16 @@ package struct WholeLog: Sendable {
             if let found { return found }
             next = row.end.offset
         }
-        return try snapshot.firstRecord(atOrAfter: time, inflatedSizeMax: inflatedSizeMax)
+        return try onDisk { () throws(LogError) in
+try snapshot.firstRecord(atOrAfter: time, inflatedSizeMax: inflatedSizeMax)
+}
     }
 
     /// The first record with the highest timestamp; `nil` without records.
-    package func recordWithMaxTimestamp(inflatedSizeMax: Int) throws(LogError) -> Match? {
-        var best = try snapshot.recordWithMaxTimestamp(inflatedSizeMax: inflatedSizeMax)
+    package func recordWithMaxTimestamp(inflatedSizeMax: Int) throws(WholeLogError) -> Match? {
+        var best = try onDisk { () throws(LogError) in
+try snapshot.recordWithMaxTimestamp(inflatedSizeMax: inflatedSizeMax)
+}
         func mayWin(_ offset: Offset, _ time: Timestamp) -> Bool {
             best.map { time > $0.timestamp || time == $0.timestamp && offset < $0.offset } ?? true
         }
@@ -128,17 +133,20 @@ package struct WholeLog: Sendable {
     }
 
     /// The term of the batch that contains an offset; `nil` if there is none.
-    package func term(at offset: Offset) throws(LogError) -> Term? {
-        guard snapshot.isArchived(offset) else { return try snapshot.term(at: offset) }
+    package func term(at offset: Offset) throws(WholeLogError) -> Term? {
+        guard snapshot.isArchived(offset) else {
+return try onDisk { () throws(LogError) in try snapshot.term(at: offset) }
+}
         return try inspect(row(of: offset)) { part, _ throws(LogError) in try part.term(at: offset)
         }
     }
 
     /// The highest term up to `term` that has records, and the offset after its records.
-    package func endOffset(ofTerm term: Term) throws(LogError) -> (term: Term, offset: Offset) {
+    package func endOffset(ofTerm term: Term) throws(WholeLogError) -> (term: Term, offset: Offset) {
         let start = logStartOffset
-        guard snapshot.isArchived(start), try snapshot.firstLocalTerm() ?? .max > term else {
-            return try snapshot.endOffset(ofTerm: term)
+        guard snapshot.isArchived(start),
+try onDisk(snapshot.firstLocalTerm) ?? .max > term else {
+            return try onDisk { () throws(LogError) in try snapshot.endOffset(ofTerm: term) }
         }
         let later = try firstRow(from: start) { $0.lastTerm > term }
         if let later {
@@ -155,7 +163,7 @@ package struct WholeLog: Sendable {
     // MARK: Objects
 
     /// The segment objects that contain retained, evicted records; ascending.
-    func evictedObjects() throws(LogError) -> [Manifest.Row] {
+    func evictedObjects() throws(WholeLogError) -> [Manifest.Row] {
         guard snapshot.isArchived(logStartOffset) else { return [] }
         let isEvicted = { (row: Manifest.Row) in
             row.end.offset > logStartOffset && row.first.offset < end
@@ -167,7 +175,7 @@ package struct WholeLog: Sendable {
     }
 
     /// The row of the segment object that contains an evicted offset.
-    private func row(of offset: Offset) throws(LogError) -> Manifest.Row {
+    private func row(of offset: Offset) throws(WholeLogError) -> Manifest.Row {
         let row = try firstListedRow(from: offset) { _ in true }
         if let row, row.first.offset <= offset { return row }
         throw Self.error(
@@ -176,7 +184,7 @@ package struct WholeLog: Sendable {
     }
 
     private func firstRow(from offset: Offset, where matches: (Manifest.Row) -> Bool)
-        throws(LogError) -> Manifest.Row?
+        throws(WholeLogError) -> Manifest.Row?
     {
         guard offset < end else { return nil }
         let row = try firstListedRow(from: offset, where: matches)
@@ -187,7 +195,7 @@ package struct WholeLog: Sendable {
     ///
     /// - Parameter matches: Must hold for a page if it holds for any row of the page.
     private func firstListedRow(from offset: Offset, where matches: (Manifest.Row) -> Bool)
-        throws(LogError) -> Manifest.Row?
+        throws(WholeLogError) -> Manifest.Row?
     {
         func isWanted(_ row: Manifest.Row) -> Bool {
             row.end.offset > max(offset, row.first.offset) && matches(row)
@@ -200,7 +208,7 @@ package struct WholeLog: Sendable {
     }
 
     /// Expands a page into its rows; a lost page is reported with only its own offsets.
-    private func rows(of row: Manifest.Row) throws(LogError) -> [Manifest.Row] {
+    private func rows(of row: Manifest.Row) throws(WholeLogError) -> [Manifest.Row] {
         try inArchive(max(row.first.offset, logStartOffset)..<row.end.offset) {
             archive throws(BucketError) in try archive.rows(of: row)
         }
@@ -209,7 +217,7 @@ package struct WholeLog: Sendable {
     /// Runs a query on a snapshot that contains only the retained records of one object.
     private func inspect<Value>(
         _ row: Manifest.Row, _ body: (LogSnapshot, ObjectFile) throws(LogError) -> Value
-    ) throws(LogError) -> Value {
+    ) throws(WholeLogError) -> Value {
         let offsets = max(row.first.offset, logStartOffset)..<row.end.offset
         return try inArchive(offsets) { archive throws(BucketError) in
             let file = try archive.open(row, as: .segment)
@@ -226,11 +234,8 @@ package struct WholeLog: Sendable {
 
     private func inArchive<Value>(
         _ offsets: Range<Offset>? = nil, _ body: (LogArchive) throws(BucketError) -> Value
-    ) throws(LogError) -> Value {
-        guard let source, var state = snapshot.archive else {
-            throw .unusable(
-                path: Self.path, reason: "has these records, but remote.bucket is not set")
-        }
+    ) throws(WholeLogError) -> Value {
+        guard let source, var state = snapshot.archive else { throw .needsBucket }
         state.start = logStartOffset
         do throws(BucketError) {
             return try body(LogArchive(of: log, state, from: source))
@@ -239,11 +244,15 @@ package struct WholeLog: Sendable {
         }
     }
 
-    private static func error(_ error: BucketError, at offsets: Range<Offset>) -> LogError {
-        guard error.isLoss else { return .unusable(path: path, reason: "cannot be read: \(error)") }
-        return .damaged(
+    private func onDisk<Value>(_ body: () throws(LogError) -> Value) throws(WholeLogError) -> Value {
+        try Result(catching: body).mapError(WholeLogError.local).get()
+    }
+
+    private static func error(_ error: BucketError, at offsets: Range<Offset>) -> WholeLogError {
+        guard error.isLoss else { return .bucketUnavailable(reason: "cannot be read: \(error)") }
+        return .objectLost(
             Damage(
-                offsets: offsets.lowerBound.rawValue..<offsets.upperBound.rawValue, path: path,
+                offsets: offsets.lowerBound.rawValue..<offsets.upperBound.rawValue, path: "the bucket",
                 position: 0, reason: error.description))
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import ArchiveCore
+package import ArchiveCore
 package import Buckets
 package import CommitLog
 package import Disk
@@ -66,19 +66,6 @@ extension Fault {
                 "offset \(offset.rawValue) is out of range: \(name) holds offsets "
                     + "\(valid.lowerBound) to \(valid.upperBound)",
                 validOffsets: valid)
-        case .damaged(let damage) where damage.path == WholeLog.path:
-            self.init(
-                .dataLoss,
-                "\(name): offsets \(damage.offsets.lowerBound) to \(damage.offsets.upperBound - 1) "
-                    + "cannot be read: \(damage.reason)",
-                hint:
-                    "Put the object back, or delete the records before offset \(damage.offsets.upperBound).",
-                validOffsets: damage.offsets)
-        case .unusable(WholeLog.path, _):
-            // Clients repeat the request after this code, and keep their connection.
-            self.init(
-                .overloaded, "\(name): \(error)",
-                hint: Self.bucketHint)
         case .damaged(let damage):
             self.init(
                 .dataLoss, "\(name): \(damage)",
@@ -104,6 +91,24 @@ extension Fault {
             self.init(.dataDirectoryUnusable, "\(path) \(reason)")
         case .closed:
             self.init(.shuttingDown, "\(name) is closed")
+        }
+    }
+
+    /// The fault for a failed read of a log or its archive.
+    package init(_ error: WholeLogError, of name: String) {
+        switch error {
+        case .local(let error): self.init(error, of: name)
+        case .needsBucket, .bucketUnavailable:
+            // Clients retry after this code, and keep their connection.
+            self.init(.overloaded, "\(name): \(error)", hint: Self.bucketHint)
+        case .objectLost(let damage):
+            self.init(
+                .dataLoss,
+                "\(name): offsets \(damage.offsets.lowerBound) to \(damage.offsets.upperBound - 1) "
+                    + "cannot be read: \(damage.reason)",
+                hint:
+                    "Put the object back, or delete the records before offset \(damage.offsets.upperBound).",
+                validOffsets: damage.offsets)
         }
     }
 

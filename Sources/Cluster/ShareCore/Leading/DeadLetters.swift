@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ArchiveCore
-package import CommitLog
+internal import CommitLog
 package import GroupCore
 package import Records
 
@@ -41,7 +41,7 @@ package struct DeadLetters: Sendable {
     package func batch(
         for topic: GroupTopic, sizeMax: Int, from log: WholeLog, inflatedSizeMax: Int,
         at time: Timestamp
-    ) throws(LogError) -> Batch {
+    ) throws(WholeLogError) -> Batch {
         let first = Offset(spans[0].offsets.lowerBound)
         let copyRoom = min(sizeMax, Self.copySizeMax) - BatchHeader.size - overhead
         var originals = Originals()
@@ -98,7 +98,7 @@ package struct DeadLetters: Sendable {
 
     private func read(
         from first: Offset, of log: WholeLog, sizeMax: Int, _ inflatedSizeMax: Int
-    ) throws(LogError) -> Originals {
+    ) throws(WholeLogError) -> Originals {
         guard first >= log.logStartOffset else {
             return Originals(end: log.logStartOffset.rawValue)
         }
@@ -117,8 +117,8 @@ package struct DeadLetters: Sendable {
                 return total < Self.batchSize
             }
         } catch {
-            throw .unusable(
-                path: source, reason: "the record at offset \(first) cannot be read: \(error)")
+            let reason = "the record at offset \(first) cannot be read: \(error)"
+            throw .local(.unusable(path: source, reason: reason))
         }
         return found
     }

@@ -30,7 +30,7 @@ struct StateLoader {
         let (settings, now) = (context.settings(of: key.group), context.host.time.wallTime)
         context.host.find(
             in: key.partition,
-            { snapshot, sizeMax throws(LogError) in
+            { snapshot, sizeMax throws(WholeLogError) in
                 let log = snapshot.limited(to: settings.isolation)
                 switch settings.start {
                 case .latest: return log.highWatermark
@@ -55,7 +55,7 @@ struct StateLoader {
         }
         context.host.find(
             in: key.partition,
-            { [term] log, _ throws(LogError) in
+            { [term] log, _ throws(WholeLogError) in
                 guard let stored = state.term, stored < term else { return log.highWatermark }
                 return try log.endOffset(ofTerm: stored).offset
             }, then: next { completion(.success((state, $0.rawValue))) })

@@ -37,7 +37,7 @@ package protocol ShareHost: AnyObject {
     func find(
         in partition: GroupPartition,
         _ query:
-            @escaping @Sendable (WholeLog, _ inflatedSizeMax: Int) throws(LogError) -> Offset,
+            @escaping @Sendable (WholeLog, _ inflatedSizeMax: Int) throws(WholeLogError) -> Offset,
         then completion: @escaping Completion<Offset>)
 
     /// Calls the coordinator of a group.

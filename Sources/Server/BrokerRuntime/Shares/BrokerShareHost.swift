@@ -155,7 +155,7 @@ final class BrokerShareHost: ShareHost, NodeHost {
 
     func find(
         in key: GroupPartition,
-        _ query: @escaping @Sendable (WholeLog, Int) throws(LogError) -> Offset,
+        _ query: @escaping @Sendable (WholeLog, Int) throws(WholeLogError) -> Offset,
         then completion: @escaping Completion<Offset>
     ) {
         start(in: .lookups, then: completion) { [router] () throws(Fault) in

@@ -42,30 +42,7 @@ extension Partition {
 
     /// The fault for a failed read; one to retry while other replicas may repair the damage.
     func readFault(for error: LogError) -> Fault {
-        if case .unusable(WholeLog.path, let reason) = error {
-            disk.remote?.noteRead(failure: "evicted records \(reason)")
-        }
         guard let path = error.path else { return Fault(error, of: name) }
-        if case .damaged(let damage) = error, path == WholeLog.path {
-            // The remedy for a lost object deletes records, which another bucket may still have.
-            guard disk.remote?.isOwn.load(ordering: .relaxed) == true else {
-                let reason = "is not confirmed as this cluster's: \(damage.reason)"
-                return Fault(LogError.unusable(path: path, reason: reason), of: name)
-            }
-            let now = disk.clock.monotonic()
-            let isNew = published.withLock { published in
-                let isRecent = now - published.remoteDamageTime < Self.remoteDamageTime / 2
-                guard published.remoteDamage != damage || !isRecent else { return false }
-                (published.remoteDamage, published.remoteDamageTime) = (damage, now)
-                return true
-            }
-            if isNew {
-                disk.observe(.objectLost(self, damage))
-                let offsets = Offset(damage.offsets.lowerBound)..<Offset(damage.offsets.upperBound)
-                shard.submit(.checkArchive(SuspectArchive(group, offsets: offsets)))
-            }
-            return Fault(error, of: name)
-        }
         let now = disk.clock.monotonic()
         let (checks, retries) = published.withLock { published in
             // The archive is a copy too.
@@ -75,6 +52,41 @@ extension Partition {
         }
         if checks { shard.submit(.check(self, store: path)) }
         return retries ? repairFault : Fault(error, of: name)
+    }
+
+    /// The fault for a failed read of the log or its archive.
+    func readFault(for error: WholeLogError) -> Fault {
+        if let reason = error.bucketFailure {
+            disk.remote?.noteRead(failure: "evicted records \(reason)")
+        }
+        switch error {
+        case .local(let error): return readFault(for: error)
+        case .needsBucket, .bucketUnavailable: return Fault(error, of: name)
+        case .objectLost(let damage):
+            // The remedy for a lost object deletes records, which another bucket may still have.
+            guard disk.remote?.isOwn.load(ordering: .relaxed) == true else {
+                let reason = "is not confirmed as this cluster's: \(damage.reason)"
+                return Fault(WholeLogError.bucketUnavailable(reason: reason), of: name)
+            }
+            reportLostObject(damage)
+            return Fault(error, of: name)
+        }
+    }
+
+    /// Has the archive checked, unless the same loss was reported recently.
+    private func reportLostObject(_ damage: Damage) {
+        let now = disk.clock.monotonic()
+        let isNew = published.withLock { published in
+            let isRecent = now - published.remoteDamageTime < Self.remoteDamageTime / 2
+            guard published.remoteDamage != damage || !isRecent else { return false }
+            published.remoteDamage = damage
+            published.remoteDamageTime = now
+            return true
+        }
+        guard isNew else { return }
+        disk.observe(.objectLost(self, damage))
+        let offsets = Offset(damage.offsets.lowerBound)..<Offset(damage.offsets.upperBound)
+        shard.submit(.checkArchive(SuspectArchive(group, offsets: offsets)))
     }
 
     /// Clients look up the leader and retry after this code, and show no error.

@@ -36,7 +36,7 @@ extension Replica {
         let visible = wholeLog.limited(to: isolation)
         var next = max(start, visible.logStartOffset)
         while next < visible.highWatermark {
-            let read = Result { () throws(LogError) in
+            let read = Result { () throws(WholeLogError) in
                 try visible.read(from: next, bytesMax: 1 << 20)
             }
             let batches = try read.mapError { Fault($0, of: name) }.get()

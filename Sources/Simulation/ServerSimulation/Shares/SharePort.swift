@@ -128,7 +128,7 @@ final class SharePort: ShareHost, SimulatedNodeHost {
         _ reads: [ShareRead], then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void
     ) {
         let results = reads.map { read in
-            inspect(read.partition) { log throws(LogError) in
+            inspect(read.partition) { log throws(WholeLogError) in
                 try log.limited(to: read.isolation).read(
                     from: read.offset, bytesMax: read.bytesMax)
             }
@@ -138,20 +138,20 @@ final class SharePort: ShareHost, SimulatedNodeHost {
 
     func find(
         in partition: GroupPartition,
-        _ query: @escaping @Sendable (WholeLog, Int) throws(LogError) -> Offset,
+        _ query: @escaping @Sendable (WholeLog, Int) throws(WholeLogError) -> Offset,
         then completion: @escaping Completion<Offset>
     ) {
         process.after(process.diskTime()) { [self] in
             thread.returning(completion)(
-                inspect(partition) { log throws(LogError) in try query(log, 1 << 20) })
+                inspect(partition) { log throws(WholeLogError) in try query(log, 1 << 20) })
         }
     }
 
     private func inspect<Value>(
-        _ partition: GroupPartition, _ query: (WholeLog) throws(LogError) -> Value
+        _ partition: GroupPartition, _ query: (WholeLog) throws(WholeLogError) -> Value
     ) -> Result<Value, Fault> {
         guard let log = led[partition.log]?.log else { return .failure(ReplicaCallers.notLeader) }
-        return Result { () throws(LogError) in try query(log) }.mapError {
+        return Result { () throws(WholeLogError) in try query(log) }.mapError {
             Fault($0, of: partition.name)
         }
     }
@@ -179,7 +179,7 @@ final class SharePort: ShareHost, SimulatedNodeHost {
                     letters.target, in: state, prefix: DeadLetterTopic.defaultPrefix)
                 let topic = GroupTopic(
                     id: found.id.number, name: found.name, partitionCount: found.partitionCount)
-                let batch = try inspect(source) { log throws(LogError) in
+                let batch = try inspect(source) { log throws(WholeLogError) in
                     try letters.batch(
                         for: topic, sizeMax: 1024, from: log, inflatedSizeMax: 1 << 20,
                         at: process.time.wall)

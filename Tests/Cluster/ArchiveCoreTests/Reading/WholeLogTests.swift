@@ -158,7 +158,7 @@ struct WholeLogTests {
                 failure { _ = try harness.whole.firstRecord(atOrAfter: time, inflatedSizeMax: 99) },
             ]
             for error in errors {
-                guard case .damaged(let damage) = error else {
+                guard case .objectLost(let damage) = error else {
                     #expect(error == nil && !lost.contains(offset), "at \(offset)")
                     continue
                 }
@@ -181,14 +181,14 @@ struct WholeLogTests {
             failure { _ = try whole.read(from: .zero, bytesMax: 1) }
         }
         #expect(errors.count > 10)
-        #expect(
-            errors.allSatisfy { if case .unusable(WholeLog.path, _) = $0 { true } else { false } })
+        #expect(errors.first == .needsBucket)
+        #expect(errors.dropFirst().allSatisfy { if case .bucketUnavailable = $0 { true } else { false } })
         harness.bucket.failurePercent = 100
         let local = harness.log.localStart
         #expect(try harness.records(from: local) == harness.retained.filter { $0.offset >= local })
     }
 
-    private func failure(of body: () throws -> Void) -> LogError? {
-        if case .failure(let error) = Result(catching: body) { error as? LogError } else { nil }
+    private func failure(of body: () throws -> Void) -> WholeLogError? {
+        if case .failure(let error) = Result(catching: body) { error as? WholeLogError } else { nil }
     }
 }

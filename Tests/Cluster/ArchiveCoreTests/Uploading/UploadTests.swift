@@ -106,10 +106,10 @@ struct UploadTests {
         // Only the pages exist, so the read ends at the right segment object.
         let source = CountingSource(harness.bucket)
         let whole = WholeLog(harness.log.snapshot, of: ArchiveHarness.id, from: source)
-        let error = #expect(throws: LogError.self) {
+        let error = #expect(throws: WholeLogError.self) {
             try whole.read(from: Offset(54_321), bytesMax: 1)
         }
-        guard case .damaged(let damage) = error else { throw try #require(error) }
+        guard case .objectLost(let damage) = error else { throw try #require(error) }
         #expect(damage.offsets == 54_321..<54_322)
         #expect(source.size.load(ordering: .relaxed) < 100 << 10)
     }

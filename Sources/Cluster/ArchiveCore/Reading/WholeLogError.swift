@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import CommitLog
+
+/// An error of a ``WholeLog``, which tells the failures of the disk from those of the bucket.
+package enum WholeLogError: Error, Equatable {
+    /// The local log has failed, or has refused the request.
+    case local(LogError)
+    /// The call needs evicted records, but the log was created without an object source.
+    case needsBucket
+    /// The bucket cannot be used at present; a retry may succeed.
+    ///
+    /// - Parameter reason: Completes a sentence whose subject is the bucket.
+    case bucketUnavailable(reason: String)
+    /// An object is missing or damaged; the damage has the offsets that cannot be read.
+    case objectLost(Damage)
+
+    /// The reason why the bucket was not read, unless the error is local or an object is lost.
+    package var bucketFailure: String? {
+        switch self {
+        case .needsBucket: Self.missingBucketReason
+        case .bucketUnavailable(let reason): reason
+        case .local, .objectLost: nil
+        }
+    }
+
+    private static let missingBucketReason = "has these records, but remote.bucket is not set"
+}
+
+extension WholeLogError: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .local(let error): error.description
+        case .needsBucket: "the bucket \(Self.missingBucketReason)"
+        case .bucketUnavailable(let reason): "the bucket \(reason)"
+        case .objectLost(let damage): damage.description
+        }
+    }
+}
