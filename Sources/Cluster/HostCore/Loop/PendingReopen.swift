@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 internal import Faults
 
 /// A partition whose log is closed, and the schedule for reopening it.
@@ -24,7 +25,7 @@ struct PendingReopen<Handle> {
     var setsAside = false
     var schedule = Schedule.immediately
     /// Milliseconds to wait after a failed attempt, since each attempt may copy the end of a log.
-    var pause: Int64 = 1000
+    var backoff = Backoff<Int64>(first: 1000, limit: 60_000)
 
     func isDue(at now: Int64) -> Bool {
         switch schedule {
@@ -35,10 +36,7 @@ struct PendingReopen<Handle> {
     }
 
     /// Schedules a retry after an attempt that has met a shortage.
-    mutating func backOff(at now: Int64) {
-        schedule = .retry(at: now + pause)
-        pause = min(2 * pause, 60_000)
-    }
+    mutating func backOff(at now: Int64) { schedule = .retry(at: now + backoff.next()) }
 }
 
 extension Fault {

@@ -75,7 +75,7 @@ final class ShareLeader {
         self.context = context
         id = context.agenda.add { [self] in advance() }
         context.footprint += Self.baseSize(of: key)
-        StateLoader(key: key, term: log.term, context: context) { [self] in endLoad($0) }.begin()
+        StateLoader(key: key, term: log.term, context: context).run(then: endLoad)
     }
 
     var hasEnded: Bool { if case .ended = phase { true } else { false } }
@@ -111,14 +111,14 @@ final class ShareLeader {
 
     // MARK: Loading
 
-    private func endLoad(_ result: Result<(state: ShareState, cut: Int64), Fault>) {
+    private func endLoad(_ result: Result<StateLoader.LoadedState, Fault>) {
         guard case .loading = phase else {
             return precondition(hasEnded, "\(key) is loaded a second time")
         }
         switch result {
-        case .success(let (state, cut)):
-            records = SharePartition(state, cutAt: cut, settings, at: context.now)
-            writer.durable = state
+        case .success(let loaded):
+            records = SharePartition(loaded.state, cutAt: loaded.cut, settings, at: context.now)
+            writer.durable = loaded.state
             phase = .ready
         case .failure(let fault):
             phase = .loadFailed(fault, until: retryTime(after: fault))
@@ -203,9 +203,10 @@ final class ShareLeader {
 
     private func write(_ state: ShareState) {
         context.host.call(ShareStateCall(key: key, step: .write(state))) { [self] result in
-            let error =
-                if case .success(let answer) = result { answer.error } else {
-                    GroupError.notCoordinator
+            let error: GroupError? =
+                switch result {
+                case .success(let answer): answer.error
+                case .failure: .notCoordinator
                 }
             guard error != .fencedState, error != .groupIDNotFound else {
                 return end(

@@ -17,15 +17,26 @@ internal import Records
 /// The metadata comes first: with stale settings, a leader would start at a wrong offset or drop
 /// dead letters.
 struct StateLoader {
+    struct LoadedState {
+        var state: ShareState
+        /// The offset from which the log may have been truncated since the state was stored.
+        var cut: Int64
+    }
+
     let key: ShareKey
     let term: Term
     unowned let context: ShareContext
-    /// Gets the state, and the offset from which the log may have been truncated since it was stored.
-    let completion: Completion<(state: ShareState, cut: Int64)>
 
-    func begin() { context.host.catchUp(then: next(findStart)) }
+    func run(then completion: @escaping Completion<LoadedState>) {
+        Steps(context.host.catchUp)
+            .then { _, next in findStart(then: next) }
+            .then(load)
+            .then(findCut)
+            .run(then: completion)
+    }
 
-    private func findStart() {
+    /// Finds the offset at which the share partition starts if the coordinator has no state for it.
+    private func findStart(then completion: @escaping Completion<Offset>) {
         context.followSettings()
         let (settings, now) = (context.settings(of: key.group), context.host.time.wallTime)
         context.host.find(
@@ -40,25 +51,26 @@ struct StateLoader {
                         atOrAfter: now.advanced(by: -age), inflatedSizeMax: sizeMax)
                     return first?.offset ?? log.highWatermark
                 }
-            }, then: next(load))
+            }, then: completion)
     }
 
-    private func load(start: Offset) {
+    /// Loads the state, which fences the writes of earlier leaders.
+    private func load(start: Offset, then completion: @escaping Completion<ShareStateRequest.Answer>) {
         context.host.call(
-            ShareStateCall(key: key, step: .load(term, start: start.rawValue)), then: next(cut))
+            ShareStateCall(key: key, step: .load(term, start: start.rawValue)), then: completion)
     }
 
     /// Finds where the stored state stops being valid: a truncated log reuses offsets in a later term.
-    private func cut(_ answer: ShareStateRequest.Answer) {
-        guard let state = answer.state else {
-            return completion(.failure(fault(for: answer.error)))
-        }
+    private func findCut(
+        _ answer: ShareStateRequest.Answer, then completion: @escaping Completion<LoadedState>
+    ) throws(Fault) {
+        guard let state = answer.state else { throw fault(for: answer.error) }
         context.host.find(
             in: key.partition,
             { [term] log, _ throws(WholeLogError) in
                 guard let stored = state.term, stored < term else { return log.highWatermark }
                 return try log.endOffset(ofTerm: stored).offset
-            }, then: next { completion(.success((state, $0.rawValue))) })
+            }, then: { found in completion(found.map { LoadedState(state: state, cut: $0.rawValue) }) })
     }
 
     private func fault(for error: GroupError?) -> Fault {
@@ -70,15 +82,6 @@ struct StateLoader {
             Fault(.groupNotFound, "no member of \(key.group) is subscribed to the topic")
         case .groupMaxSizeReached: Fault(.overloaded, "the groups have used up memory.groups")
         default: Fault(.unreachable, "the coordinator of \(key.group) is not available")
-        }
-    }
-
-    private func next<Value>(_ step: @escaping (Value) -> Void) -> Completion<Value> {
-        { result in
-            switch result {
-            case .success(let value): step(value)
-            case .failure(let fault): completion(.failure(fault))
-            }
         }
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 internal import DequeModule
 internal import Faults
 internal import GroupCore
@@ -11,8 +12,6 @@ internal import GroupCore
 struct StateWriter {
     typealias Callback = (Fault?) -> Void
 
-    /// Milliseconds before a failed write is repeated, doubled with each failure.
-    private static let retryDelays: ClosedRange<Int64> = 100...1600
     /// Milliseconds for which a caller waits for a write; less than the request timeouts of clients.
     static let waitMax: Int64 = 15_000
 
@@ -26,7 +25,8 @@ struct StateWriter {
     private var dueTime: Int64?
     /// The end of the backoff after the last failed write.
     private var pauseEnd: Int64?
-    private var retryDelay = retryDelays.lowerBound
+    /// Milliseconds before a failed write is retried.
+    private var backoff = Backoff<Int64>(first: 100, limit: 1600)
     private var waiters: Deque<(sequence: UInt64, deadline: Int64, callback: Callback)> = []
 
     var isIdle: Bool { !isWriting && dueTime == nil }
@@ -73,10 +73,11 @@ struct StateWriter {
         precondition(isWriting, "no write of the share state is in flight")
         (isWriting, hasFailed) = (false, written == nil)
         if let written {
-            (durable, retryDelay) = (written, Self.retryDelays.lowerBound)
+            durable = written
+            backoff.reset()
         } else {
-            (dueTime, pauseEnd) = (now, now + retryDelay)
-            retryDelay = min(2 * retryDelay, Self.retryDelays.upperBound)
+            dueTime = now
+            pauseEnd = now + backoff.next()
         }
     }
 
