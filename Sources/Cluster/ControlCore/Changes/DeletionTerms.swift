@@ -104,7 +104,7 @@ struct DeletionTerms {
             context.log(
                 .warning,
                 "cannot record a topic deletion; restart its Kafka clients if the topic is recreated",
-                ["error": "\(error)"])
+                ["error": "\(error)"], event: .unrecordedDeletion)
         }
     }
 }

@@ -77,9 +77,11 @@ final class ControlContext {
 
     func log(
         _ level: ControlNotice.Level, _ message: String,
-        _ fields: KeyValuePairs<String, String> = [:]
+        _ fields: KeyValuePairs<String, String> = [:], event: ControlNotice.Event? = nil
     ) {
-        outputs.append(.log(ControlNotice(level: level, message: message, fields: fields)))
+        var notice = ControlNotice(level: level, message: message, fields: fields)
+        notice.event = event
+        outputs.append(.log(notice))
     }
 
     func random128() -> UInt128 { UInt128(random.next()) << 64 | UInt128(random.next()) }

@@ -79,9 +79,16 @@ package struct AppliedTopic: Sendable {
 package struct ControlNotice: Sendable {
     package enum Level: Sendable { case debug, notice, warning, error }
 
+    /// An occurrence that the owner can recognize without reading the message.
+    package enum Event: Sendable {
+        /// A standalone server could not store the terms of a topic that it deletes.
+        case unrecordedDeletion
+    }
+
     package var level: Level
     package var message: String
     package var fields: KeyValuePairs<String, String>
+    package var event: Event?
 
     package init(level: Level, message: String, fields: KeyValuePairs<String, String>) {
         (self.level, self.message, self.fields) = (level, message, fields)

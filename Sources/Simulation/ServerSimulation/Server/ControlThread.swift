@@ -186,9 +186,7 @@ final class ControlThread {
             process.world.network.review()
         case .log(let notice):
             process.trace("\(notice.message) \(notice.fields)")
-            if notice.message.hasPrefix("cannot record a topic deletion") {
-                process.world.replicas.noteUnrecordedDeletion()
-            }
+            if notice.event == .unrecordedDeletion { process.world.replicas.noteUnrecordedDeletion() }
         case .reply(let reply): reply()
         }
     }
