@@ -20,7 +20,8 @@ package struct ArchiveInspection: Sendable {
         package var sizeMax: UInt64
 
         package init(_ offsets: Range<Offset>, sizeMax: UInt64 = .max) {
-            (self.offsets, self.sizeMax) = (offsets, sizeMax)
+            self.offsets = offsets
+            self.sizeMax = sizeMax
         }
 
         package init(from offset: Offset, sizeMax: UInt64 = .max) {
@@ -50,7 +51,10 @@ package struct ArchiveInspection: Sendable {
     ///   - state: The archive state; records before its start are not checked.
     ///   - clusters: The state's cluster and its ancestors, whose folders may contain the objects.
     package init(of log: LogID, _ state: ArchiveState, in clusters: [StoreID], now: Timestamp) {
-        (self.log, self.state, self.clusters, self.now) = (log, state, clusters, now)
+        self.log = log
+        self.state = state
+        self.clusters = clusters
+        self.now = now
     }
 
     /// Runs the inspection; blocks, and throws only transient errors.

@@ -22,7 +22,8 @@ extension LogArchive {
     func contradict(_ left: Manifest.Row, _ right: Manifest.Row, as kind: ObjectKeys.Kind)
         throws(BucketError) -> Bool
     {
-        let (first, end) = (max(left.first, right.first), min(left.end, right.end))
+        let first = max(left.first, right.first)
+        let end = min(left.end, right.end)
         guard first < end else { return false }
         let contents = [
             try content(of: left, kind, in: first..<end),

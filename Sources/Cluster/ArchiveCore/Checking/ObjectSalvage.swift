@@ -28,7 +28,10 @@ struct ObjectSalvage {
         of log: LogID, _ state: ArchiveState, _ listing: FolderListing, in bucket: any Bucket,
         now: Timestamp
     ) {
-        (self.log, self.state, self.listing, self.bucket) = (log, state, listing, bucket)
+        self.log = log
+        self.state = state
+        self.listing = listing
+        self.bucket = bucket
         self.now = now
     }
 
@@ -76,7 +79,8 @@ struct ObjectSalvage {
     func substitutes(for lost: [Manifest.Row], among rows: [Manifest.Row]) throws(BucketError)
         -> [Manifest.Row]
     {
-        let (serials, objects) = (Set(lost.map(\.object.serial)), Set(lost.map(\.object)))
+        let serials = Set(lost.map(\.object.serial))
+        let objects = Set(lost.map(\.object))
         let checksums = Set(lost.map(\.object.checksum))
         var found: [Manifest.Row] = []
         for entry in spare(.segment, besides: rows)
@@ -96,7 +100,8 @@ struct ObjectSalvage {
     private func spare(_ kind: ObjectKeys.Kind, besides rows: [Manifest.Row]) -> [FolderListing
         .Entry]
     {
-        let (known, last) = (Set(rows.map(\.object.random)), state.manifest.serial)
+        let known = Set(rows.map(\.object.random))
+        let last = state.manifest.serial
         return listing.newestFirst.filter { entry in
             let serial = entry.object.serial
             let isInTime =
@@ -142,7 +147,8 @@ struct ObjectSalvage {
         let isSameHistory = laterTerm.rawValue < row.object.serial.term.rawValue + Self.termGap
         guard isSameHistory || row.end == hole.upperBound else { return nil }
         var part = row
-        (part.first, part.end) = (max(row.first, hole.lowerBound), min(row.end, hole.upperBound))
+        part.first = max(row.first, hole.lowerBound)
+        part.end = min(row.end, hole.upperBound)
         let fits =
             part.first.offset <= part.end.offset && part.end.offset <= hole.upperBound.offset
             && (hole.lowerBound.index == LogIndex(1) || hole.lowerBound.offset <= part.first.offset)

@@ -37,7 +37,8 @@ package final class Download: @unchecked Sendable {
 
     package init(_ segment: SegmentDownload, of log: LogID, from bucket: any Bucket) {
         let source = ReadAheadSource(bucket)
-        (self.segment, self.source) = (segment, source)
+        self.segment = segment
+        self.source = source
         archive = LogArchive(of: log, segment.archive, from: source)
     }
 
@@ -66,7 +67,8 @@ package final class Download: @unchecked Sendable {
 
     /// The objects that precede the local log, back to the nearest object with records; ascending.
     private func findObjects() throws(BucketError) -> [Manifest.Row] {
-        var (found, next) = ([Manifest.Row](), segment.end)
+        var found = [Manifest.Row]()
+        var next = segment.end
         for listed in try archive.manifest().rows.reversed() where listed.first < next {
             for row in try archive.rows(of: listed).reversed() where row.first < next {
                 guard row.end >= next else { throw lack(before: next) }

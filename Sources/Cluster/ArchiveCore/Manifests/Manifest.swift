@@ -39,7 +39,10 @@ package struct Manifest: ObjectDescription, Equatable {
     package var rows: [Row] = []
     package var tail: [Row] = []
 
-    package init(rows: [Row] = [], tail: [Row] = []) { (self.rows, self.tail) = (rows, tail) }
+    package init(rows: [Row] = [], tail: [Row] = []) {
+        self.rows = rows
+        self.tail = tail
+    }
 
     /// The ranges of retained entries before the state's end that no row covers.
     ///
@@ -76,7 +79,8 @@ package struct Manifest: ObjectDescription, Equatable {
         else {
             throw ByteReader.Malformed()
         }
-        (rows, tail) = (try reader.list(of: Row.init), try reader.list(of: Row.init))
+        rows = try reader.list(of: Row.init)
+        tail = try reader.list(of: Row.init)
         for list in [rows, tail] {
             var size: UInt64 = 0
             for (place, row) in list.enumerated() {
@@ -94,7 +98,9 @@ extension Manifest.Row {
     /// The row of a page that lists `rows`, which must not be empty.
     init(page object: ObjectReference, of rows: [Manifest.Row]) {
         self = rows[rows.count - 1]
-        (isPage, self.object, first) = (true, object, rows[0].first)
+        isPage = true
+        self.object = object
+        first = rows[0].first
         for row in rows.dropLast() {
             size += row.size
             maxTimestamp = max(maxTimestamp, row.maxTimestamp)
@@ -109,8 +115,10 @@ extension Manifest.Row {
 
     fileprivate init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         isPage = try reader.integer(UInt8.self) != 0
-        (object, size) = (try ObjectReference(&reader), try reader.integer())
-        (first, end) = (try LogPosition(&reader), try LogPosition(&reader))
+        object = try ObjectReference(&reader)
+        size = try reader.integer()
+        first = try LogPosition(&reader)
+        end = try LogPosition(&reader)
         lastTerm = Term(try reader.integer(UInt64.self))
         maxTimestamp = Timestamp(rawValue: try reader.integer())
         newestTime = Timestamp(rawValue: try reader.integer())
@@ -136,7 +144,8 @@ extension [Manifest.Row] {
     mutating func place(_ row: Manifest.Row) {
         let first = partitionPoint { $0.end <= row.first }
         let places = first..<Swift.max(first, partitionPoint { $0.first < row.end })
-        var (before, after) = (self[places].first, self[places].last)
+        var before = self[places].first
+        var after = self[places].last
         before?.end = row.first
         after?.first = row.end
         replaceSubrange(

@@ -25,7 +25,10 @@ package final class ObjectFile: File {
     init(_ key: String, length: Int, footer: SliceFooter, from source: any ObjectSource)
         throws(BucketError)
     {
-        (path, self.length, self.footer, self.source) = (key, length, footer, source)
+        path = key
+        self.length = length
+        self.footer = footer
+        self.source = source
         let count = (length + SliceFooter.blockSize - 1) / SliceFooter.blockSize
         guard footer.blockChecksums.count == count else {
             throw .damaged(key, "its footer is that of another size")

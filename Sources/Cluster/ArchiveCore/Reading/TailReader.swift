@@ -36,7 +36,8 @@ package struct TailReader {
             }
             let read = Result { () throws(LogError) in try reader.next() }
             let entries = try read.mapError(file.cause).get()
-            (position, current) = (reader.position, entries.isEmpty ? nil : (reader, file))
+            position = reader.position
+            current = entries.isEmpty ? nil : (reader, file)
             guard let last = entries.last else { continue }
             term = last.term
             return entries

@@ -62,9 +62,8 @@ try snapshot.read(from: next, bytesMax: bytesMax, verifying: true).batches
 
     private func prefetch(after offset: Offset, in row: Manifest.Row, _ file: ObjectFile) {
         guard let source else { return }
-        let (first, count) = (
-            file.footer.block(of: offset.rawValue), source.aheadCount(in: file.path)
-        )
+        let first = file.footer.block(of: offset.rawValue)
+        let count = source.aheadCount(in: file.path)
         // Advance the prefetched range in steps, so that each request fetches several blocks.
         let step = max(1, count / 4)
         source.prefetch(blocks: file.blocks(first..<max(first, (first + count) / step * step)))

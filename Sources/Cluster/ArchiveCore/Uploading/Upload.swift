@@ -68,7 +68,10 @@ package struct Upload: Sendable {
         _ plan: UploadPlan, for purpose: Purpose = .continuing, of log: LogID, in cluster: StoreID,
         term: UInt64, seed: UInt64, pageCount: Int = Self.pageCount
     ) {
-        (self.plan, self.purpose, self.log, self.pageCount) = (plan, purpose, log, pageCount)
+        self.plan = plan
+        self.purpose = purpose
+        self.log = log
+        self.pageCount = pageCount
         var serial =
             plan.base?.manifest.serial.next(in: Term(term)) ?? .init(term: Term(term), sequence: 1)
         if case .rescuing = purpose { serial.sequence = 0 }
@@ -128,7 +131,8 @@ package struct Upload: Sendable {
             plan.keepsTail && $0.end > plan.end && $0.first < plan.tailEnd
         }
         manifest = Manifest(rows: base.rows, tail: kept)
-        (segments, tail) = (plan.segments[...], plan.tail[...])
+        segments = plan.segments[...]
+        tail = plan.tail[...]
     }
 
     /// Writes the next object without records: an empty object for a gap, a full page, or the manifest.
@@ -172,7 +176,8 @@ package struct Upload: Sendable {
     /// few uploads.
     private static func prefixes(of rows: [Manifest.Row]) -> [ArchiveState.Prefix] {
         var prefixes: [ArchiveState.Prefix] = []
-        var (sum, next) = (ArchiveState.Prefix(end: .zero, newestTime: .none, size: 0), 1)
+        var sum = ArchiveState.Prefix(end: .zero, newestTime: .none, size: 0)
+        var next = 1
         for (number, row) in rows.enumerated() {
             sum = .init(
                 end: row.end.offset, newestTime: max(sum.newestTime, row.newestTime),

@@ -50,7 +50,8 @@ final class ArchiveGoals {
     func row(of group: GroupID, for round: UInt64) -> PointRow? {
         guard let replica = node.replica(of: group), replica.isReady, replica.log.isArchiveSettled
         else { return nil }
-        let (log, term) = (replica.log, replica.raft.term)
+        let log = replica.log
+        let term = replica.raft.term
         var row = PointRow(log: LogID(group), state: log.archive, term: term)
         guard replica.isUploaded || row.state != nil else { return row }
         guard let goal = goals[group], goal.round == round, goal.term == term else {

@@ -40,7 +40,8 @@ package struct SuspectArchive: Sendable, Equatable {
     package var offsets: Range<Offset>?
 
     package init(_ group: GroupID, offsets: Range<Offset>? = nil) {
-        (self.group, self.offsets) = (group, offsets)
+        self.group = group
+        self.offsets = offsets
     }
 }
 
@@ -55,7 +56,10 @@ package struct ArchiveHolding: Sendable, Equatable {
     package var state: ArchiveState?
 
     package init(log: LogID, leads: Bool, offsets: Range<Offset>, state: ArchiveState?) {
-        (self.log, self.leads, self.offsets, self.state) = (log, leads, offsets, state)
+        self.log = log
+        self.leads = leads
+        self.offsets = offsets
+        self.state = state
     }
 
     init(_ replica: Replica) {

@@ -78,7 +78,8 @@ final class LastCopyGuard {
     }
 
     private func permitsDrop(at member: ReplicaID, by leader: Replica) -> Bool {
-        let (group, now) = (leader.group, node.now.milliseconds)
+        let group = leader.group
+        let now = node.now.milliseconds
         guard isActive, leader.log.hasArchivedRecords, leader.log.retainedArchive != nil else {
             return true
         }

@@ -74,7 +74,8 @@ package final class ReplicaArchiver {
 
     /// Sets the bucket, and the seed of the objects' names, which must differ for each start.
     package func configure(_ bucket: any Bucket, seed: UInt64) {
-        (self.bucket, random) = (bucket, SplitMix64(seed: seed))
+        self.bucket = bucket
+        random = SplitMix64(seed: seed)
         lastCopies.isActive = true
     }
 
@@ -116,7 +117,9 @@ package final class ReplicaArchiver {
     }
 
     func remove(_ group: GroupID) {
-        (failures[group], mended[group], rescued[group]) = (nil, nil, nil)
+        failures[group] = nil
+        mended[group] = nil
+        rescued[group] = nil
         unsound.remove(group)
         goals.remove(group)
         evictor.remove(group)
@@ -148,7 +151,8 @@ package final class ReplicaArchiver {
     }
 
     private func noteLosses(after earlier: KnownLosses) {
-        (evictor.losses, lastCopies.losses) = (losses, losses)
+        evictor.losses = losses
+        lastCopies.losses = losses
         mended = mended.filter { losses.byGroup[$0.key] == earlier.byGroup[$0.key] }
         rescued = rescued.filter { losses.byGroup[$0.key] == earlier.byGroup[$0.key] }
     }
@@ -220,11 +224,13 @@ package final class ReplicaArchiver {
         guard let bucket, let cluster = permit.cluster, let replica = node.replica(of: group),
             need(of: replica) != nil
         else { return }
-        let (round, now) = (goals.round(awaiting: replica), node.now.wall)
+        let round = goals.round(awaiting: replica)
+        let now = node.now.wall
         let plan: UploadPlan?
         var purpose = Upload.Purpose.continuing
         if let offsets = offsetsToRescue(of: replica) {
-            (plan, purpose) = (replica.log.planRescue(of: offsets, now: now), .rescuing)
+            plan = replica.log.planRescue(of: offsets, now: now)
+            purpose = .rescuing
         } else if needsMending(replica), let state = replica.log.retainedArchive {
             plan = replica.log.planMending(withTail: replica.isUploaded, now: now)
             purpose = .mending(losses.inspection(of: group, state, in: cluster, now: now))
@@ -244,7 +250,8 @@ package final class ReplicaArchiver {
         guard let ended = running.removeValue(forKey: step.group) else {
             preconditionFailure("no upload of this group is running")
         }
-        let (group, replica) = (step.group, ended.replica)
+        let group = step.group
+        let replica = ended.replica
         guard node.replica(of: group) === replica, permit.cluster != nil else { return }
         switch result {
         case .failure(let failure): note(failure, of: group)
@@ -253,7 +260,8 @@ package final class ReplicaArchiver {
     }
 
     private func advance(_ upload: Upload, _ ended: Running, in bucket: any Bucket) {
-        let (group, replica) = (ended.replica.group, ended.replica)
+        let group = ended.replica.group
+        let replica = ended.replica
         guard replica.isReady || upload.isRescue else { return events.append((group, .fenced)) }
         switch upload.progress {
         case .running:

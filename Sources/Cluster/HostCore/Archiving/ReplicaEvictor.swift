@@ -62,13 +62,17 @@ package final class ReplicaEvictor {
     private var damagedStores: [GroupID: String] = [:]
 
     init(_ node: ReplicaNode, repairs: ReplicaRepairs) {
-        (self.node, self.repairs) = (node, repairs)
+        self.node = node
+        self.repairs = repairs
     }
 
     /// The reasons why segments are not being evicted.
     var troubles: [String] { failures.values.map(\.error.description) }
 
-    func remove(_ group: GroupID) { (failures[group], damagedStores[group]) = (nil, nil) }
+    func remove(_ group: GroupID) {
+        failures[group] = nil
+        damagedStores[group] = nil
+    }
 
     /// Schedules the eviction of a damaged store; returns `false` unless all its entries are safely
     /// archived.
@@ -149,7 +153,8 @@ package final class ReplicaEvictor {
         guard let ended = running.removeValue(forKey: check.group) else {
             preconditionFailure("no check of this group is running")
         }
-        let (group, replica) = (check.group, ended.replica)
+        let group = check.group
+        let replica = ended.replica
         guard node.replica(of: group) === replica, bucket != nil else { return }
         failures[group] = error.map {
             Failure(error: $0, time: node.now.milliseconds, manifest: ended.manifest)

@@ -56,13 +56,16 @@ package final class StoreCheck {
     ///
     /// - Throws: The errors of the disk, and ``Faults/ErrorCode/unsupportedFormat``.
     package init(_ path: String, on files: any FileSystem) throws(Fault) {
-        (self.path, self.files) = (path, files)
+        self.path = path
+        self.files = files
         let names = try files.names(in: path)
         let partitionNames = try files.names(in: path + "/partitions")
         let hasLogs =
             try !files.names(in: path + "/meta").isEmpty || names.contains(DataDirectory.groupsName)
             || partitionNames.contains { ReplicaFolder(name: $0) != nil }
-        (self.names, self.partitionNames, self.hasLogs) = (names, partitionNames, hasLogs)
+        self.names = names
+        self.partitionNames = partitionNames
+        self.hasLogs = hasLogs
         var unreadable: [Loss] = []
         func read<Value>(_ name: String, as parse: ([Substring]) -> Value?) throws(Fault) -> Value?
         {

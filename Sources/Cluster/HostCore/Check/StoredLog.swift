@@ -21,8 +21,10 @@ package struct StoredLog: Sendable {
     var hasTwoOtherVoters = false
     /// Whether other servers have replicas of the log.
     var hasCopies = false
-    /// Whether the folder must exist, and whether it must have files.
-    var (needsFolder, needsFiles) = (false, false)
+    /// Whether the folder must exist.
+    var needsFolder = false
+    /// Whether the folder must have files.
+    var needsFiles = false
 
     /// A log outside of a data directory.
     package init(path: String) { self.path = path }
@@ -113,8 +115,11 @@ extension StoreCheck {
             guard !trustsID || mark?.id.life(assignment: assignment) == record.life else {
                 return log
             }
-            (log.vouched, log.purge, log.needsFolder) = (record.durable, record.purge, true)
-            (log.pinned, log.witness) = (record.pinnedIndex, record.lastEntry)
+            log.vouched = record.durable
+            log.purge = record.purge
+            log.needsFolder = true
+            log.pinned = record.pinnedIndex
+            log.witness = record.lastEntry
             return log
         }
         var logs = [log("meta", .metadata, GroupID.metadata.high)]
@@ -125,7 +130,8 @@ extension StoreCheck {
         if names.contains(DataDirectory.groupsName) || !isMember && known[.consumerGroups] != nil {
             logs.append(log(DataDirectory.groupsName, .consumerGroups, GroupID.consumerGroups.high))
         }
-        let (state, assigned) = (metadata.state, assignedFolders)
+        let state = metadata.state
+        let assigned = assignedFolders
         let present = Set(partitionNames.compactMap { ReplicaFolder(name: $0) })
         for folder in present.union(assigned.keys).sorted(by: { $0.name < $1.name })
         where !state.isDeleted(folder.topic) {

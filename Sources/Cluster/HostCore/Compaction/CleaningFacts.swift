@@ -21,7 +21,8 @@ extension ServerReport {
     /// Adds the compaction failures and delays of the server's replicas.
     package mutating func add(_ cleanings: [CleaningFacts]) {
         for facts in cleanings {
-            let (topic, partition) = (facts.group.topic, facts.group.partition)
+            let topic = facts.group.topic
+            let partition = facts.group.partition
             if let reason = facts.failure {
                 cleaningFailures.append(Failure(topic: topic, partition: partition, reason: reason))
             }

@@ -74,7 +74,8 @@ package final class ReplicaCleaner {
 
     /// Sets the settings, and the secret from which hash keys and the salts of cleaned stores derive.
     package func configure(_ settings: CleanerSettings, seed: UInt64) {
-        (self.settings, random) = (settings, SplitMix64(seed: seed))
+        self.settings = settings
+        random = SplitMix64(seed: seed)
     }
 
     private var now: Int64 { node.now.milliseconds }
@@ -151,9 +152,8 @@ package final class ReplicaCleaner {
         guard let ended = current, ended.pass === step.pass, ended.phase == .running else {
             preconditionFailure("no step of this pass is running")
         }
-        let (read, written) = (
-            step.pass.readBytes - ended.readBytes, step.pass.writtenBytes - ended.writtenBytes
-        )
+        let read = step.pass.readBytes - ended.readBytes
+        let written = step.pass.writtenBytes - ended.writtenBytes
         if read + written > 0 {
             events.append((step.group, .progressed(read: read, written: written)))
         }
@@ -216,11 +216,12 @@ package final class ReplicaCleaner {
 
     private func endPass() {
         if isInTurns { node.endCleaningTurn() }
-        (current, isInTurns) = (nil, false)
+        current = nil
+        isInTurns = false
     }
 
     private func advance() {
-        guard let (replica, pass) = current.map({ ($0.replica, $0.pass) }) else { return }
+        guard let replica = current?.replica, let pass = current?.pass else { return }
         current?.phase = .ready
         do throws(LogError) {
             switch try node.advance(pass, of: replica) {

@@ -37,7 +37,9 @@ package final class ReplicaDownloader {
     private var events: [(GroupID, DownloadEvent)] = []
 
     init(_ node: ReplicaNode, archiver: ReplicaArchiver, repairs: ReplicaRepairs) {
-        (self.node, self.archiver, self.repairs) = (node, archiver, repairs)
+        self.node = node
+        self.archiver = archiver
+        self.repairs = repairs
     }
 
     /// The reasons why records are not being downloaded.
@@ -120,7 +122,8 @@ package final class ReplicaDownloader {
 
     /// Installs a finished download, or discards a download that is no longer needed.
     private func conclude(_ current: Current, mayInstall: Bool) {
-        let (replica, group) = (current.replica, current.replica.group)
+        let replica = current.replica
+        let group = current.replica.group
         guard node.replica(of: group) === replica, isWanted(replica) else { return discard() }
         guard current.download.isFinished, mayInstall else { return }
         do throws(LogError) {
@@ -128,7 +131,8 @@ package final class ReplicaDownloader {
             case .waiting: break
             case .obsolete: discard()
             case .installed:
-                (self.current, failures[group]) = (nil, nil)
+                self.current = nil
+                failures[group] = nil
                 if isWanted(replica) {
                     due.append(group)
                 } else {
@@ -161,7 +165,8 @@ package final class ReplicaDownloader {
 
     /// Gets the records of a lost object from another replica, if any replica has them.
     private func replaceObject(of replica: Replica, _ reason: String) {
-        let (group, start) = (replica.group, replica.log.localStart)
+        let group = replica.group
+        let start = replica.log.localStart
         if replica.log.retainedArchive != nil, !replica.hasRefusedArchiveEnd {
             // The control plane records the loss, and has a replica upload the records again.
             let offsets = start.advanced(by: -1)..<start.advanced(by: 1)

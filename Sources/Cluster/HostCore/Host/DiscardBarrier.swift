@@ -33,7 +33,8 @@ struct DiscardBarrier {
     /// The call after a permit begins a new wait.
     mutating func pass(at node: ReplicaNode) -> DiscardPermit? {
         guard let permit = decide(at: node) else { return nil }
-        (needed, recordCount) = (nil, nil)
+        needed = nil
+        recordCount = nil
         return permit
     }
 

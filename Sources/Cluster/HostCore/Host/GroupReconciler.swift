@@ -33,9 +33,10 @@ final class GroupReconciler {
         init(syncingAlone: SyncPolicy) { self.syncingAlone = syncingAlone }
     }
 
-    /// The most leadership transfers per second: to preferred leaders, and away from an ineligible
-    /// server.
-    private static let (transfersMax, departuresMax) = (10, 100)
+    /// The most transfers to preferred leaders per second.
+    private static let transfersMax = 10
+    /// The most transfers per second away from a server that may not lead.
+    private static let departuresMax = 100
     /// Milliseconds between two attempts of an ineligible server to hand over a group.
     private static let departurePause: Int64 = 5000
 
@@ -126,7 +127,8 @@ final class GroupReconciler {
             tendSyncing(of: replica)
             if isUnfinished(replica) { charge.attention.renew() }
             guard replica.isReady else { continue }
-            let (group, term) = (replica.group, replica.raft.term)
+            let group = replica.group
+            let term = replica.raft.term
             if let goal = goals[group], let wanted = goal.members, replica.raft.membersAreSettled {
                 if replica.raft.configuration == wanted {
                     if goal.assignment > 0 {

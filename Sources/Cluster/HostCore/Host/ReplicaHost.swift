@@ -171,9 +171,8 @@ package final class ReplicaHost {
             response.failures = repairs.failures
             response.cleanings = cleaner.facts
             response.unrecordedLosses = archiver.losses.unrecorded
-            (response.archiveFailures, response.uploadBacklog) = (
-                archiver.troubles, archiver.backlog
-            )
+            response.archiveFailures = archiver.troubles
+            response.uploadBacklog = archiver.backlog
             response.archiveFailures += downloader.troubles
         case .archive(let groups, let round):
             response.archived = groups.compactMap { archiver.goals.row(of: $0, for: round) }

@@ -13,7 +13,9 @@ package struct SourceBatch: Sendable {
     package var buffer: BatchBuffer?
 
     package init(offsets: Range<Offset>, epoch: Int32, buffer: BatchBuffer?) {
-        (self.offsets, self.epoch, self.buffer) = (offsets, epoch, buffer)
+        self.offsets = offsets
+        self.epoch = epoch
+        self.buffer = buffer
     }
 }
 
@@ -32,14 +34,18 @@ package struct MirrorStep: Sendable {
         /// The value of ``CommitLog/MirrorMark/caughtUp`` before this append.
         package var caughtUp = Timestamp.none
 
-        package init(after position: MirrorPosition) { (term, end) = (position.term, position.end) }
+        package init(after position: MirrorPosition) {
+            term = position.term
+            end = position.end
+        }
     }
 
     package var group: GroupID
     package var append: Append?
 
     package init(_ group: GroupID, _ append: Append? = nil) {
-        (self.group, self.append) = (group, append)
+        self.group = group
+        self.append = append
     }
 }
 

@@ -98,7 +98,8 @@ final class ReplicaMirrors {
 
     /// Appends the log's first mark, or a mark that skips the records which the source has deleted.
     private func markPadding(of append: MirrorStep.Append, in replica: Replica) -> Bool {
-        let (last, end) = (replica.log.mirrorMark, replica.log.nextOffset)
+        let last = replica.log.mirrorMark
+        let end = replica.log.nextOffset
         var mark = last ?? MirrorMark(caughtUp: append.caughtUp)
         guard append.padEnd > max(end, mark.padEnd) else {
             return last != nil || write(mark, to: replica)
@@ -132,7 +133,8 @@ final class ReplicaMirrors {
     /// The entries for the leading batches that fit into one write.
     private func entries(of batches: ArraySlice<SourceBatch>, in log: Log) -> [LogEntry] {
         var entries: [LogEntry] = []
-        var (end, room) = (log.nextOffset, min(Self.writeSize, log.settings.segmentSizeMax))
+        var end = log.nextOffset
+        var room = min(Self.writeSize, log.settings.segmentSizeMax)
         for batch in batches {
             guard let buffer = batch.buffer, entries.isEmpty || buffer.count <= room,
                 entries.isEmpty
@@ -141,7 +143,8 @@ final class ReplicaMirrors {
             precondition(
                 batch.offsets.lowerBound == end, "a batch at \(batch.offsets) after \(end)")
             entries.append(log.entry(copying: buffer, at: end))
-            (end, room) = (batch.offsets.upperBound, room - FrameHeader.size - buffer.count)
+            end = batch.offsets.upperBound
+            room = room - FrameHeader.size - buffer.count
         }
         return entries
     }
@@ -173,7 +176,8 @@ final class ReplicaMirrors {
         let log = replica.log
         var mark = log.mirrorMark ?? MirrorMark(caughtUp: .none)
         if mark.phase == .copying {
-            let (settings, number) = (settings[replica.group], Int(replica.group.partition))
+            let settings = settings[replica.group]
+            let number = Int(replica.group.partition)
             let floor = settings?.floors.dropFirst(number).first ?? 0
             let end = max(log.nextOffset, mark.padEnd).rawValue
             mark.padEnd = Offset(

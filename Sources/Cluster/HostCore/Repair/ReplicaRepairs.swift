@@ -99,7 +99,10 @@ package final class ReplicaRepairs {
     }
 
     /// Forgets a replica that has left this server.
-    package func forget(_ group: GroupID) { (cases[group], budgets[group]) = (nil, nil) }
+    package func forget(_ group: GroupID) {
+        cases[group] = nil
+        budgets[group] = nil
+    }
 
     func note(_ event: ReplicaEvent, of replica: Replica) {
         switch event {

@@ -53,11 +53,12 @@ package struct ReplicaSpec: Sendable, Equatable {
     ///
     /// It is meant for benchmarks only: a power cut may then lose acknowledged records.
     package var relaxesReplication = false
-    /// Whether the metadata places replicas on other servers, and whether any of these certainly votes.
+    /// Whether the metadata places replicas on other servers.
     ///
-    /// The replica's own log cannot be trusted for this: damage may have destroyed its
-    /// configuration entries.
-    package var (hasCopies, hasOtherVoters) = (false, false)
+    /// The replica's own log cannot tell: damage may have destroyed its configuration entries.
+    package var hasCopies = false
+    /// Whether the metadata shows that a replica on another server votes.
+    package var hasOtherVoters = false
     /// The group's members before this process set the replica's files aside; `nil` if it has not
     /// done so.
     package var formerMembers: [ReplicaID]?
@@ -166,7 +167,8 @@ package struct ReplicaSpec: Sendable, Equatable {
     ) throws(Fault) -> Replica {
         // Ignore the record of an earlier replica of the group on this server.
         let own = record.flatMap { $0.life == place.id.life ? $0 : nil }
-        var (settings, logGroup): (ReplicaSettings, UInt64)
+        var settings: ReplicaSettings
+        let logGroup: UInt64
         switch content {
         case .partition(let folder, let topic):
             // Create the folder only for a new replica: if a replica has voted, a missing folder
@@ -176,7 +178,9 @@ package struct ReplicaSpec: Sendable, Equatable {
             }
             settings = self.settings(of: topic.logSettings)
             logGroup = folder.topic.groupHash(partition: folder.partition)
-        case .own(_, let hash, let log): (settings, logGroup) = (self.settings(of: log), hash)
+        case .own(_, let hash, let log):
+            settings = self.settings(of: log)
+            logGroup = hash
         }
         let isMarked = try prepareFolder(in: directory, hasVoted: own?.isForgotten == false)
         if isMarked, let folder { settings.isFreshCopy = try checkFreshCopy(folder, in: directory) }
@@ -242,7 +246,8 @@ package struct ReplicaSpec: Sendable, Equatable {
     private func checkFreshCopy(
         _ folder: ReplicaFolder, in directory: DataDirectory
     ) throws(Fault) -> Bool {
-        let (aside, parked) = (aside(in: directory), directory.wal.parkedPath(of: folder.name))
+        let aside = aside(in: directory)
+        let parked = directory.wal.parkedPath(of: folder.name)
         return try onDisk { () throws(FileError) in
             if try directory.fileSystem.status(of: parked) != nil { try aside.make() }
             return try aside.hasFreshCopy
@@ -258,7 +263,8 @@ package struct ReplicaSpec: Sendable, Equatable {
 
     /// Returns whether the replica is being rebuilt; otherwise throws if its files are missing.
     private func prepareFolder(in directory: DataDirectory, hasVoted: Bool) throws(Fault) -> Bool {
-        let (aside, path) = (aside(in: directory), path(in: directory))
+        let aside = aside(in: directory)
+        let path = path(in: directory)
         guard try onDisk({ () throws(FileError) in try aside.exists }) else {
             // Check for the files here: the journal may have a vote, but no durable entry that
             // recovery would miss.

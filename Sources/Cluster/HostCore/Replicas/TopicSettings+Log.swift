@@ -32,7 +32,8 @@ extension TopicSettings {
         if cleanupPolicy.compacts, !suspendsCompaction {
             var compaction = CompactionSettings()
             compaction.dirtyRatioMin = dirtyRatioMin
-            (compaction.lagMin, compaction.lagMax) = (compactionLagMin, compactionLagMax)
+            compaction.lagMin = compactionLagMin
+            compaction.lagMax = compactionLagMax
             compaction.tombstoneRetention = tombstoneRetention
             settings.compaction = compaction
             settings.segmentAgeMax = min(segmentMilliseconds, compactionLagMax)

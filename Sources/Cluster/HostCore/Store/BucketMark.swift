@@ -34,8 +34,10 @@ package struct BucketMark: Sendable, Equatable {
     private static let head = "cordwood-bucket-mark-1"
 
     package init(of cluster: StoreID, _ remote: RemoteState, sighting: Sighting?) {
-        (self.cluster, self.sighting) = (cluster, sighting)
-        (token, isDisputed) = (remote.token, remote.isDisputed)
+        self.cluster = cluster
+        self.sighting = sighting
+        token = remote.token
+        isDisputed = remote.isDisputed
     }
 
     /// Reads the file of a data directory; `nil` if it is missing or damaged.
@@ -48,7 +50,8 @@ package struct BucketMark: Sendable, Equatable {
     init?(lines: [Substring]) {
         guard lines.count >= 4, lines[0] == Self.head, let cluster = StoreID(text: String(lines[1]))
         else { return nil }
-        (self.cluster, token) = (cluster, UInt64(lines[2], radix: 16))
+        self.cluster = cluster
+        token = UInt64(lines[2], radix: 16)
         isDisputed = lines[3] == "disputed"
         guard lines.count == 6, let token = UInt64(lines[4], radix: 16) else { return }
         sighting = Sighting(token: token, location: String(lines[5]))

@@ -46,7 +46,8 @@ package struct DamagedStore {
             try files.createDirectory(asidePath)
             try files.syncDirectory(directory.path)
             try move([HardStateJournal.name])
-            let (groups, aside) = (DataDirectory.groupsName, AsideFolder.suffix)
+            let groups = DataDirectory.groupsName
+            let aside = AsideFolder.suffix
             try move([
                 "meta", "meta" + aside, "partitions", DataDirectory.walName, groups,
                 DataDirectory.arrivalsName, DataDirectory.lostName, DataDirectory.promiseName,
@@ -63,7 +64,8 @@ package struct DamagedStore {
 
     private func move(_ names: [String]) throws(FileError) {
         for name in names {
-            let (source, target) = (directory.path + "/" + name, asidePath + "/" + name)
+            let source = directory.path + "/" + name
+            let target = asidePath + "/" + name
             // Skip what was already moved: a restart after a crash recreates the source folders empty.
             guard try files.status(of: source) != nil, try files.status(of: target) == nil else {
                 continue

@@ -7,8 +7,10 @@ package import Faults
 // The files that record a store's membership in its cluster.
 extension DataDirectory {
     static let membershipName = "cluster.id"
-    static let (promiseName, lostName) = ("cluster.promise", "cluster.lost")
-    private static let (promiseHead, lostHead) = ("cordwood-promise-1", "cordwood-lost-1")
+    static let promiseName = "cluster.promise"
+    static let lostName = "cluster.lost"
+    private static let promiseHead = "cordwood-promise-1"
+    private static let lostHead = "cordwood-lost-1"
 
     private func file(_ name: String) -> LineFile { LineFile(name, in: path, on: fileSystem) }
 

@@ -110,7 +110,8 @@ package struct DataDirectory: Sendable {
 
     /// The same directory with the id of the replacement store; changes no file.
     init(succeeding directory: DataDirectory) {
-        (path, fileSystem) = (directory.path, directory.fileSystem)
+        path = directory.path
+        fileSystem = directory.fileSystem
         storeID = directory.storeID.successor
     }
 
@@ -158,7 +159,8 @@ package struct DataDirectory: Sendable {
         func onDisk<Value>(_ body: () throws(FileError) -> Value) throws(Fault) -> Value {
             try Result(catching: body).mapError { Fault($0) }.get()
         }
-        let (staging, target) = (path + "/restoring", path(of: folder))
+        let staging = path + "/restoring"
+        let target = path(of: folder)
         if try onDisk({ () throws(FileError) in try fileSystem.status(of: target) }) == nil {
             try onDisk { () throws(FileError) in
                 if try fileSystem.status(of: staging) != nil { try fileSystem.removeTree(staging) }

@@ -27,7 +27,8 @@ package struct DeletionCount {
         guard lines.count == 3, lines[0] == Self.head, let count = UInt64(lines[1]),
             let termFloor = UInt64(lines[2]), max(count, termFloor) <= ClusterState.termFloorMax
         else { return nil }
-        (self.count, self.termFloor) = (count, termFloor)
+        self.count = count
+        self.termFloor = termFloor
     }
 
     var lines: [String] { [Self.head, "\(count)", "\(termFloor)"] }

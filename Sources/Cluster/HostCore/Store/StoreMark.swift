@@ -21,7 +21,8 @@ struct StoreMark {
     static let fileName = "store.id"
     /// The highest feature level that is written in the first form.
     static let unmarkedLevel = ClusterState.accessLevel
-    private static let (firstHead, secondHead) = ("cordwood-store-1", "cordwood-store-2")
+    private static let firstHead = "cordwood-store-1"
+    private static let secondHead = "cordwood-store-2"
 
     var lines: [String] {
         featureLevel > Self.unmarkedLevel

@@ -48,7 +48,8 @@ package struct DeadLetters: Sendable {
         if copiesRecords {
             originals = try read(from: first, of: log, sizeMax: copyRoom, inflatedSizeMax)
         }
-        var (builder, end) = (BatchBuilder(), first.rawValue)
+        var builder = BatchBuilder()
+        var end = first.rawValue
         for (offset, span) in spans.lazy.flatMap({ span in span.offsets.lazy.map { ($0, span) } }) {
             let record = originals.records[offset]
             let size =
@@ -104,7 +105,8 @@ package struct DeadLetters: Sendable {
         }
         let batches = try log.read(from: first, bytesMax: Self.batchSize)
         var found = Originals(end: batches.nextOffset.rawValue)
-        var (rest, total) = (spans[...], 0)
+        var rest = spans[...]
+        var total = 0
         do throws(BatchError) {
             try batches.forEachRecord(inflatedSizeMax: inflatedSizeMax) { offset, size in
                 rest = rest.drop { $0.offsets.upperBound <= offset.rawValue }

@@ -385,12 +385,15 @@ final class ShareLeader {
         _ found: FetchedBatches, from start: Int64, _ acquisition: inout Acquisition
     ) -> FetchedBatches? {
         let countMax = countMax
-        var (next, kept, offsetCount) = (start, [Range<Int>](), 0)
+        var next = start
+        var kept = [Range<Int>]()
+        var offsetCount = 0
         for slice in found.slices {
             let header = found.header(slice)
             guard header.recordCount > 0, header.endOffset.rawValue > next else { continue }
             offsetCount += header.endOffset.distance(from: header.baseOffset)
-            let (before, isWanted) = (acquisition.recordCount, acquisition.takes(size: slice.count))
+            let before = acquisition.recordCount
+            let isWanted = acquisition.takes(size: slice.count)
             let whole = header.baseOffset.rawValue..<header.endOffset.rawValue
             let isThinned = isWanted && header.recordCount < whole.count
             // Leave out offsets that compaction has removed: librdkafka never acknowledges a

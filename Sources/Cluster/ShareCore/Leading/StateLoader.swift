@@ -38,7 +38,8 @@ struct StateLoader {
     /// Finds the offset at which the share partition starts if the coordinator has no state for it.
     private func findStart(then completion: @escaping Completion<Offset>) {
         context.followSettings()
-        let (settings, now) = (context.settings(of: key.group), context.host.time.wallTime)
+        let settings = context.settings(of: key.group)
+        let now = context.host.time.wallTime
         context.host.find(
             in: key.partition,
             { snapshot, sizeMax throws(WholeLogError) in

@@ -63,7 +63,8 @@ struct StateWriter {
         dueTime = nil
         sequence += 1
         var state = durable
-        (state.sequence, state.term) = (sequence, durable.leaderTerm)
+        state.sequence = sequence
+        state.term = durable.leaderTerm
         records.store(in: &state)
         return state
     }
@@ -71,7 +72,8 @@ struct StateWriter {
     /// Ends the write in flight; `written` is `nil` if it has failed or its outcome is unknown.
     mutating func end(_ written: ShareState?, at now: Int64) {
         precondition(isWriting, "no write of the share state is in flight")
-        (isWriting, hasFailed) = (false, written == nil)
+        isWriting = false
+        hasFailed = written == nil
         if let written {
             durable = written
             backoff.reset()

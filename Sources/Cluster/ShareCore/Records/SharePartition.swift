@@ -38,7 +38,8 @@ struct SharePartition: Sendable {
     ///   stored.
     init(_ stored: ShareState, cutAt cut: Int64, _ settings: ShareSettings, at now: Int64) {
         self.settings = settings
-        (end, counts) = (min(stored.end, cut), stored.counts)
+        end = min(stored.end, cut)
+        counts = stored.counts
         for span in stored.spans {
             var state = SpanList.State(status: span.status, deliveries: span.deliveries)
             if span.status == .delayed {
@@ -50,7 +51,8 @@ struct SharePartition: Sendable {
 
     /// Copies the durable part of the state, which excludes locks.
     func store(in state: inout ShareState) {
-        (state.end, state.counts) = (end, counts)
+        state.end = end
+        state.counts = counts
         state.spans = spans.all.map {
             ShareState.Span($0.offsets, $0.state.status, deliveries: $0.state.deliveries)
         }
@@ -85,7 +87,8 @@ struct SharePartition: Sendable {
             $0.state.isDeliverable && $0.offsets.lowerBound < readEnd
         }
         if let first = returned.first, let last = returned.last {
-            let (start, isAlone) = (first.offsets.lowerBound, goesAlone(first.state))
+            let start = first.offsets.lowerBound
+            let isAlone = goesAlone(first.state)
             return Offer(
                 offsets: start..<(isAlone ? start + 1 : last.offsets.upperBound), isAlone: isAlone,
                 isRepeat: true)
@@ -202,7 +205,10 @@ struct SharePartition: Sendable {
                 counts.exhausted &+= UInt64(span.offsets.count)
             case .release:
                 let backoff = settings.backoff(afterDeliveries: state.deliveries)
-                if backoff > 0 { (state.status, state.deadline) = (.delayed, now + backoff) }
+                if backoff > 0 {
+                    state.status = .delayed
+                    state.deadline = now + backoff
+                }
             }
             return state.status.isArchiving && settings.deadLetterTopic == nil ? nil : state
         }

@@ -59,7 +59,8 @@ struct SpanList: Sendable {
         guard !found.isEmpty else { return false }
         // Include both neighbouring spans, which may merge with the changed spans.
         let places = max(0, found.lowerBound - 1)..<min(all.count, found.upperBound + 1)
-        var (new, hasChanged) = (SpanList(), false)
+        var new = SpanList()
+        var hasChanged = false
         for span in all[places] {
             recordCount -= span.offsets.count
             let part = offsets.clamped(to: span.offsets)

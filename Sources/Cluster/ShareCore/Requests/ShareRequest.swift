@@ -6,8 +6,10 @@ package import GroupCore
 
 /// A ShareFetch or ShareAcknowledge request.
 package struct ShareRequest: Sendable {
-    /// The session epochs that open and close a session.
-    package static let (openingEpoch, closingEpoch): (Int32, Int32) = (0, -1)
+    /// The session epoch that opens a session.
+    package static let openingEpoch: Int32 = 0
+    /// The session epoch that closes a session.
+    package static let closingEpoch: Int32 = -1
 
     /// The limits of a ShareFetch request.
     package struct Fetch: Sendable {

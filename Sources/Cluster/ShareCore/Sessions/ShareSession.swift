@@ -75,7 +75,8 @@ final class ShareSession {
 
     init(for request: ShareRequest, _ context: ShareContext) {
         self.context = context
-        (group, connection) = (request.group, request.connection)
+        group = request.group
+        connection = request.connection
         baseSize = 1024 + 2 * (request.group.utf8.count + request.member.utf8.count)
         settings = (context.configsVersion, context.settings(of: request.group))
         id = context.agenda.add { [self] in look() }
@@ -226,7 +227,8 @@ final class ShareSession {
         }
         isGathering = served != nil && !plan.isEnough
         guard let served, plan.isEnough || now >= call.deadline else { return wait(call, at: now) }
-        (firstPlace, isReading) = (served + 1, true)
+        firstPlace = served + 1
+        isReading = true
         for leader in plan.leaders { leader.beginRead(by: self) }
         plan.run(on: context.host) { [self, plan] in deliver($0, of: plan, call, fetch) }
     }
@@ -263,7 +265,8 @@ final class ShareSession {
         let leader = try context.open(ShareKey(group: group, rows[place].partition))
         leader.sessions.append(self)
         // Verify the state epoch: an idle leader makes no writes, and would miss a reset of the group.
-        (rows[place].leader, rows[place].confirmation) = (leader, leader.confirm())
+        rows[place].leader = leader
+        rows[place].confirmation = leader.confirm()
         return leader
     }
 
@@ -279,8 +282,11 @@ final class ShareSession {
         for (leader, (read, result)) in zip(plan.leaders, zip(plan.reads, results)) {
             guard let batches = leader.endRead(read, result, into: &acquisition) else { continue }
             var row = call.response.rows[read.partition] ?? ShareResponse.Row()
-            (row.batches, row.acquired, row.fetchFault) = (batches, acquisition.acquired, nil)
-            (call.response.rows[read.partition], acquisition.acquired) = (row, [])
+            row.batches = batches
+            row.acquired = acquisition.acquired
+            row.fetchFault = nil
+            call.response.rows[read.partition] = row
+            acquisition.acquired = []
         }
         if acquisition.recordCount > 0 { endFetch() } else { context.agenda.wake(id) }
     }
