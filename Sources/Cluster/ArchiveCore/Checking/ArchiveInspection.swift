@@ -71,7 +71,7 @@ package struct ArchiveInspection: Sendable {
         let lostTail = try check(manifest.tail, .tail, listing, in: bucket, into: &inventory)
         if !lost.isEmpty {
             for row in try salvage.substitutes(for: lost.map(\.row), among: manifest.rows) {
-                inventory.manifest.rows.place(row)
+                inventory.manifest.rows.insertReplacingOverlaps(row)
             }
             // Drop lost objects without records: no reader needs them, and no replica may have
             // their entries.
@@ -80,8 +80,8 @@ package struct ArchiveInspection: Sendable {
                 $0.first.offset == $0.end.offset && objects.contains($0.object)
             }
         }
-        if inventory.manifest != stored, inventory.manifestFlaw == nil {
-            inventory.manifestFlaw = lost.first?.reason ?? "the manifest lacks objects that exist"
+        if inventory.manifest != stored, inventory.manifestDefect == nil {
+            inventory.manifestDefect = lost.first?.reason ?? "the manifest lacks objects that exist"
         }
         let rows = inventory.manifest.rows
         inventory.segmentGaps = gaps(
@@ -123,14 +123,14 @@ package struct ArchiveInspection: Sendable {
         do throws(BucketError) {
             stored = try archive.manifest()
         } catch  where error.isLoss {
-            inventory.manifestFlaw = error.description
+            inventory.manifestDefect = error.description
         }
         inventory.manifest.tail = stored.tail
         for row in stored.rows {
             do throws(BucketError) {
                 inventory.manifest.rows += try archive.rows(of: row)
             } catch  where error.isLoss {
-                inventory.manifestFlaw = inventory.manifestFlaw ?? error.description
+                inventory.manifestDefect = inventory.manifestDefect ?? error.description
             }
         }
     }
@@ -143,12 +143,12 @@ package struct ArchiveInspection: Sendable {
         let archive = LogArchive(of: log, state, from: UncachedSource(bucket))
         var lost: [LostRow] = []
         for row in rows {
-            let suspect = damaged.first { $0.random == row.object.random }.map { Int($0.block) }
-            let isRead = takeReading(of: row, &inventory) || suspect != nil
+            let damagedBlock = damaged.first { $0.random == row.object.random }.map { Int($0.block) }
+            let isRead = admitToReading(of: row, &inventory) || damagedBlock != nil
             guard isRead || !listing.has(row) else { continue }
             do throws(BucketError) {
                 let file = try archive.open(row, as: kind)
-                if isRead { try read(file, of: row, first: suspect, in: bucket, into: &inventory) }
+                if isRead { try read(file, of: row, first: damagedBlock, in: bucket, into: &inventory) }
             } catch  where error.isLoss {
                 lost.append((row, error.description))
             }
@@ -158,7 +158,7 @@ package struct ArchiveInspection: Sendable {
 
     /// Whether to verify an object in full; records where the inspection stops once its byte limit
     /// is reached.
-    private func takeReading(of row: Manifest.Row, _ inventory: inout ArchiveInventory) -> Bool {
+    private func admitToReading(of row: Manifest.Row, _ inventory: inout ArchiveInventory) -> Bool {
         guard let reading, reading.includes(row), inventory.unreadStart == nil else { return false }
         guard inventory.readSize >= reading.sizeMax, row.first.offset > reading.offsets.lowerBound
         else { return true }
@@ -168,12 +168,12 @@ package struct ArchiveInspection: Sendable {
 
     /// Verifies all blocks of an object, starting with a block that was damaged before, to fail early.
     private func read(
-        _ file: ObjectFile, of row: Manifest.Row, first suspect: Int?, in bucket: any Bucket,
+        _ file: ObjectFile, of row: Manifest.Row, first damagedBlock: Int?, in bucket: any Bucket,
         into inventory: inout ArchiveInventory
     ) throws(BucketError) {
         let starts = stride(from: 0, to: file.footer.blockChecksums.count, by: Self.blockCount)
         let requests =
-            (suspect.map { [$0..<($0 + 1)] } ?? []) + starts.map { $0..<($0 + Self.blockCount) }
+            (damagedBlock.map { [$0..<($0 + 1)] } ?? []) + starts.map { $0..<($0 + Self.blockCount) }
         for numbers in requests {
             for (number, block) in zip(numbers, ObjectPart.read(file.blocks(numbers), from: bucket))
             {

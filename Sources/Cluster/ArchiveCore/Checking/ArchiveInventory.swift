@@ -22,7 +22,7 @@ package struct ArchiveInventory: Sendable {
     /// All known objects, including lost objects; pages are expanded into their rows.
     package internal(set) var manifest = Manifest()
     /// The reason why the stored manifest has to be replaced, whether or not any records are lost.
-    package internal(set) var manifestFlaw: String?
+    package internal(set) var manifestDefect: String?
     /// The retained records that are missing from the segment objects; ascending.
     package internal(set) var segmentGaps: [Gap] = []
     /// The entries that are missing from the tail objects; ascending.
@@ -38,5 +38,5 @@ package struct ArchiveInventory: Sendable {
     package var gaps: [Gap] { segmentGaps + tailGaps }
 
     /// The first finding; `nil` if the archive is intact.
-    package var flaw: String? { manifestFlaw ?? gaps.first?.reason }
+    package var flaw: String? { manifestDefect ?? gaps.first?.reason }
 }

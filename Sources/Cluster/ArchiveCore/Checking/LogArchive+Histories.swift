@@ -13,7 +13,7 @@ extension LogArchive {
         /// A checksum of the entries.
         case entries(UInt32)
         /// The object has no entries at these positions.
-        case misfit
+        case mismatch
         /// The entries cannot be compared, because they were compacted or are damaged.
         case unknown
     }
@@ -30,7 +30,7 @@ extension LogArchive {
             try content(of: right, kind, in: first..<end),
         ]
         return !contents.contains(.unknown)
-            && (contents[0] != contents[1] || contents[0] == .misfit)
+            && (contents[0] != contents[1] || contents[0] == .mismatch)
     }
 
     private func content(
@@ -46,7 +46,7 @@ extension LogArchive {
             while true {
                 guard let read = try? reader.next() else {
                     if let failure = file.failure { throw failure }
-                    return .misfit
+                    return .mismatch
                 }
                 guard !read.isEmpty else { return .entries(checksum) }
                 guard !read.contains(where: \.isCleaned) else { return .unknown }

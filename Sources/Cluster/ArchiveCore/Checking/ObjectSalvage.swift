@@ -52,13 +52,13 @@ struct ObjectSalvage {
         guard !holes(rows).isEmpty else { return }
         let known = Set(rows.map(\.object))
         var found: [Manifest.Row] = []
-        for entry in spare(kind, besides: rows) {
-            if let row = try describe(entry) { found.append(row) }
+        for entry in unreferencedObjects(kind, besides: rows) {
+            if let row = try rebuildRow(of: entry) { found.append(row) }
         }
         fill(&rows, from: found, holes: holes)
         let archive = LogArchive(of: log, state, from: UncachedSource(bucket))
         for row in rows where !known.contains(row.object) && !row.object.serial.isRescue {
-            for other in found where Self.mayBeRivals(row.object, other.object) {
+            for other in found where Self.mayConflict(row.object, other.object) {
                 guard try archive.contradict(row, other, as: kind) else { continue }
                 rows.removeAll { $0.object == row.object }
                 break
@@ -67,7 +67,7 @@ struct ObjectSalvage {
     }
 
     /// Whether two objects may conflict: no restore or recovery separates their terms.
-    private static func mayBeRivals(_ left: ObjectReference, _ right: ObjectReference) -> Bool {
+    private static func mayConflict(_ left: ObjectReference, _ right: ObjectReference) -> Bool {
         let terms = [left.serial.term.rawValue, right.serial.term.rawValue].sorted()
         return left != right && left.cluster == right.cluster && terms[1] - terms[0] < termGap
     }
@@ -83,9 +83,9 @@ struct ObjectSalvage {
         let objects = Set(lost.map(\.object))
         let checksums = Set(lost.map(\.object.checksum))
         var found: [Manifest.Row] = []
-        for entry in spare(.segment, besides: rows)
+        for entry in unreferencedObjects(.segment, besides: rows)
         where entry.object.serial.isRescue || serials.contains(entry.object.serial) {
-            guard let row = try describe(entry),
+            guard let row = try rebuildRow(of: entry),
                 row.object.serial.isRescue || checksums.contains(row.object.checksum)
             else { continue }
             found.append(row)
@@ -97,17 +97,17 @@ struct ObjectSalvage {
     }
 
     /// The unreferenced objects that may belong to the state's history, newest first.
-    private func spare(_ kind: ObjectKeys.Kind, besides rows: [Manifest.Row]) -> [FolderListing
+    private func unreferencedObjects(_ kind: ObjectKeys.Kind, besides rows: [Manifest.Row]) -> [FolderListing
         .Entry]
     {
         let known = Set(rows.map(\.object.random))
         let last = state.manifest.serial
         return listing.newestFirst.filter { entry in
             let serial = entry.object.serial
-            let isInTime =
+            let isInHistory =
                 serial.isRescue
                 ? serial.term.rawValue < last.term.rawValue + Self.termGap : serial <= last
-            return entry.kind == kind && isInTime && !known.contains(entry.object.random)
+            return entry.kind == kind && isInHistory && !known.contains(entry.object.random)
         }
     }
 
@@ -116,21 +116,21 @@ struct ObjectSalvage {
         _ rows: inout [Manifest.Row], from candidates: [Manifest.Row],
         holes: ([Manifest.Row]) -> [Range<LogPosition>]
     ) {
-        var open = holes(rows)
-        guard !open.isEmpty else { return }
+        var remainingHoles = holes(rows)
+        guard !remainingHoles.isEmpty else { return }
         // Keep candidates that do not fit yet: an object may fit only after the following object
         // was added.
         var waiting: [Manifest.Row] = []
-        for row in candidates where !open.isEmpty {
+        for row in candidates where !remainingHoles.isEmpty {
             waiting.append(row)
-            while let part = waiting.compactMap({ part(of: $0, in: open, between: rows) }).first {
-                rows.place(part)
-                open = holes(rows)
+            while let part = waiting.compactMap({ part(of: $0, in: remainingHoles, between: rows) }).first {
+                rows.insertReplacingOverlaps(part)
+                remainingHoles = holes(rows)
             }
-            waiting.removeAll { row in !open.contains { $0.overlaps(row.first..<row.end) } }
+            waiting.removeAll { row in !remainingHoles.contains { $0.overlaps(row.first..<row.end) } }
         }
-        for place in rows.indices.dropFirst() {
-            rows[place].lastTerm = max(rows[place].lastTerm, rows[place - 1].lastTerm)
+        for index in rows.indices.dropFirst() {
+            rows[index].lastTerm = max(rows[index].lastTerm, rows[index - 1].lastTerm)
         }
     }
 
@@ -157,7 +157,7 @@ struct ObjectSalvage {
 
     /// Rebuilds an object's row from its footer and last frames; `nil` if the object is damaged or
     /// missing.
-    private func describe(_ entry: FolderListing.Entry) throws(BucketError) -> Manifest.Row? {
+    private func rebuildRow(of entry: FolderListing.Entry) throws(BucketError) -> Manifest.Row? {
         let key = ObjectKeys.key(of: entry.object, entry.kind, in: log)
         do throws(BucketError) {
             let (footer, bytes) = try footer(of: key, size: entry.size)

@@ -52,11 +52,11 @@ package final class Download: @unchecked Sendable {
         var size = 0
         while size < Self.stepSize {
             switch phase {
-            case .listing: phase = .opening(try remote(findObjects)[...])
+            case .listing: phase = .opening(try inBucket(findObjects)[...])
             case .opening(let rows): phase = try open(rows)
             case .copying(var reader, let file, let rest):
                 let read = Result { () throws(LogError) in try reader.next() }
-                let entries = try read.mapError { Failure.remote(file.cause(of: $0)) }.get()
+                let entries = try read.mapError { Failure.bucket(file.cause(of: $0)) }.get()
                 try write { () throws(LogError) in try segment.add(entries) }
                 size += entries.reduce(0) { $0 + $1.size }
                 phase = entries.isEmpty ? .opening(rest) : .copying(reader, file, then: rest)
@@ -71,16 +71,16 @@ package final class Download: @unchecked Sendable {
         var next = segment.end
         for listed in try archive.manifest().rows.reversed() where listed.first < next {
             for row in try archive.rows(of: listed).reversed() where row.first < next {
-                guard row.end >= next else { throw lack(before: next) }
+                guard row.end >= next else { throw missingEntryError(before: next) }
                 found.append(row)
                 next = row.first
                 if next.offset < segment.end.offset { return found.reversed() }
             }
         }
-        throw lack(before: next)
+        throw missingEntryError(before: next)
     }
 
-    private func lack(before position: LogPosition) -> BucketError {
+    private func missingEntryError(before position: LogPosition) -> BucketError {
         BucketError(
             .missingObject, "the manifest lists no object with entry \(position.index.previous)")
     }
@@ -91,7 +91,7 @@ package final class Download: @unchecked Sendable {
             try write { () throws(LogError) in try segment.finish() }
             return .finished
         }
-        let file = try remote { () throws(BucketError) in try archive.open(row, as: .segment) }
+        let file = try inBucket { () throws(BucketError) in try archive.open(row, as: .segment) }
         try write { () throws(LogError) in try segment.begin(objectWith: file.footer, at: row.first)
         }
         source.prefetch(blocks: file.blocks(file.footer.blockChecksums.indices))
@@ -102,8 +102,8 @@ package final class Download: @unchecked Sendable {
         return .copying(reader, file, then: rows.dropFirst())
     }
 
-    private func remote<Value>(_ body: () throws(BucketError) -> Value) throws(Failure) -> Value {
-        try Result(catching: body).mapError(Failure.remote).get()
+    private func inBucket<Value>(_ body: () throws(BucketError) -> Value) throws(Failure) -> Value {
+        try Result(catching: body).mapError(Failure.bucket).get()
     }
 
     private func write(_ body: () throws(LogError) -> Void) throws(Failure) {
@@ -111,7 +111,7 @@ package final class Download: @unchecked Sendable {
             try body()
         } catch {
             guard case .damaged(let damage) = error else { throw .local(error) }
-            throw .remote(BucketError(.damagedObject, damage.reason))
+            throw .bucket(BucketError(.damagedObject, damage.reason))
         }
     }
 }

@@ -83,9 +83,9 @@ package struct Manifest: ObjectDescription, Equatable {
         tail = try reader.list(of: Row.init)
         for list in [rows, tail] {
             var size: UInt64 = 0
-            for (place, row) in list.enumerated() {
+            for (index, row) in list.enumerated() {
                 size += row.size
-                let before = place == 0 ? row.first : list[place - 1].end
+                let before = index == 0 ? row.first : list[index - 1].end
                 guard size <= ArchiveState.sizeMax, before <= row.first,
                     before.offset <= row.first.offset
                 else { throw ByteReader.Malformed() }
@@ -141,15 +141,15 @@ extension Manifest.Row {
 
 extension [Manifest.Row] {
     /// Inserts a row in order, and trims or removes the rows that it overlaps.
-    mutating func place(_ row: Manifest.Row) {
+    mutating func insertReplacingOverlaps(_ row: Manifest.Row) {
         let first = partitionPoint { $0.end <= row.first }
-        let places = first..<Swift.max(first, partitionPoint { $0.first < row.end })
-        var before = self[places].first
-        var after = self[places].last
+        let indices = first..<Swift.max(first, partitionPoint { $0.first < row.end })
+        var before = self[indices].first
+        var after = self[indices].last
         before?.end = row.first
         after?.first = row.end
         replaceSubrange(
-            places, with: [before, row, after].compactMap(\.self).filter { $0.first < $0.end })
+            indices, with: [before, row, after].compactMap(\.self).filter { $0.first < $0.end })
     }
 
     fileprivate func holes(from start: LogPosition, to end: LogPosition) -> [Range<LogPosition>] {

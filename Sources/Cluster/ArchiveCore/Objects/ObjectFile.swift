@@ -62,9 +62,9 @@ package final class ObjectFile: File {
         let count = min(buffer.count, length - start)
         var done = 0
         while done < count {
-            let (number, place) = (start + done).quotientAndRemainder(
+            let (number, positionInBlock) = (start + done).quotientAndRemainder(
                 dividingBy: SliceFooter.blockSize)
-            let piece = try block(number)[place...].prefix(count - done)
+            let piece = try block(number)[positionInBlock...].prefix(count - done)
             unsafe piece.withUnsafeBytes { bytes in
                 unsafe UnsafeMutableRawBufferPointer(rebasing: buffer[done...]).copyMemory(
                     from: bytes)

@@ -23,9 +23,9 @@ package struct ObjectPart: Sendable, Hashable {
         let blocks = Result { () throws(BucketError) in
             try bucket.get(first.key, range: range, blockSize: first.range.count)
         }
-        return parts.enumerated().map { place, part in
+        return parts.enumerated().map { index, part in
             Result { () throws(BucketError) in
-                try part.checked(blocks.get().dropFirst(place).first ?? [])
+                try part.checked(blocks.get().dropFirst(index).first ?? [])
             }
         }
     }

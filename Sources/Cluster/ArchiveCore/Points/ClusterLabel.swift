@@ -9,7 +9,7 @@ package struct ClusterLabel: Sendable, Equatable {
 
     /// The accepted intervals, a superset of the values that `remote.point.interval` allows.
     package static let intervals: ClosedRange<Int64> = 1...(7 * 86_400_000)
-    private static let head = "cordwood-label-1"
+    private static let header = "cordwood-label-1"
 
     package init(name: String, interval: Int64) {
         self.name = name
@@ -19,11 +19,11 @@ package struct ClusterLabel: Sendable, Equatable {
     /// Parses the ``encoded`` lines; `nil` for any other bytes.
     package init?(_ bytes: [UInt8]) {
         let lines = String(decoding: bytes, as: UTF8.self).split(separator: "\n")
-        guard lines.count == 3, lines[0] == Self.head, let interval = Int64(lines[2]),
+        guard lines.count == 3, lines[0] == Self.header, let interval = Int64(lines[2]),
             Self.intervals ~= interval, lines[1].utf8.allSatisfy({ 0x21...0x7e ~= $0 })
         else { return nil }
         self.init(name: String(lines[1]), interval: interval)
     }
 
-    package var encoded: [UInt8] { Array("\(Self.head)\n\(name)\n\(interval)\n".utf8) }
+    package var encoded: [UInt8] { Array("\(Self.header)\n\(name)\n\(interval)\n".utf8) }
 }

@@ -77,7 +77,7 @@ package struct RestorePoint: Sendable, Equatable {
     package init(_ name: PointName, of cluster: StoreID, in bucket: any Bucket) throws(BucketError)
     {
         let key = ObjectKeys(of: cluster).point(name)
-        let bytes = try Self.unsealed(bucket.get(key, range: 0..<Self.sizeMax), of: key)
+        let bytes = try Self.verifyingChecksum(bucket.get(key, range: 0..<Self.sizeMax), of: key)
         let header = try Self.header(in: Array(bytes.prefix(Self.headerSize)), name, of: cluster)
         self.init(of: cluster, name: name, time: Timestamp(rawValue: header.time))
         var reader = ByteReader(bytes)
@@ -107,7 +107,7 @@ package struct RestorePoint: Sendable, Equatable {
         throws(BucketError) -> RemoteState.Point
     {
         let key = ObjectKeys(of: cluster).point(name)
-        var reader = ByteReader(try unsealed(bytes, of: key))
+        var reader = ByteReader(try verifyingChecksum(bytes, of: key))
         do throws(ByteReader.Malformed) {
             guard try reader.integer() == magicValue, try reader.integer() == versionValue,
                 try reader.storeID() == cluster, try PointName(&reader) == name
@@ -120,7 +120,7 @@ package struct RestorePoint: Sendable, Equatable {
     }
 
     /// Verifies a trailing checksum, and returns the bytes before it.
-    private static func unsealed(_ bytes: [UInt8], of key: String) throws(BucketError) -> [UInt8] {
+    private static func verifyingChecksum(_ bytes: [UInt8], of key: String) throws(BucketError) -> [UInt8] {
         let content = Array(bytes.dropLast(4))
         guard bytes.count > 4,
             bytes.suffix(4).reduce(0, { $0 << 8 | UInt32($1) }) == CRC32C.checksum(content)

@@ -24,7 +24,7 @@ package struct Sweep: Sendable {
     package let clusters: [StoreID]
     /// This cluster and all its ancestors, whose heir markers in each other's folders do not stop
     /// the sweep.
-    private let family: [StoreID]
+    private let lineage: [StoreID]
     private let points: [PointName]
     package private(set) var bounds: [LogID: Bounds] = [:]
     /// The topics of the kept points.
@@ -32,7 +32,7 @@ package struct Sweep: Sendable {
 
     package init(of cluster: StoreID, _ remote: RemoteState) {
         clusters = [cluster] + (remote.ownsAncestors ? remote.ancestors : [])
-        family = remote.ancestors + [cluster]
+        lineage = remote.ancestors + [cluster]
         points = remote.points.map(\.name)
     }
 
@@ -71,7 +71,7 @@ package struct Sweep: Sendable {
         var found: Set<StoreID> = []
         for cluster in clusters {
             let folder = ClusterFolder(of: cluster, in: bucket)
-            found.formUnion(try folder.heirs().filter { $0 == cluster || !family.contains($0) })
+            found.formUnion(try folder.heirs().filter { $0 == cluster || !lineage.contains($0) })
             // An ancestor that runs again needs its own objects.
             if cluster != clusters[0], try !folder.yields(to: clusters[0]) { found.insert(cluster) }
         }
@@ -121,7 +121,7 @@ package struct Sweep: Sendable {
             let highest = bounds.lowest == bounds.highest
                 ? lowest : try objects(of: log, bounds.highest, from: bounds.start, in: bucket)
         else { return nil }
-        let listing = try FolderListing(of: log, in: family, of: bucket)
+        let listing = try FolderListing(of: log, in: lineage, of: bucket)
         guard highest.allSatisfy(listing.contains) else { return nil }
         let needed = Set((lowest + highest).map(\.random))
         let garbage = listing.newestFirst.filter { entry in

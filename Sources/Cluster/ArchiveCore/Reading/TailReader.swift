@@ -46,19 +46,19 @@ package struct TailReader {
 
     private mutating func skips(before row: Manifest.Row) throws(BucketError) -> [LogEntry] {
         guard position < row.first else { return [] }
-        guard let slice = EmptySlice(over: position..<row.first, term: term) else { throw misfit }
+        guard let slice = EmptySlice(over: position..<row.first, term: term) else { throw mismatch }
         position = row.first
         return slice.entries
     }
 
-    private var misfit: BucketError {
+    private var mismatch: BucketError {
         BucketError(
             .damagedObject, "the tail of \(archive.log.text) does not continue at \(position.index)"
         )
     }
 
     private func open(_ row: Manifest.Row) throws(BucketError) -> (SliceEntries, ObjectFile) {
-        guard position < row.end else { throw misfit }
+        guard position < row.end else { throw mismatch }
         let file = try archive.open(row, as: .tail)
         let entries = SliceEntries(
             file, size: row.size, footer: file.footer, entries: position..<row.end, after: term)

@@ -6,10 +6,10 @@ package import Records
 
 extension WholeLog {
     /// A segment on the disk or in the bucket.
-    private struct Piece {
-        enum Place { case evicted, closed, active }
+    private struct Segment {
+        enum Location { case evicted, closed, active }
 
-        var place: Place
+        var location: Location
         var end: Offset
         var size: UInt64
         var newestTime: Timestamp
@@ -22,37 +22,37 @@ extension WholeLog {
     package func forecast(under limits: RetentionForecast.Limits, now: Timestamp) throws(WholeLogError)
         -> RetentionForecast
     {
-        let pieces = try pieces()
+        let segments = try segments()
         var forecast = RetentionForecast(
             recordCount: max(0, highWatermark.rawValue - logStartOffset.rawValue))
-        var kept = pieces.reduce(0) { $0 + Int64(clamping: $1.size) }
-        for piece in pieces {
-            kept -= Int64(clamping: piece.size)
-            let count = piece.end.rawValue - logStartOffset.rawValue
+        var kept = segments.reduce(0) { $0 + Int64(clamping: $1.size) }
+        for segment in segments {
+            kept -= Int64(clamping: segment.size)
+            let count = segment.end.rawValue - logStartOffset.rawValue
             guard count > forecast.deletedCount else { continue }
-            let isUndated = piece.newestTime == .none || piece.newestTime > now
-            let age = isUndated ? Int64.max : now.milliseconds(since: piece.newestTime)
+            let isUndated = segment.newestTime == .none || segment.newestTime > now
+            let age = isUndated ? Int64.max : now.milliseconds(since: segment.newestTime)
             let isOld = age > limits.milliseconds ?? .max
-            let isSurplus = piece.place != .active && kept >= limits.bytes ?? .max
-            guard isOld || isSurplus || piece.place == .evicted && limits.deletesEvicted else {
+            let isSurplus = segment.location != .active && kept >= limits.bytes ?? .max
+            guard isOld || isSurplus || segment.location == .evicted && limits.deletesEvicted else {
                 break
             }
             forecast.deletedCount = count
-            forecast.deletedBytes += Int64(clamping: piece.size)
+            forecast.deletedBytes += Int64(clamping: segment.size)
         }
         return forecast
     }
 
     /// All segments, oldest first.
-    private func pieces() throws(WholeLogError) -> [Piece] {
+    private func segments() throws(WholeLogError) -> [Segment] {
         let evicted = try evictedObjects().map {
-            Piece(
-                place: .evicted, end: min($0.end.offset, snapshot.localStart), size: $0.size,
+            Segment(
+                location: .evicted, end: min($0.end.offset, snapshot.localStart), size: $0.size,
                 newestTime: $0.newestTime)
         }
         let local = snapshot.segments.enumerated().map { number, segment in
-            Piece(
-                place: number + 1 < snapshot.segmentCount ? .closed : .active,
+            Segment(
+                location: number + 1 < snapshot.segmentCount ? .closed : .active,
                 end: segment.endOffset, size: segment.size, newestTime: segment.maxTimestamp)
         }
         return evicted + local

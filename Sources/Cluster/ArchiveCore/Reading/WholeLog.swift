@@ -46,7 +46,7 @@ package struct WholeLog: Sendable {
         var next = offset
         while snapshot.isArchived(next) {
             let row = try row(of: next)
-            let found = try inspect(row) { part, file throws(LogError) in
+            let found = try query(row) { part, file throws(LogError) in
                 if bytesMax >= Self.sequentialSize { prefetch(after: next, in: row, file) }
                 // Skip the batches' checksums: the blocks were already verified.
                 return try part.read(from: next, bytesMax: bytesMax, verifying: false).batches
@@ -81,7 +81,7 @@ try snapshot.read(from: next, bytesMax: bytesMax, verifying: true).batches
     // MARK: Lookups
 
     /// An upper bound of the timestamps of the evicted records; `nil` if there are no such records.
-    private var archivedTimeMax: Timestamp? {
+    private var evictedTimestampMax: Timestamp? {
         snapshot.isArchived(logStartOffset) ? snapshot.archive?.maxTimestamp : nil
     }
 
@@ -89,9 +89,9 @@ try snapshot.read(from: next, bytesMax: bytesMax, verifying: true).batches
     package func firstRecord(atOrAfter time: Timestamp, inflatedSizeMax: Int) throws(WholeLogError)
         -> Match?
     {
-        var next = archivedTimeMax.map { $0 >= time } == true ? logStartOffset : end
+        var next = evictedTimestampMax.map { $0 >= time } == true ? logStartOffset : end
         while let row = try firstRow(from: next, where: { $0.maxTimestamp >= time }) {
-            let found = try inspect(row) { part, _ throws(LogError) in
+            let found = try query(row) { part, _ throws(LogError) in
                 try part.firstRecord(atOrAfter: time, inflatedSizeMax: inflatedSizeMax)
             }
             if let found { return found }
@@ -107,27 +107,27 @@ try snapshot.firstRecord(atOrAfter: time, inflatedSizeMax: inflatedSizeMax)
         var best = try onDisk { () throws(LogError) in
 try snapshot.recordWithMaxTimestamp(inflatedSizeMax: inflatedSizeMax)
 }
-        func mayWin(_ offset: Offset, _ time: Timestamp) -> Bool {
+        func mayBeBest(_ offset: Offset, _ time: Timestamp) -> Bool {
             best.map { time > $0.timestamp || time == $0.timestamp && offset < $0.offset } ?? true
         }
-        guard let highest = archivedTimeMax, mayWin(logStartOffset, highest) else { return best }
+        guard let highest = evictedTimestampMax, mayBeBest(logStartOffset, highest) else { return best }
         // A row's highest timestamp is only an upper bound: it may belong to a marker or a deleted
         // record.
-        var open = try inArchive { archive throws(BucketError) in try archive.manifest().rows }
+        var candidates = try inArchive { archive throws(BucketError) in try archive.manifest().rows }
         while true {
-            open.removeAll { $0.first.offset >= end || !mayWin($0.first.offset, $0.maxTimestamp) }
-            guard let time = open.map(\.maxTimestamp).max(),
-                let place = open.firstIndex(where: { $0.maxTimestamp == time })
+            candidates.removeAll { $0.first.offset >= end || !mayBeBest($0.first.offset, $0.maxTimestamp) }
+            guard let time = candidates.map(\.maxTimestamp).max(),
+                let index = candidates.firstIndex(where: { $0.maxTimestamp == time })
             else { return best }
-            let row = open.remove(at: place)
+            let row = candidates.remove(at: index)
             guard !row.isPage else {
-                open.insert(contentsOf: try rows(of: row), at: place)
+                candidates.insert(contentsOf: try rows(of: row), at: index)
                 continue
             }
-            let found = try inspect(row) { part, _ throws(LogError) in
+            let found = try query(row) { part, _ throws(LogError) in
                 try part.recordWithMaxTimestamp(inflatedSizeMax: inflatedSizeMax)
             }
-            if let found, mayWin(found.offset, found.timestamp) { best = found }
+            if let found, mayBeBest(found.offset, found.timestamp) { best = found }
         }
     }
 
@@ -136,7 +136,7 @@ try snapshot.recordWithMaxTimestamp(inflatedSizeMax: inflatedSizeMax)
         guard snapshot.isArchived(offset) else {
 return try onDisk { () throws(LogError) in try snapshot.term(at: offset) }
 }
-        return try inspect(row(of: offset)) { part, _ throws(LogError) in try part.term(at: offset)
+        return try query(row(of: offset)) { part, _ throws(LogError) in try part.term(at: offset)
         }
     }
 
@@ -149,7 +149,7 @@ try onDisk(snapshot.firstLocalTerm) ?? .max > term else {
         }
         let later = try firstRow(from: start) { $0.lastTerm > term }
         if let later {
-            let found = try inspect(later) { part, _ throws(LogError) in
+            let found = try query(later) { part, _ throws(LogError) in
                 try part.endOffset(ofTerm: term)
             }
             if found.offset > max(start, later.first.offset) { return found }
@@ -214,7 +214,7 @@ try onDisk(snapshot.firstLocalTerm) ?? .max > term else {
     }
 
     /// Runs a query on a snapshot that contains only the retained records of one object.
-    private func inspect<Value>(
+    private func query<Value>(
         _ row: Manifest.Row, _ body: (LogSnapshot, ObjectFile) throws(LogError) -> Value
     ) throws(WholeLogError) -> Value {
         let offsets = max(row.first.offset, logStartOffset)..<row.end.offset

@@ -34,7 +34,7 @@ struct ObjectWriter: Sendable {
             }
             try sink(footer)
         }
-        let object = try Upload.remote { () throws(BucketError) in
+        let object = try Upload.inBucket { () throws(BucketError) in
             try put(content, kind, describedBy: footer, in: bucket)
         }
         return Manifest.Row(

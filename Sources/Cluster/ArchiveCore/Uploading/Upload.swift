@@ -19,7 +19,7 @@ package struct Upload: Sendable {
     /// The reason for a failed step.
     package enum Failure: Error {
         case local(LogError)
-        case remote(BucketError)
+        case bucket(BucketError)
     }
 
     /// The reason for an upload, which decides the rows that the new manifest starts with.
@@ -86,18 +86,18 @@ package struct Upload: Sendable {
     package mutating func step(_ bucket: any Bucket) throws(Failure) {
         precondition(progress == .running, "a step after the last one")
         guard var manifest else {
-            return try Self.remote { () throws(BucketError) in try readBase(in: bucket) }
+            return try Self.inBucket { () throws(BucketError) in try readBase(in: bucket) }
         }
         if let slice = segments.popFirst() {
             let term = manifest.rows.lastTerm(before: slice.first)
-            manifest.rows.place(try writer.put(slice, .segment, after: term, in: bucket))
+            manifest.rows.insertReplacingOverlaps(try writer.put(slice, .segment, after: term, in: bucket))
         } else if let slice = tail.popFirst() {
             let term = (manifest.tail.last ?? manifest.rows.last)?.lastTerm ?? .zero
             manifest.tail.append(try writer.put(slice, .tail, after: term, in: bucket))
         } else if isRescue {
             progress = .unchanged
         } else {
-            try Self.remote { () throws(BucketError) in
+            try Self.inBucket { () throws(BucketError) in
                 try putDescription(of: &manifest, in: bucket)
             }
         }
@@ -114,7 +114,7 @@ package struct Upload: Sendable {
             let inventory = try inspection.run(bucket)
             // Rewrite the tail of a lost manifest too: it may have been longer than the objects
             // that were found.
-            let replacesTail = !inventory.tailGaps.isEmpty || inventory.manifestFlaw != nil
+            let replacesTail = !inventory.tailGaps.isEmpty || inventory.manifestDefect != nil
             isPartial = plan.narrow(
                 to: inventory.segmentGaps.map(\.entries), replacesTail: replacesTail)
             if plan.segments.isEmpty, !replacesTail { progress = .unchanged }
@@ -142,12 +142,12 @@ package struct Upload: Sendable {
         let unpaged = manifest.rows.partitionPoint(where: \.isPage)
         if let gap = gaps.popFirst() {
             let term = manifest.rows.lastTerm(before: gap.lowerBound)
-            manifest.rows.place(try writer.putEmpty(gap, after: term, in: bucket))
+            manifest.rows.insertReplacingOverlaps(try writer.putEmpty(gap, after: term, in: bucket))
         } else if manifest.rows.count - unpaged > pageCount {
-            let places = unpaged..<(unpaged + pageCount)
-            let rows = Array(manifest.rows[places])
+            let indices = unpaged..<(unpaged + pageCount)
+            let rows = Array(manifest.rows[indices])
             let page = try writer.put(Manifest(rows: rows), .page, in: bucket)
-            manifest.rows.replaceSubrange(places, with: [Manifest.Row(page: page, of: rows)])
+            manifest.rows.replaceSubrange(indices, with: [Manifest.Row(page: page, of: rows)])
         } else {
             progress = .done(try finish(manifest, in: bucket))
         }
@@ -190,8 +190,8 @@ package struct Upload: Sendable {
         return prefixes
     }
 
-    static func remote<Value>(_ body: () throws(BucketError) -> Value) throws(Failure) -> Value {
-        try Result(catching: body).mapError(Failure.remote).get()
+    static func inBucket<Value>(_ body: () throws(BucketError) -> Value) throws(Failure) -> Value {
+        try Result(catching: body).mapError(Failure.bucket).get()
     }
 }
 

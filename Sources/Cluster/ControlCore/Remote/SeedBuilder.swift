@@ -157,7 +157,7 @@ struct SeedBuilder: Sendable {
             } catch {
                 switch error {
                 case .local(let error): throw fault(error)
-                case .remote(let error): throw Fault(error)
+                case .bucket(let error): throw Fault(error)
                 }
             }
             if case .done(let state) = upload.progress { return state }

@@ -84,7 +84,7 @@ final class ArchiveGoals {
         if goals[group]?.round == round { goals[group]?.isUploaded = true }
     }
 
-    func note(_ event: ReplicaEvent, of replica: Replica) {
+    func handle(_ event: ReplicaEvent, of replica: Replica) {
         switch event {
         case .readReady(let read, _) where goals[replica.group]?.read == read:
             goals[replica.group]?.target = replica.log.highWatermark

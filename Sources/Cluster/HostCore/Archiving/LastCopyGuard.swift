@@ -26,9 +26,9 @@ final class LastCopyGuard {
     }
 
     /// Milliseconds for which a snapshot is withheld while no check on this host succeeds.
-    private static let snapshotPatience: Int64 = 15_000
+    private static let snapshotTimeout: Int64 = 15_000
     /// Milliseconds for which the result of a successful check is valid.
-    private static let validity: Int64 = 5000
+    private static let checkValidity: Int64 = 5000
 
     /// Whether the server has a bucket.
     var isActive = false
@@ -54,13 +54,13 @@ final class LastCopyGuard {
     /// Drops the snapshots that must not reset their followers yet; the leaders resend them.
     func withholdSnapshots(in outputs: inout [ReplicaNode.Output]) {
         guard isActive else { return }
-        for place in outputs.indices.reversed() {
-            guard case .send(var bundle) = outputs[place],
+        for index in outputs.indices.reversed() {
+            guard case .send(var bundle) = outputs[index],
                 bundle.messages.contains(where: { $0.isSnapshot })
             else { continue }
             bundle.messages.removeAll { $0.isSnapshot && !permitsSnapshot($0) }
             outputs.replaceSubrange(
-                place...place, with: bundle.messages.isEmpty ? [] : [.send(bundle)])
+                index...index, with: bundle.messages.isEmpty ? [] : [.send(bundle)])
         }
     }
 
@@ -74,7 +74,7 @@ final class LastCopyGuard {
         }
         guard 2 * (others.count + 1) > leader.raft.configuration.voters.count else { return true }
         guard case .wanted(let since) = states[leader.group] else { return false }
-        return node.now.milliseconds - max(since, lastSuccess ?? since) >= Self.snapshotPatience
+        return node.now.milliseconds - max(since, lastSuccess ?? since) >= Self.snapshotTimeout
     }
 
     private func permitsDrop(at member: ReplicaID, by leader: Replica) -> Bool {
@@ -88,7 +88,7 @@ final class LastCopyGuard {
             return loss.keeper == nil && !loss.silentServers.contains(member.server)
         }
         switch states[group] {
-        case .intact(let time) where now - time <= Self.validity: return true
+        case .intact(let time) where now - time <= Self.checkValidity: return true
         case .intact, nil: states[group] = .wanted(since: now)
         case .wanted: break
         }

@@ -14,7 +14,7 @@ package import Replication
 /// The owner calls ``nextSteps()`` each turn, and ``end(_:_:)`` when a step has run.
 package final class ReplicaArchiver {
     /// An upload whose step is running.
-    private struct Running {
+    private struct RunningUpload {
         let replica: Replica
         /// The restore point round that waits for the upload.
         let round: UInt64?
@@ -30,7 +30,7 @@ package final class ReplicaArchiver {
     /// The most concurrent uploads on a server; its thread pool enforces the limit across shards.
     package static let uploadsMax = 4
     /// The delay before a follower repeats a rescue upload, as a multiple of ``retryPause``.
-    private static let rescuePauses: Int64 = 12
+    private static let retryPausesPerRescue: Int64 = 12
     /// The most upload failures that a report lists.
     private static let failuresMax = 3
 
@@ -39,23 +39,23 @@ package final class ReplicaArchiver {
     package var pageCount = Upload.pageCount
     package let evictor: ReplicaEvictor
     var permit = ArchivePermit() { didSet { evictor.bucket = ownsBucket ? bucket : nil } }
-    var losses = KnownLosses() { didSet { noteLosses(after: oldValue) } }
+    var losses = KnownLosses() { didSet { applyLosses(after: oldValue) } }
     let goals: ArchiveGoals
-    let lastCopies: LastCopyGuard
+    let lastCopyGuard: LastCopyGuard
 
     private let node: ReplicaNode
     private let repairs: ReplicaRepairs
     private(set) var bucket: (any Bucket)?
     private var random = SplitMix64(seed: 0)
-    private var running: [GroupID: Running] = [:]
+    private var running: [GroupID: RunningUpload] = [:]
     private var failures: [GroupID: Failure] = [:]
     /// The groups whose archives are inspected before their next upload.
-    private var unsound: Set<GroupID> = []
+    private var groupsToInspect: Set<GroupID> = []
     /// For each recorded loss, the term in which this replica has uploaded all the lost records
     /// that it has.
-    private var mended: [GroupID: Term] = [:]
+    private var mendedTerms: [GroupID: Term] = [:]
     /// For each recorded loss, the time of the last rescue upload by a follower on this host.
-    private var rescued: [GroupID: Int64] = [:]
+    private var rescueTimes: [GroupID: Int64] = [:]
     private var suspects: [SuspectArchive] = []
     /// The groups that had an upload due at the last tick; the most urgent group is last.
     private var due: [GroupID] = []
@@ -68,7 +68,7 @@ package final class ReplicaArchiver {
         self.node = node
         self.repairs = repairs
         goals = ArchiveGoals(node)
-        lastCopies = LastCopyGuard(node)
+        lastCopyGuard = LastCopyGuard(node)
         evictor = ReplicaEvictor(node, repairs: repairs)
     }
 
@@ -76,24 +76,24 @@ package final class ReplicaArchiver {
     package func configure(_ bucket: any Bucket, seed: UInt64) {
         self.bucket = bucket
         random = SplitMix64(seed: seed)
-        lastCopies.isActive = true
+        lastCopyGuard.isActive = true
     }
 
     /// Whether the bucket has the cluster's identity, and no copy of the cluster uses it.
     package var ownsBucket: Bool { permit.cluster != nil }
 
     /// The reasons why records are not being uploaded or evicted.
-    package var troubles: [String] {
+    package var failureReasons: [String] {
         let own = failures.filter {
             node.replica(of: $0.key)?.isReady == true || losses.byGroup[$0.key]?.keeper != nil
         }
-        let texts = Set(own.values.map(\.text) + evictor.troubles)
+        let texts = Set(own.values.map(\.text) + evictor.failureReasons)
         // Without a bucket, the control plane reports a failure; add to it if evicted records need
         // the bucket.
-        let isCutOff =
+        let lacksNeededBucket =
             bucket == nil && !permit.failures.isEmpty
             && node.sortedReplicas.contains(where: \.log.hasEvictedRecords)
-        return permit.failures + (isCutOff ? [BucketReport.bucketNeeded] : [])
+        return permit.failures + (lacksNeededBucket ? [BucketReport.bucketNeeded] : [])
             + texts.sorted().prefix(Self.failuresMax)
     }
 
@@ -118,12 +118,12 @@ package final class ReplicaArchiver {
 
     func remove(_ group: GroupID) {
         failures[group] = nil
-        mended[group] = nil
-        rescued[group] = nil
-        unsound.remove(group)
+        mendedTerms[group] = nil
+        rescueTimes[group] = nil
+        groupsToInspect.remove(group)
         goals.remove(group)
         evictor.remove(group)
-        lastCopies.remove(group)
+        lastCopyGuard.remove(group)
     }
 
     // MARK: Lost objects
@@ -132,37 +132,37 @@ package final class ReplicaArchiver {
     package func suspect(_ archive: SuspectArchive) {
         guard !suspects.contains(archive) else { return }
         suspects.append(archive)
-        if node.replica(of: archive.group)?.isReady == true { unsound.insert(archive.group) }
+        if node.replica(of: archive.group)?.isReady == true { groupsToInspect.insert(archive.group) }
     }
 
     /// The checks to run now.
     package func nextChecks() -> [ArchiveCheck] {
         guard let bucket, let cluster = permit.cluster else { return [] }
-        return evictor.nextChecks() + lastCopies.nextChecks(in: bucket, of: cluster)
+        return evictor.nextChecks() + lastCopyGuard.nextChecks(in: bucket, of: cluster)
     }
 
     /// Handles the result of a check.
     package func end(_ check: ArchiveCheck, _ error: BucketError?) {
         switch check.subject {
         case .eviction: evictor.end(check, error)
-        case .members: lastCopies.end(check, error)
+        case .members: lastCopyGuard.end(check, error)
         }
         if error?.isLoss == true { suspect(SuspectArchive(check.group)) }
     }
 
-    private func noteLosses(after earlier: KnownLosses) {
+    private func applyLosses(after earlier: KnownLosses) {
         evictor.losses = losses
-        lastCopies.losses = losses
-        mended = mended.filter { losses.byGroup[$0.key] == earlier.byGroup[$0.key] }
-        rescued = rescued.filter { losses.byGroup[$0.key] == earlier.byGroup[$0.key] }
+        lastCopyGuard.losses = losses
+        mendedTerms = mendedTerms.filter { losses.byGroup[$0.key] == earlier.byGroup[$0.key] }
+        rescueTimes = rescueTimes.filter { losses.byGroup[$0.key] == earlier.byGroup[$0.key] }
     }
 
     /// The offsets that a follower must upload, because it has the last copy of their records.
     private func offsetsToRescue(of replica: Replica) -> Range<Offset>? {
         guard !replica.isReady, let keeper = losses.byGroup[replica.group]?.keeper,
             keeper.server == replica.id.server,
-            rescued[replica.group].map({
-                node.now.milliseconds - $0 >= Self.rescuePauses * retryPause
+            rescueTimes[replica.group].map({
+                node.now.milliseconds - $0 >= Self.retryPausesPerRescue * retryPause
             }) ?? true
         else { return nil }
         return Offset(keeper.offsets.lowerBound)..<Offset(keeper.offsets.upperBound)
@@ -170,23 +170,23 @@ package final class ReplicaArchiver {
 
     private func needsMending(_ replica: Replica) -> Bool {
         let group = replica.group
-        let isRecorded = losses.byGroup[group] != nil && mended[group] != replica.raft.term
+        let isRecorded = losses.byGroup[group] != nil && mendedTerms[group] != replica.raft.term
         guard !replica.log.mayEndArchive else { return false }
-        return (isRecorded || unsound.contains(group)) && replica.log.retainedArchive != nil
+        return (isRecorded || groupsToInspect.contains(group)) && replica.log.retainedArchive != nil
     }
 
     // MARK: Uploads
 
     /// Finds the evictions and the uploads that are due; called once a second.
-    func tend() {
+    func tick() {
         guard permit.cluster != nil else { return }
         let replicas = node.sortedReplicas.filter {
             $0.log.settings.archive.mode != .off || $0.log.archive != nil || goals.has($0.group)
                 || losses.byGroup[$0.group] != nil
         }
-        evictor.tend(replicas)
+        evictor.tick(replicas)
         let needs = replicas.compactMap { replica in
-            need(of: replica).map { (time: $0, group: replica.group) }
+            uploadDueTime(of: replica).map { (time: $0, group: replica.group) }
         }
         due = needs.sorted { ($0.time, $0.group) > ($1.time, $1.group) }.map(\.group)
     }
@@ -194,7 +194,7 @@ package final class ReplicaArchiver {
     /// The time since which an upload is due; `nil` if none is due.
     ///
     /// Repairs return `Timestamp.none`, which sorts before all other times.
-    private func need(of replica: Replica) -> Timestamp? {
+    private func uploadDueTime(of replica: Replica) -> Timestamp? {
         guard running[replica.group] == nil,
             failures[replica.group].map({ node.now.milliseconds - $0.time >= retryPause }) ?? true
         else { return nil }
@@ -222,7 +222,7 @@ package final class ReplicaArchiver {
 
     private func begin(_ group: GroupID) {
         guard let bucket, let cluster = permit.cluster, let replica = node.replica(of: group),
-            need(of: replica) != nil
+            uploadDueTime(of: replica) != nil
         else { return }
         let round = goals.round(awaiting: replica)
         let now = node.now.wall
@@ -238,7 +238,7 @@ package final class ReplicaArchiver {
             plan = replica.log.planUpload(withTail: round != nil, now: now)
         }
         guard let plan else { return }
-        running[group] = Running(replica: replica, round: round, loss: losses.byGroup[group])
+        running[group] = RunningUpload(replica: replica, round: round, loss: losses.byGroup[group])
         let upload = Upload(
             plan, for: purpose, of: LogID(group), in: cluster, term: replica.raft.term.rawValue,
             seed: random.next(), pageCount: pageCount)
@@ -254,12 +254,12 @@ package final class ReplicaArchiver {
         let replica = ended.replica
         guard node.replica(of: group) === replica, permit.cluster != nil else { return }
         switch result {
-        case .failure(let failure): note(failure, of: group)
+        case .failure(let failure): recordFailure(failure, of: group)
         case .success(let upload): advance(upload, ended, in: step.bucket)
         }
     }
 
-    private func advance(_ upload: Upload, _ ended: Running, in bucket: any Bucket) {
+    private func advance(_ upload: Upload, _ ended: RunningUpload, in bucket: any Bucket) {
         let group = ended.replica.group
         let replica = ended.replica
         guard replica.isReady || upload.isRescue else { return events.append((group, .fenced)) }
@@ -267,37 +267,37 @@ package final class ReplicaArchiver {
         case .running:
             running[group] = ended
             steps.append(UploadStep(group: group, upload: upload, bucket: bucket))
-        case .unchanged: noteSuccess(of: upload, ended)
+        case .unchanged: recordSuccess(of: upload, ended)
         case .done(let state):
             guard node.commit(state, of: upload.plan, to: replica) else {
                 return events.append((group, .fenced))
             }
-            noteSuccess(of: upload, ended)
+            recordSuccess(of: upload, ended)
             events.append((group, .uploaded))
         }
     }
 
-    private func noteSuccess(of upload: Upload, _ ended: Running) {
+    private func recordSuccess(of upload: Upload, _ ended: RunningUpload) {
         let group = ended.replica.group
         if let round = ended.round, upload.plan.isWhole { goals.noteUpload(of: group, for: round) }
         if case .mending = upload.purpose, !upload.isPartial {
-            unsound.remove(group)
+            groupsToInspect.remove(group)
             if let loss = ended.loss, loss == losses.byGroup[group] {
-                mended[group] = ended.replica.raft.term
+                mendedTerms[group] = ended.replica.raft.term
             }
         }
         if upload.isRescue {
-            rescued[group] = node.now.milliseconds
+            rescueTimes[group] = node.now.milliseconds
             suspect(SuspectArchive(group))
         }
         if failures.removeValue(forKey: group) != nil { events.append((group, .resumed)) }
         if !committing.contains(group) { committing.append(group) }
     }
 
-    private func note(_ failure: Upload.Failure, of group: GroupID) {
+    private func recordFailure(_ failure: Upload.Failure, of group: GroupID) {
         let text: String
         switch failure {
-        case .remote(let error):
+        case .bucket(let error):
             text = error.description
             if error.isLoss { suspect(SuspectArchive(group)) }
         case .local(let error):

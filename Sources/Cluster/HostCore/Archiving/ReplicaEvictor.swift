@@ -14,7 +14,7 @@ package import Replication
 /// ```
 ///
 /// Invariant: a segment is evicted only after this replica has read the manifest and the footers of
-/// the segment's objects from the bucket, in a check that began at most ``validity`` earlier.
+/// the segment's objects from the bucket, in a check that began at most ``checkValidity`` earlier.
 package final class ReplicaEvictor {
     private enum Cause {
         case retention
@@ -30,17 +30,17 @@ package final class ReplicaEvictor {
         let manifest: ObjectReference
     }
 
-    private struct Running {
+    private struct RunningCheck {
         let replica: Replica
         let cause: Cause
-        let began: Int64
+        let startTime: Int64
         let manifest: ObjectReference
         /// The offset after the segments whose objects are read.
         let end: Offset
     }
 
     /// Milliseconds for which the result of a check is valid, measured from the start of the check.
-    package static let validity: Int64 = 30_000
+    package static let checkValidity: Int64 = 30_000
     /// The most segments that are evicted per second to free disk space.
     private static let evictionsMax = 4
 
@@ -57,7 +57,7 @@ package final class ReplicaEvictor {
     private let repairs: ReplicaRepairs
     /// The evictions that wait for a check; the most urgent eviction is last.
     private var due: [(group: GroupID, cause: Cause)] = []
-    private var running: [GroupID: Running] = [:]
+    private var running: [GroupID: RunningCheck] = [:]
     private var failures: [GroupID: Failure] = [:]
     private var damagedStores: [GroupID: String] = [:]
 
@@ -67,7 +67,7 @@ package final class ReplicaEvictor {
     }
 
     /// The reasons why segments are not being evicted.
-    var troubles: [String] { failures.values.map(\.error.description) }
+    var failureReasons: [String] { failures.values.map(\.error.description) }
 
     func remove(_ group: GroupID) {
         failures[group] = nil
@@ -87,7 +87,7 @@ package final class ReplicaEvictor {
     }
 
     /// Finds the evictions that are due; called once a second.
-    func tend(_ replicas: [Replica]) {
+    func tick(_ replicas: [Replica]) {
         let oldest = isShortOfSpace ? oldestSegments(of: replicas.filter(mayCheck)) : [:]
         due = replicas.compactMap { replica in
             let group = replica.group
@@ -138,8 +138,8 @@ package final class ReplicaEvictor {
             guard let bucket, let replica = node.replica(of: group), mayCheck(replica),
                 let end = end(of: cause, in: replica), let state = replica.log.retainedArchive
             else { continue }
-            running[group] = Running(
-                replica: replica, cause: cause, began: node.now.milliseconds,
+            running[group] = RunningCheck(
+                replica: replica, cause: cause, startTime: node.now.milliseconds,
                 manifest: state.manifest, end: end)
             let archive = LogArchive(of: LogID(group), state, from: UncachedSource(bucket))
             let offsets = min(replica.log.localStart, end)..<end
@@ -165,7 +165,7 @@ package final class ReplicaEvictor {
             }
             return
         }
-        if node.now.milliseconds - ended.began <= Self.validity,
+        if node.now.milliseconds - ended.startTime <= Self.checkValidity,
             let end = end(of: ended.cause, in: replica)
         {
             node.evict(before: min(end, ended.end), from: replica)

@@ -44,7 +44,7 @@ extension StoreCheck {
                 } else if name == DefaultsFile.fileName {
                     try LineFile(name, in: path, on: files).write(DefaultsFile(nil).lines)
                 } else {
-                    let life = mark?.id.life(assignment: 1) ?? recordedLife ?? 0
+                    let life = mark?.id.life(assignment: 1) ?? recordedIncarnation ?? 0
                     try HardStateJournal.create(in: path, on: files, with: restoredRecords(life))
                 }
             } catch {
@@ -57,7 +57,7 @@ extension StoreCheck {
     /// A new `store.id`; if the feature level is lost, it assumes the highest known level.
     private func restoredMark(newID: StoreID) -> StoreMark {
         var id = mark?.id ?? newID
-        if let life = recordedLife { id.rawValue = (id.rawValue >> 64) << 64 | UInt128(life) }
+        if let life = recordedIncarnation { id.rawValue = (id.rawValue >> 64) << 64 | UInt128(life) }
         return StoreMark(
             id: metadata.state.clusterID ?? id,
             featureLevel: mark?.featureLevel ?? ClusterState.knownLevel)

@@ -78,10 +78,10 @@ package final class StoreCheck {
         }
         mark = try read(StoreMark.fileName) { StoreMark($0) }
         try mark?.requireKnownLevel(in: path)
-        let place = try LineFile(DataDirectory.membershipName, in: path, on: files).readLines()
-        isBeingReset = place == [UnusedStore.marker[...]]
+        let membershipLines = try LineFile(DataDirectory.membershipName, in: path, on: files).readLines()
+        isBeingReset = membershipLines == [UnusedStore.marker[...]]
         membership = try read(DataDirectory.membershipName) { StoreMembership($0) }
-        if place == nil { _ = try read(DataDirectory.promiseName, as: DataDirectory.promise) }
+        if membershipLines == nil { _ = try read(DataDirectory.promiseName, as: DataDirectory.promise) }
         _ = try read(DataDirectory.lostName, as: DataDirectory.lostServers)
         _ = try read(DeletionCount.fileName) { DeletionCount(lines: $0) }
         _ = try read(DefaultsFile.fileName) { DefaultsFile(lines: $0) }
@@ -145,7 +145,7 @@ package final class StoreCheck {
     }
 
     /// The half of the store's id that the journal's records contain.
-    var recordedLife: UInt64? { (record(of: .metadata) ?? records.first)?.life }
+    var recordedIncarnation: UInt64? { (record(of: .metadata) ?? records.first)?.life }
 
     func record(of group: GroupID) -> HardStateRecord? { records.first { $0.group == group } }
 

@@ -25,43 +25,43 @@ package final class ReplicaCleaner {
     }
 
     /// The compaction pass in progress.
-    private struct Current {
+    private struct ActivePass {
         let replica: Replica
         let pass: CleaningPass
         var phase = Phase.ready
         /// Whether the pass was abandoned, so that its next step only removes its file.
-        var isGivenUp = false
+        var isAbandoned = false
         /// The bytes that the earlier steps have read and written.
         var readBytes = 0
         var writtenBytes = 0
     }
 
     /// Milliseconds between polls for a commit, or for the end of another shard's pass.
-    private static let pause: Int64 = 50
+    private static let pollInterval: Int64 = 50
     /// Milliseconds for which a pass waits for its confirmation.
-    private static let patience: Int64 = 5000
+    private static let confirmationTimeout: Int64 = 5000
     /// The number of scan intervals for which a log is skipped after a failed pass.
-    private static let failurePause: Int64 = 4
+    private static let intervalsAfterFailure: Int64 = 4
     /// The number of scan intervals after which a member that delays purging is reported as late.
-    private static let lateness: Int64 = 8
+    private static let intervalsUntilLate: Int64 = 8
 
     private var settings = CleanerSettings()
     private let node: ReplicaNode
     private let repairs: ReplicaRepairs
     private let reconciler: GroupReconciler
     private var random = SplitMix64(seed: 0)
-    private var current: Current?
+    private var current: ActivePass?
     private var passCount: UInt64 = 0
     /// The pass that has yet to be reported to the control plane for confirmation.
-    private var unreported: PlannedPass?
-    /// Whether this shard holds or waits for the server's compaction slot; one shard compacts at a
+    private var unreportedPass: PlannedPass?
+    /// Whether this shard holds or waits for the server's cleaning turn; one shard compacts at a
     /// time.
-    private var isInTurns = false
+    private var wantsCleaningTurn = false
     /// The groups that needed compaction at the last scan; the most urgent group is last.
     private var due: [GroupID] = []
     private var failures: [GroupID: (error: LogError, time: Int64)] = [:]
     /// `nil` before the first scan.
-    private var nextLook: Int64?
+    private var nextScanTime: Int64?
     /// The earliest time of the next step that the rate limit allows.
     private var nextStepTime: Int64 = 0
     private var events: [(GroupID, CleaningEvent)] = []
@@ -82,19 +82,19 @@ package final class ReplicaCleaner {
 
     /// The time at which ``nextStep()`` must be called even if nothing else happens.
     package var wakeTime: Int64 {
-        guard let nextLook else { return now }
+        guard let nextScanTime else { return now }
         switch current?.phase {
-        case nil: return due.isEmpty ? nextLook : min(nextLook, nextStepTime)
-        case .unconfirmed(let deadline): return min(nextLook, deadline)
-        case .ready, .awaitingLog: return min(nextLook, nextStepTime)
-        case .running: return nextLook
+        case nil: return due.isEmpty ? nextScanTime : min(nextScanTime, nextStepTime)
+        case .unconfirmed(let deadline): return min(nextScanTime, deadline)
+        case .ready, .awaitingLog: return min(nextScanTime, nextStepTime)
+        case .running: return nextScanTime
         }
     }
 
     /// The state of each compacted replica.
     package var facts: [CleaningFacts] {
         compacted.map { replica in
-            let isLate = replica.log.horizonWait >= Self.lateness * settings.interval
+            let isLate = replica.log.horizonWait >= Self.intervalsUntilLate * settings.interval
             return CleaningFacts(
                 group: replica.group, dirtySize: replica.log.dirtySize,
                 horizonWait: replica.log.horizonWait,
@@ -115,7 +115,7 @@ package final class ReplicaCleaner {
     }
 
     /// Removes and returns the pass that has to be reported for its confirmation.
-    func takePlanned() -> PlannedPass? { unreported.take() }
+    func takePlanned() -> PlannedPass? { unreportedPass.take() }
 
     /// Lets a pass run: its log now has the current settings, against which each segment swap is
     /// checked.
@@ -128,7 +128,7 @@ package final class ReplicaCleaner {
     func remove(_ group: GroupID) {
         failures[group] = nil
         guard current?.replica.group == group else { return }
-        current?.isGivenUp = true
+        current?.isAbandoned = true
         // Do not touch the folder, which may get another log. Reopening this log removes the pass's
         // file.
         if current?.phase != .running { endPass() }
@@ -136,7 +136,7 @@ package final class ReplicaCleaner {
 
     /// The step to run now, if any.
     package func nextStep() -> CleaningStep? {
-        if now >= nextLook ?? now { look() }
+        if now >= nextScanTime ?? now { scan() }
         if case .unconfirmed(let deadline) = current?.phase, now >= deadline { endPass() }
         guard now >= nextStepTime else { return nil }
         if current == nil { begin() }
@@ -144,7 +144,7 @@ package final class ReplicaCleaner {
         guard let next = current, next.phase == .ready else { return nil }
         current?.phase = .running
         nextStepTime = now
-        return CleaningStep(group: next.replica.group, pass: next.pass, discards: next.isGivenUp)
+        return CleaningStep(group: next.replica.group, pass: next.pass, discards: next.isAbandoned)
     }
 
     /// Handles the result of a step.
@@ -163,21 +163,21 @@ package final class ReplicaCleaner {
         current?.readBytes = step.pass.readBytes
         current?.writtenBytes = step.pass.writtenBytes
         current?.phase = .ready
-        if let error, !ended.isGivenUp { fail(step.group, error) }
-        if ended.isGivenUp || error != nil { endPass() } else { advance() }
+        if let error, !ended.isAbandoned { fail(step.group, error) }
+        if ended.isAbandoned || error != nil { endPass() } else { advance() }
     }
 
-    private func look() {
-        nextLook = now + settings.interval
+    private func scan() {
+        nextScanTime = now + settings.interval
         var needs: [(need: Log.CleaningNeed, group: GroupID)] = []
-        let condemned = repairs.condemned
+        let groupsAwaitingRebuild = repairs.groupsAwaitingRebuild
         for replica in compacted {
             node.tendCleaning(
                 of: replica, allReplicasAreMembers: reconciler.confirmSettled(replica))
             // Skip a log that waits for its rebuild: a pass would treat outdated stores as current.
-            if replica.log.mayHaveOlderStores, condemned.contains(replica.group) { continue }
+            if replica.log.mayHaveOlderStores, groupsAwaitingRebuild.contains(replica.group) { continue }
             let failed = failures[replica.group]?.time
-            guard failed.map({ now - $0 >= Self.failurePause * settings.interval }) ?? true,
+            guard failed.map({ now - $0 >= Self.intervalsAfterFailure * settings.interval }) ?? true,
                 let need = replica.log.cleaningNeed(now: node.now.wall)
             else { continue }
             needs.append((need, replica.group))
@@ -188,36 +188,36 @@ package final class ReplicaCleaner {
 
     private func begin() {
         if !due.isEmpty {
-            isInTurns = true
+            wantsCleaningTurn = true
             guard node.takeCleaningTurn() else {
-                nextStepTime = now + Self.pause
+                nextStepTime = now + Self.pollInterval
                 return
             }
         }
         while let group = due.popLast() {
-            guard let replica = node.replica(of: group), trustsAges(of: replica),
+            guard let replica = node.replica(of: group), mayTrustClock(for: replica),
                 let pass = replica.log.beginCleaning(
                     now: node.now.wall, limits: settings.limits, seed: random.next())
             else { continue }
-            current = Current(replica: replica, pass: pass)
+            current = ActivePass(replica: replica, pass: pass)
             guard node.settings.confirmsRetention else { return }
             passCount += 1
-            current?.phase = .unconfirmed(deadline: now + Self.patience)
-            unreported = PlannedPass(group: group, number: passCount)
+            current?.phase = .unconfirmed(deadline: now + Self.confirmationTimeout)
+            unreportedPass = PlannedPass(group: group, number: passCount)
             return
         }
         endPass()
     }
 
     /// Whether a wrong clock cannot cause records to be compacted before their minimum lag.
-    private func trustsAges(of replica: Replica) -> Bool {
+    private func mayTrustClock(for replica: Replica) -> Bool {
         replica.log.settings.compaction?.lagMin == 0 || node.now.countsAge
     }
 
     private func endPass() {
-        if isInTurns { node.endCleaningTurn() }
+        if wantsCleaningTurn { node.endCleaningTurn() }
         current = nil
-        isInTurns = false
+        wantsCleaningTurn = false
     }
 
     private func advance() {
@@ -227,7 +227,7 @@ package final class ReplicaCleaner {
             switch try node.advance(pass, of: replica) {
             case .continuing, .swapped: break
             case .waiting: wait(for: replica)
-            case .obsolete: current?.isGivenUp = true
+            case .obsolete: current?.isAbandoned = true
             case .finished:
                 endPass()
                 failures[replica.group] = nil
@@ -237,7 +237,7 @@ package final class ReplicaCleaner {
                 due.insert(replica.group, at: 0)
             }
         } catch {
-            current?.isGivenUp = true
+            current?.isAbandoned = true
             fail(replica.group, error)
         }
     }
@@ -246,11 +246,11 @@ package final class ReplicaCleaner {
     /// logs run.
     private func wait(for replica: Replica) {
         guard replica.raft.leader != nil else {
-            current?.isGivenUp = true
+            current?.isAbandoned = true
             return
         }
         current?.phase = .awaitingLog
-        nextStepTime = max(nextStepTime, now + Self.pause)
+        nextStepTime = max(nextStepTime, now + Self.pollInterval)
     }
 
     private func fail(_ group: GroupID, _ error: LogError) {

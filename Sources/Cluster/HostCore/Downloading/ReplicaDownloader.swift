@@ -12,7 +12,7 @@ package import Replication
 ///
 /// The owner calls ``nextStep(isChangingFiles:)`` each turn, and ``end(_:_:)`` when the step has run.
 package final class ReplicaDownloader {
-    private struct Current {
+    private struct ActiveDownload {
         let replica: Replica
         let download: Download
         var isRunning = false
@@ -30,7 +30,7 @@ package final class ReplicaDownloader {
     /// Provides the bucket, the permit, and whether the disk is low on space.
     private let archiver: ReplicaArchiver
     private let repairs: ReplicaRepairs
-    private var current: Current?
+    private var current: ActiveDownload?
     /// The groups that needed a download at the last tick; the next group is last.
     private var due: [GroupID] = []
     private var failures: [GroupID: Failure] = [:]
@@ -43,7 +43,7 @@ package final class ReplicaDownloader {
     }
 
     /// The reasons why records are not being downloaded.
-    var troubles: [String] {
+    var failureReasons: [String] {
         if archiver.evictor.isShortOfSpace, !due.isEmpty || current != nil {
             return [
                 "downloads wait because the free disk space is below disk.low; the records stay "
@@ -61,7 +61,7 @@ package final class ReplicaDownloader {
     }
 
     /// Advances the archives that are being ended, and finds the downloads that are due.
-    func tend() {
+    func tick() {
         let replicas = node.sortedReplicas.filter {
             $0.log.archiveEnding != .none
                 || $0.log.settings.archive.mode.endsArchive && $0.log.hasObjects
@@ -70,11 +70,11 @@ package final class ReplicaDownloader {
             node.tendArchiveEnding(of: replica, mayAsk: archiver.permit.knowsArchiveNotes)
             if archiver.permit.isAbandoned { node.endAbandonedArchive(of: replica) }
         }
-        due = replicas.filter(isWanted).map(\.group).reversed()
-        failures = failures.filter { node.replica(of: $0.key).map(isWanted) ?? false }
+        due = replicas.filter(needsDownload).map(\.group).reversed()
+        failures = failures.filter { node.replica(of: $0.key).map(needsDownload) ?? false }
     }
 
-    private func isWanted(_ replica: Replica) -> Bool {
+    private func needsDownload(_ replica: Replica) -> Bool {
         replica.log.archiveEnding == .downloading && replica.log.hasEvictedRecords
     }
 
@@ -83,7 +83,7 @@ package final class ReplicaDownloader {
     /// - Parameter isChangingFiles: Whether a job of the owner changes the files of a group.
     package func nextStep(isChangingFiles: (GroupID) -> Bool) -> DownloadStep? {
         if let current, !current.isRunning {
-            conclude(current, mayInstall: !isChangingFiles(current.replica.group))
+            installOrDiscard(current, mayInstall: !isChangingFiles(current.replica.group))
         }
         guard !archiver.evictor.isShortOfSpace else { return nil }
         while current == nil, let group = due.popLast() { begin(group) }
@@ -100,31 +100,31 @@ package final class ReplicaDownloader {
         current?.isRunning = false
         guard let failure else { return }
         discard()
-        if node.replica(of: step.group) === replica { note(failure, of: replica) }
+        if node.replica(of: step.group) === replica { recordFailure(failure, of: replica) }
     }
 
     private func begin(_ group: GroupID) {
-        guard let replica = node.replica(of: group), isWanted(replica),
+        guard let replica = node.replica(of: group), needsDownload(replica),
             failures[group].map({ node.now.milliseconds - $0.time >= archiver.retryPause }) ?? true
         else { return }
         guard !archiver.permit.isAbandoned else {
-            return note(.remote(BucketError(.missingObject, "the bucket is given up")), of: replica)
+            return recordFailure(.bucket(BucketError(.missingObject, "the bucket is given up")), of: replica)
         }
         guard let bucket = archiver.bucket else { return }
         do throws(LogError) {
             guard let segment = try replica.log.beginDownload() else { return }
-            current = Current(
+            current = ActiveDownload(
                 replica: replica, download: Download(segment, of: LogID(group), from: bucket))
         } catch {
-            note(.local(error), of: replica)
+            recordFailure(.local(error), of: replica)
         }
     }
 
     /// Installs a finished download, or discards a download that is no longer needed.
-    private func conclude(_ current: Current, mayInstall: Bool) {
+    private func installOrDiscard(_ current: ActiveDownload, mayInstall: Bool) {
         let replica = current.replica
         let group = current.replica.group
-        guard node.replica(of: group) === replica, isWanted(replica) else { return discard() }
+        guard node.replica(of: group) === replica, needsDownload(replica) else { return discard() }
         guard current.download.isFinished, mayInstall else { return }
         do throws(LogError) {
             switch try node.install(current.download.segment, in: replica) {
@@ -133,7 +133,7 @@ package final class ReplicaDownloader {
             case .installed:
                 self.current = nil
                 failures[group] = nil
-                if isWanted(replica) {
+                if needsDownload(replica) {
                     due.append(group)
                 } else {
                     events.append((group, .finished))
@@ -141,7 +141,7 @@ package final class ReplicaDownloader {
             }
         } catch {
             discard()
-            note(.local(error), of: replica)
+            recordFailure(.local(error), of: replica)
         }
     }
 
@@ -151,16 +151,16 @@ package final class ReplicaDownloader {
         if node.replica(of: replica.group) === replica { replica.log.discardDownload() }
     }
 
-    private func note(_ failure: Download.Failure, of replica: Replica) {
+    private func recordFailure(_ failure: Download.Failure, of replica: Replica) {
         let reason =
             switch failure {
             case .local(let error): error.description
-            case .remote(let error): error.description
+            case .bucket(let error): error.description
             }
         let text = "the download of the offsets before \(replica.log.localStart) waits: \(reason)"
         if failures[replica.group]?.text != text { events.append((replica.group, .failed(text))) }
         failures[replica.group] = Failure(text: text, time: node.now.milliseconds)
-        if case .remote(let error) = failure, error.isLoss { replaceObject(of: replica, text) }
+        if case .bucket(let error) = failure, error.isLoss { replaceObject(of: replica, text) }
     }
 
     /// Gets the records of a lost object from another replica, if any replica has them.
@@ -172,7 +172,7 @@ package final class ReplicaDownloader {
             let offsets = start.advanced(by: -1)..<start.advanced(by: 1)
             archiver.suspect(SuspectArchive(group, offsets: offsets))
         } else if replica.lacksLeadersRecords {
-            repairs.condemn(group, because: reason)
+            repairs.scheduleRebuild(group, because: reason)
         } else if let voter = replica.voterWithOlderRecords {
             // Hand the leadership to that voter: only a follower can be rebuilt, and only from its
             // leader.

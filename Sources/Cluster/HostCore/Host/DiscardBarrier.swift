@@ -23,7 +23,7 @@ package enum DiscardPermit: Sendable {
 /// but without the replica's votes and records.
 struct DiscardBarrier {
     /// The commit index of the metadata log when the wait began; `nil` while nothing waits.
-    private var needed: LogIndex?
+    private var awaitedCommit: LogIndex?
     /// The length of the journal when it first recorded that commit index.
     private var recordCount: UInt64?
 
@@ -33,7 +33,7 @@ struct DiscardBarrier {
     /// The call after a permit begins a new wait.
     mutating func pass(at node: ReplicaNode) -> DiscardPermit? {
         guard let permit = decide(at: node) else { return nil }
-        needed = nil
+        awaitedCommit = nil
         recordCount = nil
         return permit
     }
@@ -42,8 +42,8 @@ struct DiscardBarrier {
         guard node.journalFailure == nil, let metadata = node.replica(of: .metadata),
             metadata.log.failure == nil, !metadata.raft.isRebuilding
         else { return .withheld }
-        let commit = needed ?? metadata.raft.commit
-        needed = commit
+        let commit = awaitedCommit ?? metadata.raft.commit
+        awaitedCommit = commit
         guard node.journalRecord(of: .metadata)?.commit ?? .zero >= commit else {
             return node.recordCommit(commit, of: metadata) ? nil : .forced
         }

@@ -15,13 +15,13 @@ internal import Replication
 /// being deleted.
 final class GroupReconciler {
     /// The reconciler's state for an open replica.
-    private final class Charge {
+    private final class ReplicaState {
         var syncingAlone: SyncPolicy
         /// Whether `syncingAlone` applies even if the group has other replicas.
         var isRelaxed = false
         /// Whether the replica waits to be rebuilt, so that another replica should lead.
         var isUnsound = false
-        var attention = Attention()
+        var changeTracker = ChangeTracker()
         /// The in-sync voters that were last reported.
         var inSync: (term: Term, servers: [UInt32])?
         /// When the replica was elected or began a transfer, in milliseconds of the monotonic clock.
@@ -36,16 +36,16 @@ final class GroupReconciler {
     /// The most transfers to preferred leaders per second.
     private static let transfersMax = 10
     /// The most transfers per second away from a server that may not lead.
-    private static let departuresMax = 100
+    private static let handoversMax = 100
     /// Milliseconds between two attempts of an ineligible server to hand over a group.
-    private static let departurePause: Int64 = 5000
+    private static let handoverPause: Int64 = 5000
 
     private let node: ReplicaNode
     private let permits: StopPermits
-    private let lastCopies: LastCopyGuard
+    private let lastCopyGuard: LastCopyGuard
     /// Milliseconds between two transfers of one group.
     private let leaderPause: Int64
-    private var charges: [GroupID: Charge] = [:]
+    private var states: [GroupID: ReplicaState] = [:]
     /// Kept apart from the replicas' states: a goal may arrive before its replica opens, and
     /// survives reopening.
     private var goals: [GroupID: GroupGoal] = [:]
@@ -56,24 +56,24 @@ final class GroupReconciler {
     /// Incremented with each change of a goal or the policy.
     private var version: UInt64 = 0
 
-    private var own: UInt32 { UInt32(truncatingIfNeeded: node.settings.node) }
+    private var localServer: UInt32 { UInt32(truncatingIfNeeded: node.settings.node) }
     /// Whether this server may not lead, and must hand over all its groups.
-    private var isLeaving: Bool { policy.map { !$0.eligible.contains(own) } ?? false }
+    private var isIneligible: Bool { policy.map { !$0.eligible.contains(localServer) } ?? false }
 
-    init(_ node: ReplicaNode, permits: StopPermits, lastCopies: LastCopyGuard, leaderPause: Int64) {
+    init(_ node: ReplicaNode, permits: StopPermits, lastCopyGuard: LastCopyGuard, leaderPause: Int64) {
         self.node = node
         self.permits = permits
-        self.lastCopies = lastCopies
+        self.lastCopyGuard = lastCopyGuard
         self.leaderPause = leaderPause
     }
 
     func add(_ replica: Replica, syncingAlone: SyncPolicy, isRelaxed: Bool) {
-        charges[replica.group] = Charge(syncingAlone: syncingAlone)
-        charges[replica.group]?.isRelaxed = isRelaxed
-        tendSyncing(of: replica)
+        states[replica.group] = ReplicaState(syncingAlone: syncingAlone)
+        states[replica.group]?.isRelaxed = isRelaxed
+        updateSyncPolicy(of: replica)
     }
 
-    func remove(_ group: GroupID) { charges[group] = nil }
+    func remove(_ group: GroupID) { states[group] = nil }
 
     func setGoal(_ goal: GroupGoal?, of group: GroupID) {
         goals[group] = goal
@@ -86,7 +86,7 @@ final class GroupReconciler {
             guard let replica = node.replica(of: goal.group), replica.isReady,
                 replica.raft.term == goal.term
             else { continue }
-            charges[goal.group]?.confirmedTerm = goal.term
+            states[goal.group]?.confirmedTerm = goal.term
             changeMembers(of: replica)
         }
     }
@@ -99,33 +99,33 @@ final class GroupReconciler {
         // A standalone server has no goals.
         guard let goal = goals[leader.group] else { return true }
         guard leader.isReady, goal.members == nil else { return false }
-        if charges[leader.group]?.confirmedTerm == leader.raft.term { return true }
+        if states[leader.group]?.confirmedTerm == leader.raft.term { return true }
         unconfirmed.append(UnconfirmedGoal(group: leader.group, term: leader.raft.term))
         return false
     }
 
-    func noteElection(of group: GroupID) { charges[group]?.lastTransfer = node.now.milliseconds }
+    func noteElection(of group: GroupID) { states[group]?.lastTransfer = node.now.milliseconds }
 
     /// Makes a replica that waits to be rebuilt hand over its leadership.
     ///
     /// The rebuild needs a majority without this replica, and a follower may be waiting for entries
     /// that this replica cannot read.
     func noteUnsound(_ group: GroupID) {
-        charges[group]?.isUnsound = true
-        charges[group]?.attention.renew()
+        states[group]?.isUnsound = true
+        states[group]?.changeTracker.renew()
     }
 
     /// Reconciles the replicas that may have changed, and returns them.
-    func tend(into reports: inout [ReplicaReport]) -> [Replica] {
+    func tick(into reports: inout [ReplicaReport]) -> [Replica] {
         var active: [Replica] = []
         var settled: [SettledGroup] = []
         for replica in node.sortedReplicas {
-            guard let charge = charges[replica.group],
-                charge.attention.isDue(inputCount: replica.inputCount, view: version)
+            guard let state = states[replica.group],
+                state.changeTracker.isDue(inputCount: replica.inputCount, view: version)
             else { continue }
             active.append(replica)
-            tendSyncing(of: replica)
-            if isUnfinished(replica) { charge.attention.renew() }
+            updateSyncPolicy(of: replica)
+            if hasPendingWork(replica) { state.changeTracker.renew() }
             guard replica.isReady else { continue }
             let group = replica.group
             let term = replica.raft.term
@@ -134,14 +134,14 @@ final class GroupReconciler {
                     if goal.assignment > 0 {
                         settled.append(SettledGroup(group: group, assignment: goal.assignment))
                     }
-                } else if group == .metadata || charge.confirmedTerm == term {
+                } else if group == .metadata || state.confirmedTerm == term {
                     // The metadata log's goal needs no confirmation: its leader is the controller.
                     changeMembers(of: replica)
                 } else {
                     unconfirmed.append(UnconfirmedGoal(group: group, term: term))
                 }
             }
-            watchFollowers(of: replica, charge, into: &reports)
+            reportInSyncVoters(of: replica, state, into: &reports)
         }
         moveLeaders(of: active)
         if !settled.isEmpty { reports.append(.settled(settled)) }
@@ -151,22 +151,22 @@ final class GroupReconciler {
     }
 
     /// Whether a replica needs further checks even if it gets no input.
-    private func isUnfinished(_ replica: Replica) -> Bool {
+    private func hasPendingWork(_ replica: Replica) -> Bool {
         let raft = replica.raft
         // A follower that lacks committed entries counts as lagging after some time.
         guard raft.role == .leader else { return raft.commit < raft.announcedCommit }
         guard let goal = goals[replica.group] else { return false }
-        return goal.members != nil || goal.leader.map { $0 != own } ?? false || isLeaving
+        return goal.members != nil || goal.leader.map { $0 != localServer } ?? false || isIneligible
     }
 
-    private func watchFollowers(
-        of replica: Replica, _ charge: Charge, into reports: inout [ReplicaReport]
+    private func reportInSyncVoters(
+        of replica: Replica, _ state: ReplicaState, into reports: inout [ReplicaReport]
     ) {
         let raft = replica.raft
         let inSync = (raft.followers.filter { $0.isVoter && $0.isInSync }.map(\.id) + [raft.id])
             .map(\.server).sorted()
-        guard charge.inSync?.term != raft.term || charge.inSync?.servers != inSync else { return }
-        charge.inSync = (raft.term, inSync)
+        guard state.inSync?.term != raft.term || state.inSync?.servers != inSync else { return }
+        state.inSync = (raft.term, inSync)
         reports.append(.inSync(replica.group, term: raft.term, inSync))
     }
 
@@ -189,7 +189,7 @@ final class GroupReconciler {
         node.perform(.wake, of: replica.group)
         guard next.voters == current.voters || canCommit(next.voters, replica) else { return }
         let leaving = current.members.filter { !(next.voters + next.learners).contains($0) }
-        guard lastCopies.permitsRemoval(of: leaving, by: replica) else { return }
+        guard lastCopyGuard.permitsRemoval(of: leaving, by: replica) else { return }
         node.perform(
             .changeMembers(voters: next.voters, learners: next.learners), of: replica.group)
     }
@@ -207,7 +207,7 @@ final class GroupReconciler {
     // MARK: Syncing
 
     func setSyncingAlone(_ syncing: SyncPolicy, of group: GroupID) {
-        charges[group]?.syncingAlone = syncing
+        states[group]?.syncingAlone = syncing
     }
 
     /// A log's sync policy, which is `.always` while other servers have, or will get, replicas of
@@ -218,13 +218,13 @@ final class GroupReconciler {
         let isAlone =
             !replica.hasCopies && replica.raft.membersAreSettled
             && goals[replica.group]?.members == nil
-        guard let charge = charges[replica.group], isAlone || charge.isRelaxed else {
+        guard let state = states[replica.group], isAlone || state.isRelaxed else {
             return .always
         }
-        return charge.syncingAlone
+        return state.syncingAlone
     }
 
-    private func tendSyncing(of replica: Replica) {
+    private func updateSyncPolicy(of replica: Replica) {
         let syncing = syncing(of: replica)
         if syncing != replica.syncing { node.setSyncing(syncing, of: replica) }
     }
@@ -238,14 +238,14 @@ final class GroupReconciler {
     private func moveLeaders(of replicas: [Replica]) {
         guard let policy else { return }
         let now = node.now.milliseconds
-        var room = (isLeaving ? Self.departuresMax : Self.transfersMax) / node.commons.shardCount
-        for replica in replicas where room > 0 && replica.isReady {
-            guard let charge = charges[replica.group] else { continue }
-            let departs = isLeaving || charge.isUnsound
-            let pause = departs ? min(Self.departurePause, leaderPause) : leaderPause
+        var transfersLeft = (isIneligible ? Self.handoversMax : Self.transfersMax) / node.commons.shardCount
+        for replica in replicas where transfersLeft > 0 && replica.isReady {
+            guard let state = states[replica.group] else { continue }
+            let mustHandOver = isIneligible || state.isUnsound
+            let pause = mustHandOver ? min(Self.handoverPause, leaderPause) : leaderPause
             let preferred = goals[replica.group]?.leader
-            guard departs || (!policy.isMoving && preferred != own),
-                charge.lastTransfer.map({ now - $0 >= pause }) ?? true
+            guard mustHandOver || (!policy.isMoving && preferred != localServer),
+                state.lastTransfer.map({ now - $0 >= pause }) ?? true
             else { continue }
             let raft = replica.raft
             let candidates = raft.followers.filter { follower in
@@ -253,13 +253,13 @@ final class GroupReconciler {
                     && policy.eligible.contains(follower.id.server)
                     && (follower.closeTicks >= raft.settings.electionTicks
                         || follower.match == raft.lastIndex)
-                    && (departs || follower.id.server == preferred)
+                    && (mustHandOver || follower.id.server == preferred)
             }
             guard let target = candidates.max(by: { ($0.match, $0.id) < ($1.match, $1.id) }) else {
                 continue
             }
-            charge.lastTransfer = now
-            room -= 1
+            state.lastTransfer = now
+            transfersLeft -= 1
             node.perform(.transfer(to: target.id), of: replica.group)
         }
     }

@@ -33,18 +33,18 @@ package final class ReplicaHost {
     private let stopPermits: StopPermits
     /// The name of each replica in messages.
     private var names: [GroupID: String] = [:]
-    private var lost: Set<UInt32> = []
+    private var lostServers: Set<UInt32> = []
     /// The groups of a ``HostRequest/handOver`` whose transfer has not ended.
-    private var departing: Set<GroupID> = []
+    private var pendingHandovers: Set<GroupID> = []
     /// The term in which the replica of the metadata log was last reported to lead.
     private var controllingTerm: Term?
     private var reports: [ReplicaReport] = []
     /// `nil` on a standalone server, which commits its whole metadata log at each start.
     private var barrier: DiscardBarrier?
     /// The folders whose removal was not permitted.
-    private var kept: [ReplicaFolder] = []
+    private var withheldFolders: [ReplicaFolder] = []
     /// Whether the report of the metadata log's voters is deferred until the log's rebuild ends.
-    private var owesMembers = false
+    private var hasUnreportedVoters = false
 
     /// A host without replicas.
     ///
@@ -56,7 +56,7 @@ package final class ReplicaHost {
         stopPermits = StopPermits(node)
         archiver = ReplicaArchiver(node, repairs: repairs)
         reconciler = GroupReconciler(
-            node, permits: stopPermits, lastCopies: archiver.lastCopies, leaderPause: leaderPause)
+            node, permits: stopPermits, lastCopyGuard: archiver.lastCopyGuard, leaderPause: leaderPause)
         cleaner = ReplicaCleaner(node, repairs: repairs, reconciler: reconciler)
         downloader = ReplicaDownloader(node, archiver: archiver, repairs: repairs)
         mirrors = ReplicaMirrors(node)
@@ -70,7 +70,7 @@ package final class ReplicaHost {
         names[replica.group] = spec.name
         mirrors.configure(replica.group, spec.topicSettings?.mirror)
         reconciler.add(replica, syncingAlone: spec.syncingAlone, isRelaxed: spec.relaxesReplication)
-        noteMembers(of: replica)
+        reportControllers(of: replica)
         if replica.group == .metadata, node.settings.cluster != 0 { barrier = DiscardBarrier() }
         repairs.add(replica)
     }
@@ -84,19 +84,19 @@ package final class ReplicaHost {
     }
 
     /// Returns the folders that the owner may remove now, and keeps the withheld folders for
-    /// ``takeKept()``.
+    /// ``takeWithheldFolders()``.
     package func filterRemovable(_ folders: [ReplicaFolder], by permit: DiscardPermit)
         -> [ReplicaFolder]
     {
         guard permit == .withheld else { return folders }
-        kept += folders
+        withheldFolders += folders
         return []
     }
 
     /// Removes and returns the folders whose removal the owner should retry.
-    package func takeKept() -> [ReplicaFolder] {
-        defer { kept = [] }
-        return kept
+    package func takeWithheldFolders() -> [ReplicaFolder] {
+        defer { withheldFolders = [] }
+        return withheldFolders
     }
 
     /// Whether a running sync prevents the removal of any of the groups' replicas.
@@ -119,8 +119,8 @@ package final class ReplicaHost {
         cleaner.remove(group)
         archiver.remove(group)
         mirrors.configure(group, nil)
-        endDeparture(of: group)
-        if group == .metadata { noteControl(of: nil) }
+        endHandover(of: group)
+        if group == .metadata { reportControl(of: nil) }
     }
 
     /// Applies a topic's settings to a replica, if it is open.
@@ -145,7 +145,7 @@ package final class ReplicaHost {
         case .setGoal(let goal, let group): reconciler.setGoal(goal, of: group)
         case .confirmGoals(let goals): reconciler.confirm(goals)
         case .setLeaderPolicy(let policy): reconciler.policy = policy
-        case .refuse(let servers): lost = servers
+        case .refuse(let servers): lostServers = servers
         case .peerFound(let server): node.peerIsFound(UInt64(server))
         case .peerLost(let server): node.peerIsGone(UInt64(server))
         case .applyRetention(let expired): node.applyRetention(to: expired)
@@ -171,9 +171,9 @@ package final class ReplicaHost {
             response.failures = repairs.failures
             response.cleanings = cleaner.facts
             response.unrecordedLosses = archiver.losses.unrecorded
-            response.archiveFailures = archiver.troubles
+            response.archiveFailures = archiver.failureReasons
             response.uploadBacklog = archiver.backlog
-            response.archiveFailures += downloader.troubles
+            response.archiveFailures += downloader.failureReasons
         case .archive(let groups, let round):
             response.archived = groups.compactMap { archiver.goals.row(of: $0, for: round) }
         case .listArchives(let groups):
@@ -191,7 +191,7 @@ package final class ReplicaHost {
         case .transfer(let group, let server): try reconciler.transfer(group, to: server)
         case .handOver:
             response.transfers = reconciler.handOver()
-            departing.formUnion(response.transfers)
+            pendingHandovers.formUnion(response.transfers)
         case .permitStops(let groups, let server):
             response.permits = groups.compactMap { stopPermits.grant($0, to: server) }
         }
@@ -224,20 +224,20 @@ package final class ReplicaHost {
     }
 
     private func isLost(_ node: UInt64) -> Bool {
-        UInt32(exactly: node).map { !lost.isEmpty && lost.contains($0) } ?? true
+        UInt32(exactly: node).map { !lostServers.isEmpty && lostServers.contains($0) } ?? true
     }
 
     /// Takes the next step towards each group's goal; the owner calls this once a second.
     ///
     /// - Returns: The replicas that have changed recently.
     package func tend() -> [Replica] {
-        repairs.tend()
-        stopPermits.tend()
-        downloader.tend()
-        archiver.tend()
-        mirrors.tend()
-        for group in repairs.condemned { reconciler.noteUnsound(group) }
-        return reconciler.tend(into: &reports)
+        repairs.tick()
+        stopPermits.tick()
+        downloader.tick()
+        archiver.tick()
+        mirrors.tick()
+        for group in repairs.groupsAwaitingRebuild { reconciler.noteUnsound(group) }
+        return reconciler.tick(into: &reports)
     }
 
     /// Returns inquiries about long-running transactions; the owner calls this once a second.
@@ -257,9 +257,9 @@ package final class ReplicaHost {
     /// ``Replication/ReplicaNode/Output/expired(_:)``.
     package func endTurn() -> [ReplicaNode.Output] {
         var outputs = node.endTurn()
-        for output in outputs { note(output) }
-        archiver.lastCopies.withholdSnapshots(in: &outputs)
-        guard !lost.isEmpty else { return outputs }
+        for output in outputs { handle(output) }
+        archiver.lastCopyGuard.withholdSnapshots(in: &outputs)
+        guard !lostServers.isEmpty else { return outputs }
         outputs.removeAll { if case .send(let message) = $0 { isLost(message.to) } else { false } }
         return outputs
     }
@@ -270,7 +270,7 @@ package final class ReplicaHost {
             names.count == node.sortedReplicas.count,
             "\(names.count) replicas have a name, and \(node.sortedReplicas.count) are open")
         precondition(
-            departing.allSatisfy { node.replica(of: $0) != nil },
+            pendingHandovers.allSatisfy { node.replica(of: $0) != nil },
             "a handover waits for a replica that is not open")
         precondition(
             controllingTerm == nil || node.replica(of: .metadata)?.raft.term == controllingTerm,
@@ -289,25 +289,25 @@ package final class ReplicaHost {
         return reports
     }
 
-    private func note(_ output: ReplicaNode.Output) {
+    private func handle(_ output: ReplicaNode.Output) {
         switch output {
         case .expired(let records): reports.append(.expired(records))
         case .changed(let replica):
             guard replica.group == .metadata else { return }
-            if owesMembers { noteMembers(of: replica) }
-            noteControl(of: replica)
+            if hasUnreportedVoters { reportControllers(of: replica) }
+            reportControl(of: replica)
         case .event(_, .committed): break
         case .event(let replica, let event):
             // The replica may have been removed in this turn.
-            if node.replica(of: replica.group) === replica { note(event, of: replica) }
+            if node.replica(of: replica.group) === replica { handle(event, of: replica) }
         case .send, .sync, .read, .remove, .answered, .journalFailed: break
         }
     }
 
-    private func note(_ event: ReplicaEvent, of replica: Replica) {
+    private func handle(_ event: ReplicaEvent, of replica: Replica) {
         let group = replica.group
-        repairs.note(event, of: replica)
-        archiver.goals.note(event, of: replica)
+        repairs.handle(event, of: replica)
+        archiver.goals.handle(event, of: replica)
         switch event {
         case .roleChanged(let report):
             reports.append(.leader(group, server: report.leader?.server, term: report.term))
@@ -316,23 +316,23 @@ package final class ReplicaHost {
                 let voters = replica.raft.configuration.voters.map(\.server)
                 reports.append(.elected(group, term: report.term, voters: voters))
             }
-            if report.role == .follower, report.leader != nil { endDeparture(of: group) }
-        case .membersChanged: noteMembers(of: replica)
+            if report.role == .follower, report.leader != nil { endHandover(of: group) }
+        case .membersChanged: reportControllers(of: replica)
         // After a successful transfer, the handover ends only when the new leader is known.
-        case .transferEnded: if replica.raft.role == .leader { endDeparture(of: group) }
+        case .transferEnded: if replica.raft.role == .leader { endHandover(of: group) }
         default: break
         }
     }
 
-    private func noteMembers(of replica: Replica) {
+    private func reportControllers(of replica: Replica) {
         guard replica.group == .metadata else { return }
         // Do not report during a rebuild, which replays outdated configurations.
-        owesMembers = replica.raft.isRebuilding
-        guard !owesMembers else { return }
+        hasUnreportedVoters = replica.raft.isRebuilding
+        guard !hasUnreportedVoters else { return }
         reports.append(.controllers(replica.raft.configuration.voters.map(\.server)))
     }
 
-    private func noteControl(of replica: Replica?) {
+    private func reportControl(of replica: Replica?) {
         let leader = replica.flatMap { replica in
             replica.isReady && replica.log.failure == nil && node.journalFailure == nil
                 ? (term: replica.raft.term, end: replica.log.highWatermark) : nil
@@ -342,8 +342,8 @@ package final class ReplicaHost {
         reports.append(.controlling(leader))
     }
 
-    private func endDeparture(of group: GroupID) {
-        if departing.remove(group) != nil { reports.append(.transferEnded(group)) }
+    private func endHandover(of group: GroupID) {
+        if pendingHandovers.remove(group) != nil { reports.append(.transferEnded(group)) }
     }
 }
 

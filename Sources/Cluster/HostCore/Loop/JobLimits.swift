@@ -34,7 +34,7 @@ struct JobLimits {
     func hasRoom(for kind: Kind) -> Bool { runningCounts[kind, default: 0] < kind.runningMax }
 
     /// Whether a job changes a group's files, or waits to do so.
-    func changeFiles(of group: GroupID) -> Bool { groupCounts[group] != nil }
+    func isChangingFiles(of group: GroupID) -> Bool { groupCounts[group] != nil }
 
     /// Adds a job; returns whether it may start now.
     mutating func add(_ job: ShardJob) -> Bool {

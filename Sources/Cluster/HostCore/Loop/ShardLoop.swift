@@ -29,7 +29,7 @@ package final class ShardLoop<Open: ShardReplica> {
         case closed
     }
 
-    private enum Waiting {
+    private enum BacklogItem {
         case order(ShardOrder<Open.Handle>)
         case request(HostRequest, (Result<HostResponse, Fault>) -> Void)
     }
@@ -46,11 +46,11 @@ package final class ShardLoop<Open: ShardReplica> {
     private var phase = Phase.running
     private var outputs: Deque<ShardOutput<Open>> = []
     /// The first order that has to wait, and all later orders.
-    private var backlog: Deque<Waiting> = []
+    private var backlog: Deque<BacklogItem> = []
     /// The permits for the releases and removals in the backlog, in their order.
     private var permits: Deque<DiscardPermit> = []
     /// The callbacks of the shards that wait for a discard permit from this shard.
-    private var applicants: Deque<(DiscardPermit) -> Void> = []
+    private var permitRequests: Deque<(DiscardPermit) -> Void> = []
     private var reopens: [GroupID: PendingReopen<Open.Handle>] = [:]
     private var jobs = JobLimits()
 
@@ -72,7 +72,7 @@ package final class ShardLoop<Open: ShardReplica> {
 
     /// Milliseconds until the next turn is due if no input arrives.
     package var idleMilliseconds: Int64 {
-        guard cleans else { return node.idleMilliseconds }
+        guard runsBackgroundWork else { return node.idleMilliseconds }
         return min(node.idleMilliseconds, max(now, host.cleaner.wakeTime) - now)
     }
 
@@ -87,13 +87,13 @@ package final class ShardLoop<Open: ShardReplica> {
     private var now: Int64 { node.now.milliseconds }
     /// Whether compaction, uploads and downloads may run; the next start removes their unfinished
     /// files.
-    private var cleans: Bool { phase == .running && !isRetired }
+    private var runsBackgroundWork: Bool { phase == .running && !isRetired }
 
     private func partition(of group: GroupID) -> Open.Handle? {
         replica(of: group)?.partition ?? reopens[group]?.partition
     }
 
-    private func note(_ event: ShardEvent, of group: GroupID) {
+    private func emit(_ event: ShardEvent, of group: GroupID) {
         if let partition = partition(of: group) { outputs.append(.event(partition, event)) }
     }
 
@@ -133,7 +133,7 @@ package final class ShardLoop<Open: ShardReplica> {
         _ request: HostRequest, then reply: @escaping (Result<HostResponse, Fault>) -> Void
     ) {
         switch request {
-        case .listLeaderships, .handOver: carryOut(.request(request, reply))
+        case .listLeaderships, .handOver: perform(.request(request, reply))
         default:
             backlog.append(.request(request, reply))
             runBacklog()
@@ -141,8 +141,8 @@ package final class ShardLoop<Open: ShardReplica> {
     }
 
     /// Issues a discard permit to a shard, once the metadata events committed so far are durable.
-    package func issuePermit(to applicant: @escaping (DiscardPermit) -> Void) {
-        applicants.append(applicant)
+    package func issuePermit(to requester: @escaping (DiscardPermit) -> Void) {
+        permitRequests.append(requester)
         runBacklog()
     }
 
@@ -156,12 +156,12 @@ package final class ShardLoop<Open: ShardReplica> {
         case (.reopen(let spec, _, _), .reopened(let result)): endReopening(by: spec, result)
         case (.check(let check), .checked(let result)) where !isClosed:
             host.repairs.end(check, result)
-        case (.clean(let step), .cleaned(let error)) where cleans: host.cleaner.end(step, error)
-        case (.upload(let step), .uploaded(let result)) where cleans:
+        case (.clean(let step), .cleaned(let error)) where runsBackgroundWork: host.cleaner.end(step, error)
+        case (.upload(let step), .uploaded(let result)) where runsBackgroundWork:
             host.archiver.end(step, result)
-        case (.confirm(let check), .confirmed(let error)) where cleans:
+        case (.confirm(let check), .confirmed(let error)) where runsBackgroundWork:
             host.archiver.end(check, error)
-        case (.download(let step), .downloaded(let failure)) where cleans:
+        case (.download(let step), .downloaded(let failure)) where runsBackgroundWork:
             host.downloader.end(step, failure)
         default: break
         }
@@ -176,24 +176,24 @@ package final class ShardLoop<Open: ShardReplica> {
     package func advance() {
         runBacklog()
         performRepairs()
-        guard cleans else { return }
+        guard runsBackgroundWork else { return }
         if let step = host.cleaner.nextStep() { add(.clean(step)) }
-        for (group, event) in host.cleaner.takeEvents() { note(.cleaning(event), of: group) }
+        for (group, event) in host.cleaner.takeEvents() { emit(.cleaning(event), of: group) }
         advanceUploads()
         advanceDownloads()
     }
 
     private func advanceDownloads() {
-        let step = host.downloader.nextStep { jobs.changeFiles(of: $0) }
+        let step = host.downloader.nextStep { jobs.isChangingFiles(of: $0) }
         if let step { add(.download(step)) }
-        for (group, event) in host.downloader.takeEvents() { note(.download(event), of: group) }
+        for (group, event) in host.downloader.takeEvents() { emit(.download(event), of: group) }
     }
 
     private func advanceUploads() {
-        guard cleans else { return }
+        guard runsBackgroundWork else { return }
         for step in host.archiver.nextSteps() { add(.upload(step)) }
         for check in host.archiver.nextChecks() { add(.confirm(check)) }
-        for (group, event) in host.archiver.takeEvents() { note(.archive(event), of: group) }
+        for (group, event) in host.archiver.takeEvents() { emit(.archive(event), of: group) }
     }
 
     /// Ends the turn; the owner performs the loop's outputs first, and then the returned outputs of
@@ -227,9 +227,9 @@ package final class ShardLoop<Open: ShardReplica> {
         advanceUploads()
         // Publish the replica before its confirmation, because callers read as soon as they are
         // confirmed.
-        for place in ended.indices.reversed() {
-            guard case .event(let replica, .readReady) = ended[place] else { continue }
-            ended.insert(.changed(replica), at: place)
+        for index in ended.indices.reversed() {
+            guard case .event(let replica, .readReady) = ended[index] else { continue }
+            ended.insert(.changed(replica), at: index)
         }
         return ended
     }
@@ -238,15 +238,15 @@ package final class ShardLoop<Open: ShardReplica> {
     ///
     /// - Returns: The replicas that have changed recently.
     package func tend() -> [Open] {
-        host.mirrors.mayWrite = cleans && hasRoom
+        host.mirrors.mayWrite = runsBackgroundWork && hasRoom
         let active = host.tend().compactMap { $0.owner as? Open }
         for replica in node.sortedReplicas where replica.log.failure?.isPassing == true {
             guard !replica.isSyncing, node.journalFailure == nil else { continue }
             closeLog(of: replica.group, forRebuild: false)
         }
         beginReopenings()
-        let kept = host.takeKept()
-        if !kept.isEmpty { submit(.remove(kept)) }
+        let withheld = host.takeWithheldFolders()
+        if !withheld.isEmpty { submit(.remove(withheld)) }
         performRepairs()
         advanceUploads()
         return active
@@ -280,24 +280,24 @@ package final class ShardLoop<Open: ShardReplica> {
 
     /// Performs the queued orders, up to the first order that has to wait.
     private func runBacklog() {
-        while !applicants.isEmpty, let permit = host.permitDiscard() {
-            applicants.removeFirst()(permit)
+        while !permitRequests.isEmpty, let permit = host.permitDiscard() {
+            permitRequests.removeFirst()(permit)
         }
-        while let first = backlog.first, isDue(first) { carryOut(backlog.removeFirst()) }
+        while let first = backlog.first, isDue(first) { perform(backlog.removeFirst()) }
     }
 
-    private func isDue(_ waiting: Waiting) -> Bool {
-        switch waiting {
+    private func isDue(_ item: BacklogItem) -> Bool {
+        switch item {
         case .order(.release(let groups, _)):
             (isClosed || !permits.isEmpty) && !host.isSyncing(any: groups)
-                && !groups.contains(where: jobs.changeFiles)
+                && !groups.contains(where: jobs.isChangingFiles)
         case .order(.remove): isClosed || !permits.isEmpty
         default: true
         }
     }
 
-    private func carryOut(_ waiting: Waiting) {
-        switch waiting {
+    private func perform(_ item: BacklogItem) {
+        switch item {
         case .order(.release(let groups, let fault)):
             let permit = permits.popFirst()
             for group in groups { release(group, because: fault, by: permit) }
@@ -308,7 +308,7 @@ package final class ShardLoop<Open: ShardReplica> {
                 add(.removeFolder(folder))
             }
         case .order(.reopen(let partition, let spec, let fault)):
-            keep(partition, by: spec, after: fault)
+            scheduleReopening(partition, by: spec, after: fault)
         case .order(.configure(let groups, let settings)):
             for group in groups { configure(group, settings) }
         case .order(.host(let command)): host.perform(command)
@@ -322,7 +322,7 @@ package final class ShardLoop<Open: ShardReplica> {
         case .request(let request, let reply):
             let response = Result { () throws(Fault) -> HostResponse in
                 guard !isClosed else { throw .stopping }
-                host.mirrors.mayWrite = cleans && hasRoom
+                host.mirrors.mayWrite = runsBackgroundWork && hasRoom
                 return try host.respond(to: request)
             }
             outputs.append(.reply { reply(response) })
@@ -336,7 +336,7 @@ package final class ShardLoop<Open: ShardReplica> {
         do throws(LogError) {
             try host.configure(group, settings)
         } catch {
-            note(.settingsFailed(error), of: group)
+            emit(.settingsFailed(error), of: group)
         }
     }
 
@@ -368,7 +368,7 @@ package final class ShardLoop<Open: ShardReplica> {
             case .mark(let group): if let open = replica(of: group) { outputs.append(.mark(open)) }
             case .removeAside(let group):
                 if let open = replica(of: group) { add(.removeAside(open.spec)) }
-            case .event(let group, let event): note(.repair(event), of: group)
+            case .event(let group, let event): emit(.repair(event), of: group)
             }
         }
     }
@@ -376,7 +376,7 @@ package final class ShardLoop<Open: ShardReplica> {
     // MARK: Reopening
 
     /// Schedules the reopening of a partition's log: after a shortage has passed, or after a rebuild.
-    private func keep(_ partition: Open.Handle, by spec: ReplicaSpec, after fault: Fault?) {
+    private func scheduleReopening(_ partition: Open.Handle, by spec: ReplicaSpec, after fault: Fault?) {
         guard !isClosed else {
             return outputs.append(.ended(partition, nil, because: .stopping, nil))
         }
@@ -395,7 +395,7 @@ package final class ShardLoop<Open: ShardReplica> {
             outputs.append(.refuseQueued(open, fault))
         }
         outputs.append(.closed(open))
-        keep(open.partition, by: open.spec, after: nil)
+        scheduleReopening(open.partition, by: open.spec, after: nil)
     }
 
     private func rebuild(_ group: GroupID, formerMembers: [ReplicaID]) {
@@ -413,7 +413,7 @@ package final class ShardLoop<Open: ShardReplica> {
     private func beginReopenings() {
         guard !reopens.isEmpty, hasRoom else { return }
         let due = reopens.filter { group, reopen in
-            reopen.isDue(at: now) && !jobs.changeFiles(of: group)
+            reopen.isDue(at: now) && !jobs.isChangingFiles(of: group)
                 && host.mayReopen(reopen.spec, in: directory)
         }
         for (group, reopen) in due.sorted(by: { $0.key < $1.key }) {
@@ -427,7 +427,7 @@ package final class ShardLoop<Open: ShardReplica> {
         guard let reopen = reopens[spec.group] else { return }
         switch result {
         case .success(let replica):
-            note(.reopened(replica.log, forRebuild: reopen.setsAside), of: spec.group)
+            emit(.reopened(replica.log, forRebuild: reopen.setsAside), of: spec.group)
             reopens[spec.group] = nil
             adopt(
                 Open(partition: reopen.partition, replica: replica, spec: spec, isSucceeding: true))
@@ -436,8 +436,8 @@ package final class ShardLoop<Open: ShardReplica> {
             }
         case .failure(let fault) where fault.isShortage: reopens[spec.group]?.backOff(at: now)
         case .failure(let fault):
-            note(.reopeningFailed(fault), of: spec.group)
-            keep(reopen.partition, by: reopen.spec, after: fault)
+            emit(.reopeningFailed(fault), of: spec.group)
+            scheduleReopening(reopen.partition, by: reopen.spec, after: fault)
         }
         beginReopenings()
     }

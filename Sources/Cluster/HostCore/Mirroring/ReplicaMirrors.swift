@@ -36,7 +36,7 @@ final class ReplicaMirrors {
     }
 
     /// Continues padding and sealing the logs; called once a second.
-    func tend() {
+    func tick() {
         for replica in node.sortedReplicas where replica.log.isMirroring { _ = advance(replica) }
     }
 

@@ -23,9 +23,9 @@ package import Replication
 /// replica. So a repair never reduces availability more than the damage already has.
 package final class ReplicaRepairs {
     /// The repair state of a replica that is damaged or suspected of damage.
-    private struct Case {
+    private struct RepairState {
         /// The reason why the replica needs a rebuild; `nil` if it needs none.
-        var flaw: String?
+        var rebuildReason: String?
         /// Whether its log contradicts the leader's; it is then kept, since it may have the only
         /// copy of records.
         var isContradicted = false
@@ -35,7 +35,7 @@ package final class ReplicaRepairs {
         var damagedSince: Int64?
         var isFailingReported = false
         /// The paths of the stores to check.
-        var suspects: [String] = []
+        var storesToCheck: [String] = []
         /// The time of each store's last check.
         var checkTimes: [String: Int64] = [:]
         var isChecking = false
@@ -49,14 +49,14 @@ package final class ReplicaRepairs {
     /// Milliseconds before a segment with known damage is checked again.
     private static let recheckPause: Int64 = 10_000
     /// Milliseconds for which to request damaged entries that the other replicas may have deleted.
-    private static let expiredPatience: Int64 = 5000
+    private static let expiredEntriesTimeout: Int64 = 5000
 
     private let node: ReplicaNode
-    private var cases: [GroupID: Case] = [:]
+    private var states: [GroupID: RepairState] = [:]
     private var budgets: [GroupID: Budgets] = [:]
     private var work: [RepairWork] = []
     /// Whether a replica has become unsound since the last report.
-    private var hasNews = false
+    private var isReportDue = false
 
     init(_ node: ReplicaNode) { self.node = node }
 
@@ -75,18 +75,18 @@ package final class ReplicaRepairs {
     /// Starts repairs for a replica that was just added to the node, if it needs any.
     func add(_ replica: Replica) {
         guard hasPeers else { return }
-        cases[replica.group] = replica.isReplacement ? Case(isRebuilding: true) : nil
+        states[replica.group] = replica.isReplacement ? RepairState(isRebuilding: true) : nil
         if replica.needsRebuild {
             guard replica.raft.configuration.voters != [replica.id] || replica.raft.isRebuilding
             else { return }
-            condemn(replica.group, because: lossDescription(of: replica))
+            scheduleRebuild(replica.group, because: lossDescription(of: replica))
             stop([replica.group])
         } else if replica.log.mayHaveOlderStores,
             replica.raft.configuration.voters.count(where: { $0 != replica.id }) >= 2
         {
-            condemn(replica.group, because: "\(replica.log.directory)/cleaned is lost or outdated")
+            scheduleRebuild(replica.group, because: "\(replica.log.directory)/cleaned is lost or outdated")
         } else if replica.log.hasDamagedEntries {
-            cases[replica.group, default: Case()].damagedSince = now
+            states[replica.group, default: RepairState()].damagedSince = now
         }
     }
 
@@ -94,27 +94,27 @@ package final class ReplicaRepairs {
     package func noteUnopened(_ group: GroupID, because fault: Fault) {
         // The files of a newer release are not damaged.
         guard hasPeers, fault.code != .unsupportedFormat else { return }
-        cases[group] = Case(isUnopened: true)
-        condemn(group, because: fault.message)
+        states[group] = RepairState(isUnopened: true)
+        scheduleRebuild(group, because: fault.message)
     }
 
     /// Forgets a replica that has left this server.
     package func forget(_ group: GroupID) {
-        cases[group] = nil
+        states[group] = nil
         budgets[group] = nil
     }
 
-    func note(_ event: ReplicaEvent, of replica: Replica) {
+    func handle(_ event: ReplicaEvent, of replica: Replica) {
         switch event {
         case .unreadable(let index):
             suspect(replica.group, store: replica.log.storePath(of: index))
         case .repaired: endRewrite(of: replica)
         case .unrepairable(let index):
-            condemn(
+            scheduleRebuild(
                 replica.group,
                 because: "entry \(index) is damaged, and another replica's copy does not fit")
         case .observed(.lostEntries) where replica.raft.hasLostEntries:
-            cases[replica.group, default: Case()].isRebuilding = true
+            states[replica.group, default: RepairState()].isRebuilding = true
             // Lost pinned entries need no mark: the journal reveals them, and `debug repair` can
             // replace them.
             if !replica.raft.lacksPinnedEntries { work.append(.mark(replica.group)) }
@@ -122,18 +122,18 @@ package final class ReplicaRepairs {
             // The replica had lost the entries that name the other voters; now it knows a leader to
             // rebuild from.
             guard hasPeers, report.role == .follower else { return }
-            condemn(replica.group, because: lossDescription(of: replica))
+            scheduleRebuild(replica.group, because: lossDescription(of: replica))
         case .failed(.unusable(let path, let reason)) where replica.raft.lacksPinnedEntries:
             // The store is known to be damaged, so the conflict may come from an outdated copy of
             // the store.
-            condemn(replica.group, because: "\(path) \(reason)")
+            scheduleRebuild(replica.group, because: "\(path) \(reason)")
         case .failed(.unusable(let path, let reason)):
-            guard hasPeers, cases[replica.group]?.flaw == nil else { return }
-            cases[replica.group] = Case(flaw: "\(path) \(reason)", isContradicted: true)
+            guard hasPeers, states[replica.group]?.rebuildReason == nil else { return }
+            states[replica.group] = RepairState(rebuildReason: "\(path) \(reason)", isContradicted: true)
         case .failed(let error):
             guard hasPeers, replica.log.failure?.isPassing != true else { return }
-            condemn(replica.group, because: error.description)
-            hasNews = true
+            scheduleRebuild(replica.group, because: error.description)
+            isReportDue = true
         default: break
         }
     }
@@ -143,10 +143,10 @@ package final class ReplicaRepairs {
     }
 
     /// Schedules the rebuild of a replica, which starts once its group permits it.
-    func condemn(_ group: GroupID, because reason: String) {
-        guard cases[group]?.flaw == nil else { return }
-        cases[group, default: Case()].flaw = reason
-        hasNews = true
+    func scheduleRebuild(_ group: GroupID, because reason: String) {
+        guard states[group]?.rebuildReason == nil else { return }
+        states[group, default: RepairState()].rebuildReason = reason
+        isReportDue = true
         guard node.replica(of: group).map(\.hasCopies) ?? true else { return }
         work.append(.event(group, .rebuildNeeded(reason: reason)))
     }
@@ -156,27 +156,27 @@ package final class ReplicaRepairs {
     /// Schedules a check of a store in which a read has failed; of all stores of the log if `path`
     /// is `nil`.
     package func suspect(_ group: GroupID, store path: String?) {
-        guard let replica = node.replica(of: group), replica.hasCopies, cases[group]?.flaw == nil
+        guard let replica = node.replica(of: group), replica.hasCopies, states[group]?.rebuildReason == nil
         else { return }
-        var found = cases[group] ?? Case()
+        var repair = states[group] ?? RepairState()
         for path in path.map({ [$0] }) ?? replica.log.storePaths {
             let isKnown =
                 replica.log.hasDamagedEntries
-                && found.checkTimes[path].map { now - $0 < Self.recheckPause } == true
-            if !isKnown, !found.suspects.contains(path) { found.suspects.append(path) }
+                && repair.checkTimes[path].map { now - $0 < Self.recheckPause } == true
+            if !isKnown, !repair.storesToCheck.contains(path) { repair.storesToCheck.append(path) }
         }
-        cases[group] = found
+        states[group] = repair
         beginCheck(of: replica)
     }
 
     private func beginCheck(of replica: Replica) {
         let group = replica.group
-        while cases[group]?.isChecking == false, let path = cases[group]?.suspects.first {
+        while states[group]?.isChecking == false, let path = states[group]?.storesToCheck.first {
             guard let segment = replica.log.check(ofStore: path) else {
-                cases[group]?.suspects.removeFirst()
+                states[group]?.storesToCheck.removeFirst()
                 continue
             }
-            cases[group]?.isChecking = true
+            states[group]?.isChecking = true
             work.append(.check(DamageCheck(group: group, path: path, segment: segment)))
         }
     }
@@ -184,34 +184,34 @@ package final class ReplicaRepairs {
     /// Handles the result of a check.
     package func end(_ check: DamageCheck, _ result: SegmentCheck.Result) {
         let group = check.group
-        guard let replica = node.replica(of: group), cases[group]?.isChecking == true else {
+        guard let replica = node.replica(of: group), states[group]?.isChecking == true else {
             return
         }
-        cases[group]?.isChecking = false
+        states[group]?.isChecking = false
         switch node.apply(result, to: replica) {
         // The next tick retries the check.
         case .inconclusive: return
         case .sound: break
-        case .beyondRepair(let error): condemn(group, because: error.description)
+        case .beyondRepair(let error): scheduleRebuild(group, because: error.description)
         case .damaged:
             work.append(.event(group, .damageFound(path: check.path)))
-            if cases[group]?.damagedSince == nil { cases[group]?.damagedSince = now }
+            if states[group]?.damagedSince == nil { states[group]?.damagedSince = now }
             budgets[group, default: Budgets()].rewrites.spend(at: now)
             if budgets[group]?.rewrites.isSpent(at: now) == true {
-                condemn(group, because: "its files are damaged repeatedly")
+                scheduleRebuild(group, because: "its files are damaged repeatedly")
             }
             endRewrite(of: replica)
         }
-        cases[group]?.checkTimes[check.path] = now
-        cases[group]?.suspects.removeAll { $0 == check.path }
+        states[group]?.checkTimes[check.path] = now
+        states[group]?.storesToCheck.removeAll { $0 == check.path }
         beginCheck(of: replica)
     }
 
     private func endRewrite(of replica: Replica) {
-        guard !replica.log.hasDamagedEntries, cases[replica.group]?.damagedSince != nil else {
+        guard !replica.log.hasDamagedEntries, states[replica.group]?.damagedSince != nil else {
             return
         }
-        cases[replica.group]?.damagedSince = nil
+        states[replica.group]?.damagedSince = nil
         work.append(.event(replica.group, .repaired))
     }
 
@@ -227,12 +227,12 @@ package final class ReplicaRepairs {
 
     /// Stops the leaders that still cannot commit.
     func stopStalled(_ groups: [GroupID]) {
-        stop(groups.filter { state(of: $0)?.stalledVoters.isEmpty == false })
+        stop(groups.filter { report(of: $0)?.stalledVoters.isEmpty == false })
     }
 
     /// Stops unsound replicas; a replica that leads names its successor first.
     private func stop(_ groups: [GroupID]) {
-        for group in groups where cases[group]?.flaw != nil {
+        for group in groups where states[group]?.rebuildReason != nil {
             guard let replica = node.replica(of: group) else { continue }
             node.fail(
                 replica, FileError(.read, replica.log.directory, code: 0, reason: .inputOutput))
@@ -241,12 +241,12 @@ package final class ReplicaRepairs {
 
     /// Starts the rebuilds of stopped replicas.
     func rebuild(_ groups: [GroupID]) {
-        for group in groups where state(of: group)?.isStopped == true {
+        for group in groups where report(of: group)?.isStopped == true {
             let replica = node.replica(of: group)
             // Skip a syncing replica; the control plane retries.
             guard replica?.isSyncing != true else { continue }
             budgets[group, default: Budgets()].rebuilds.spend(at: now)
-            cases[group] = Case(isRebuilding: true)
+            states[group] = RepairState(isRebuilding: true)
             work.append(.event(group, .rebuildBegan))
             work.append(.rebuild(group, formerMembers: replica?.raft.configuration.members ?? []))
         }
@@ -258,13 +258,13 @@ package final class ReplicaRepairs {
 
     /// The report for a replica that needs a rebuild; `nil` if the rebuild is postponed and the
     /// group can commit.
-    private func state(of group: GroupID) -> UnsoundReplica? {
-        guard let found = cases[group], found.flaw != nil, !found.isContradicted,
+    private func report(of group: GroupID) -> UnsoundReplica? {
+        guard let repair = states[group], repair.rebuildReason != nil, !repair.isContradicted,
             node.journalFailure == nil
         else { return nil }
         let replica = node.replica(of: group)
         let stalled = replica.map(stalledVoters) ?? []
-        guard replica != nil || found.isUnopened, !keepsFailing(group) || !stalled.isEmpty
+        guard replica != nil || repair.isUnopened, !keepsFailing(group) || !stalled.isEmpty
         else { return nil }
         return UnsoundReplica(
             group: group, isStopped: replica?.raft.hasFailed ?? true, stalledVoters: stalled)
@@ -281,64 +281,64 @@ package final class ReplicaRepairs {
     // MARK: Ticks
 
     /// Advances the repair of each damaged or suspect replica; called once a second.
-    func tend() {
-        for group in cases.keys.sorted() {
-            if let replica = node.replica(of: group) { tend(replica) }
-            guard cases[group]?.flaw != nil else { continue }
-            hasNews = true
+    func tick() {
+        for group in states.keys.sorted() {
+            if let replica = node.replica(of: group) { tick(replica) }
+            guard states[group]?.rebuildReason != nil else { continue }
+            isReportDue = true
             let isFailing = keepsFailing(group)
-            if isFailing, cases[group]?.isFailingReported == false {
+            if isFailing, states[group]?.isFailingReported == false {
                 work.append(.event(group, .keepsFailing))
             }
-            cases[group]?.isFailingReported = isFailing
+            states[group]?.isFailingReported = isFailing
         }
     }
 
-    private func tend(_ replica: Replica) {
+    private func tick(_ replica: Replica) {
         let group = replica.group
         // Retention may have removed the damage.
         endRewrite(of: replica)
         beginCheck(of: replica)
-        if let since = cases[group]?.damagedSince, now - since >= Self.expiredPatience,
+        if let since = states[group]?.damagedSince, now - since >= Self.expiredEntriesTimeout,
             replica.log.hasDamageBeforeStart
         {
-            condemn(group, because: "damaged entries have expired on the other replicas")
+            scheduleRebuild(group, because: "damaged entries have expired on the other replicas")
         }
-        guard let found = cases[group], found.flaw == nil, !replica.raft.hasLostEntries else {
+        guard let repair = states[group], repair.rebuildReason == nil, !replica.raft.hasLostEntries else {
             return
         }
         // Keep the rebuild's mark while the journal has the old copy's log start, which would apply
         // without it.
-        guard !found.isRebuilding || !replica.hasOutdatedStart else { return }
-        if found.isRebuilding {
-            cases[group]?.isRebuilding = false
+        guard !repair.isRebuilding || !replica.hasOutdatedStart else { return }
+        if repair.isRebuilding {
+            states[group]?.isRebuilding = false
             work += [.removeAside(group), .event(group, .rebuilt)]
         }
-        if found.damagedSince == nil, found.suspects.isEmpty { cases[group] = nil }
+        if repair.damagedSince == nil, repair.storesToCheck.isEmpty { states[group] = nil }
     }
 
     /// The groups whose replicas need a rebuild, ascending.
-    var condemned: [GroupID] { cases.filter { $0.value.flaw != nil }.keys.sorted() }
+    var groupsAwaitingRebuild: [GroupID] { states.filter { $0.value.rebuildReason != nil }.keys.sorted() }
 
     /// The unsound replicas to report to the control plane; empty unless a report is due.
     func takeUnsound() -> [UnsoundReplica] {
-        guard hasNews else { return [] }
-        hasNews = false
-        return cases.keys.sorted().compactMap(state)
+        guard isReportDue else { return [] }
+        isReportDue = false
+        return states.keys.sorted().compactMap(report)
     }
 
     /// The replicas that are known to be unsound, with the state of their repair.
     package var failures: [ServerReport.Failure] {
-        cases.sorted { $0.key < $1.key }.compactMap { group, found in
+        states.sorted { $0.key < $1.key }.compactMap { group, repair in
             let reason: String
-            if let flaw = found.flaw, found.isContradicted {
-                reason = "\(flaw); \(ServerReport.Failure.isKept)"
-            } else if let flaw = found.flaw {
+            if let rebuildReason = repair.rebuildReason, repair.isContradicted {
+                reason = "\(rebuildReason); \(ServerReport.Failure.isKept)"
+            } else if let rebuildReason = repair.rebuildReason {
                 reason =
-                    keepsFailing(group) ? "\(flaw); \(ServerReport.Failure.keepsFailing)" : flaw
-            } else if found.isRebuilding {
+                    keepsFailing(group) ? "\(rebuildReason); \(ServerReport.Failure.keepsFailing)" : rebuildReason
+            } else if repair.isRebuilding {
                 reason = "the replica is being rebuilt from the other replicas"
-            } else if found.damagedSince != nil {
+            } else if repair.damagedSince != nil {
                 reason = "damaged records are being fetched from the other replicas"
             } else {
                 return nil

@@ -25,7 +25,7 @@ package struct StopPermit: Sendable, Equatable {
 /// An unused permit would block the other voters, so the leader then ends its term by a transfer.
 final class StopPermits {
     /// The permits of one term.
-    private struct Issue {
+    private struct TermPermits {
         let term: Term
         /// For each permit holder's server, the time by which its replica should have stopped.
         var deadlines: [UInt32: Int64] = [:]
@@ -33,17 +33,17 @@ final class StopPermits {
     }
 
     /// Milliseconds for a replica to use its permit, and for the leader to notice the stop.
-    private static let patience: Int64 = 10_000
+    private static let permitTimeout: Int64 = 10_000
 
     private let node: ReplicaNode
-    private var issues: [GroupID: Issue] = [:]
+    private var permitsByGroup: [GroupID: TermPermits] = [:]
 
     init(_ node: ReplicaNode) { self.node = node }
 
     /// Whether a member of a leader's group holds a permit, and so may stop at any moment.
     func isHeld(by member: ReplicaID, from leader: Replica) -> Bool {
-        guard let issue = issues[leader.group], issue.term == leader.raft.term else { return false }
-        return issue.deadlines[member.server] != nil
+        guard let permits = permitsByGroup[leader.group], permits.term == leader.raft.term else { return false }
+        return permits.deadlines[member.server] != nil
     }
 
     /// Permits the replica on a server to stop, if its group is led here and has a majority without it.
@@ -53,9 +53,9 @@ final class StopPermits {
         guard let member = raft.configuration.members.first(where: { $0.server == server }),
             !raft.configuration.isVoter(member) || hasMajority(leader, without: member)
         else { return nil }
-        if issues[group]?.term != raft.term { issues[group] = Issue(term: raft.term) }
-        if issues[group]?.deadlines[server] == nil {
-            issues[group]?.deadlines[server] = node.now.milliseconds + Self.patience
+        if permitsByGroup[group]?.term != raft.term { permitsByGroup[group] = TermPermits(term: raft.term) }
+        if permitsByGroup[group]?.deadlines[server] == nil {
+            permitsByGroup[group]?.deadlines[server] = node.now.milliseconds + Self.permitTimeout
         }
         return StopPermit(group: group, term: raft.term)
     }
@@ -77,14 +77,14 @@ final class StopPermits {
     }
 
     /// Revokes the permits that were not used in time; the owner calls this once a second.
-    func tend() {
-        for (group, issue) in issues.sorted(by: { $0.key < $1.key }) {
-            guard let leader = node.replica(of: group), leader.raft.term == issue.term else {
-                issues[group] = nil
+    func tick() {
+        for (group, permits) in permitsByGroup.sorted(by: { $0.key < $1.key }) {
+            guard let leader = node.replica(of: group), leader.raft.term == permits.term else {
+                permitsByGroup[group] = nil
                 continue
             }
             for follower in leader.raft.followers where follower.isInSync {
-                guard let deadline = issue.deadlines[follower.id.server],
+                guard let deadline = permits.deadlines[follower.id.server],
                     node.now.milliseconds >= deadline
                 else { continue }
                 revoke(from: follower, by: leader)
@@ -97,17 +97,17 @@ final class StopPermits {
         // Just drop a learner's permit: no majority depends on it, and a sole voter could not end
         // its term.
         guard holder.isVoter else {
-            issues[group]?.deadlines[holder.id.server] = nil
+            permitsByGroup[group]?.deadlines[holder.id.server] = nil
             return
         }
         // Try the holder first, since a leader gets its permit without the network; then the other
         // voters.
         let others = leader.raft.followers.filter { $0.isVoter && $0.isInSync }.map(\.id)
-        let heirs = [holder.id] + others.filter { $0 != holder.id }
-        let attempt = issues[group]?.transferCount ?? 0
-        issues[group]?.transferCount += 1
-        issues[group]?.deadlines[holder.id.server] = node.now.milliseconds + Self.patience
-        node.perform(.transfer(to: heirs[attempt % heirs.count]), of: group)
+        let successors = [holder.id] + others.filter { $0 != holder.id }
+        let attempt = permitsByGroup[group]?.transferCount ?? 0
+        permitsByGroup[group]?.transferCount += 1
+        permitsByGroup[group]?.deadlines[holder.id.server] = node.now.milliseconds + Self.permitTimeout
+        node.perform(.transfer(to: successors[attempt % successors.count]), of: group)
     }
 }
 

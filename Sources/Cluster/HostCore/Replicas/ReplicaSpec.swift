@@ -140,14 +140,14 @@ package struct ReplicaSpec: Sendable, Equatable {
     package func prepareReopening(in directory: DataDirectory, settingAside: Bool) throws(Fault) {
         try onDisk { () throws(FileError) in
             // The failed attempt may have made the folder without a sync.
-            try settingAside ? aside(in: directory).fill() : directory.syncPartitions()
+            try settingAside ? aside(in: directory).moveLogAside() : directory.syncPartitions()
         }
     }
 
     /// Marks the replica as incomplete, so that it starts without a vote until
     /// ``removeAside(in:)``; blocks.
     package func markIncomplete(in directory: DataDirectory) throws(Fault) {
-        try onDisk { () throws(FileError) in try aside(in: directory).make() }
+        try onDisk { () throws(FileError) in try aside(in: directory).markLoss() }
     }
 
     /// Removes the files that were set aside; blocks.
@@ -249,7 +249,7 @@ package struct ReplicaSpec: Sendable, Equatable {
         let aside = aside(in: directory)
         let parked = directory.wal.parkedPath(of: folder.name)
         return try onDisk { () throws(FileError) in
-            if try directory.fileSystem.status(of: parked) != nil { try aside.make() }
+            if try directory.fileSystem.status(of: parked) != nil { try aside.markLoss() }
             return try aside.hasFreshCopy
         }
     }

@@ -8,11 +8,11 @@ package import Replication
 /// differently.
 package struct MessageSplitter: Sendable {
     /// The minimum milliseconds between two heartbeats that are derived from one sender's messages.
-    private static let signPause: Int64 = 50
+    private static let heartbeatInterval: Int64 = 50
 
     private let router: ShardRouter
     /// For each sender, the time at which all shards last got a part of its message.
-    private var signTimes: [UInt64: Int64] = [:]
+    private var heartbeatTimes: [UInt64: Int64] = [:]
 
     package init(_ router: ShardRouter) { self.router = router }
 
@@ -25,11 +25,11 @@ package struct MessageSplitter: Sendable {
         guard router.count > 1 else { return [(0, message)] }
         let isDue =
             message.messages.isEmpty
-            || signTimes[message.from].map { now - $0 >= Self.signPause } ?? true
-        if isDue { signTimes[message.from] = now }
-        var sign = message
-        sign.messages = []
-        var parts = (0..<router.count).map { (shard: $0, message: sign) }
+            || heartbeatTimes[message.from].map { now - $0 >= Self.heartbeatInterval } ?? true
+        if isDue { heartbeatTimes[message.from] = now }
+        var heartbeat = message
+        heartbeat.messages = []
+        var parts = (0..<router.count).map { (shard: $0, message: heartbeat) }
         for inner in message.messages {
             parts[router.shard(of: inner.group)].message.messages.append(inner)
         }

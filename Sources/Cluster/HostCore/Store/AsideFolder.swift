@@ -26,7 +26,7 @@ struct AsideFolder {
     }
 
     /// The replica's old folder, after it was moved into this folder.
-    private var keptPath: String { path + "/log" }
+    private var oldLogPath: String { path + "/log" }
 
     private var freshPath: String { path + "/fresh" }
 
@@ -36,7 +36,7 @@ struct AsideFolder {
     }
 
     /// Durably marks the current log as having lost entries.
-    func make() throws(FileError) {
+    func markLoss() throws(FileError) {
         try files.createDirectory(path)
         try files.removeTree(freshPath)
         try files.syncDirectory(path)
@@ -45,12 +45,12 @@ struct AsideFolder {
 
     /// Moves the replica's files aside; if an unfinished rebuild has already done so, deletes them
     /// instead.
-    func fill() throws(FileError) {
-        try make()
-        if try files.status(of: keptPath) != nil {
+    func moveLogAside() throws(FileError) {
+        try markLoss()
+        if try files.status(of: oldLogPath) != nil {
             try files.removeTree(logPath)
         } else if try files.status(of: logPath) != nil {
-            try files.rename(logPath, to: keptPath)
+            try files.rename(logPath, to: oldLogPath)
             try files.syncDirectory(path)
         }
         try files.syncDirectory(parent)
@@ -61,10 +61,10 @@ struct AsideFolder {
     /// Replaces the new copy with the old files, and keeps the mark; returns `false` if there are
     /// no old files.
     func restore() throws(FileError) -> Bool {
-        guard try files.status(of: keptPath) != nil else { return false }
-        try make()
+        guard try files.status(of: oldLogPath) != nil else { return false }
+        try markLoss()
         try files.removeTree(logPath)
-        try files.rename(keptPath, to: logPath)
+        try files.rename(oldLogPath, to: logPath)
         try files.syncDirectory(parent)
         try files.syncDirectory(path)
         return true
@@ -79,7 +79,7 @@ struct AsideFolder {
     func remove() throws(FileError) {
         guard try exists else { return }
         // Remove the old files first: that takes long, and the `fresh` mark must exist until the end.
-        try files.removeTree(keptPath)
+        try files.removeTree(oldLogPath)
         try files.removeTree(path)
         try files.syncDirectory(parent)
     }

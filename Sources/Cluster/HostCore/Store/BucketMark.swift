@@ -31,7 +31,7 @@ package struct BucketMark: Sendable, Equatable {
     package var sighting: Sighting?
 
     private static let fileName = "bucket"
-    private static let head = "cordwood-bucket-mark-1"
+    private static let header = "cordwood-bucket-mark-1"
 
     package init(of cluster: StoreID, _ remote: RemoteState, sighting: Sighting?) {
         self.cluster = cluster
@@ -48,7 +48,7 @@ package struct BucketMark: Sendable, Equatable {
     }
 
     init?(lines: [Substring]) {
-        guard lines.count >= 4, lines[0] == Self.head, let cluster = StoreID(text: String(lines[1]))
+        guard lines.count >= 4, lines[0] == Self.header, let cluster = StoreID(text: String(lines[1]))
         else { return nil }
         self.cluster = cluster
         token = UInt64(lines[2], radix: 16)
@@ -59,7 +59,7 @@ package struct BucketMark: Sendable, Equatable {
 
     var lines: [String] {
         [
-            Self.head, cluster.text, token.map { Hexadecimal.text($0, digits: 16) } ?? "none",
+            Self.header, cluster.text, token.map { Hexadecimal.text($0, digits: 16) } ?? "none",
             isDisputed ? "disputed" : "undisputed",
         ] + (sighting.map { [Hexadecimal.text($0.token, digits: 16), $0.location] } ?? [])
     }

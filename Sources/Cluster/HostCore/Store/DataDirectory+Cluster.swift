@@ -9,8 +9,8 @@ extension DataDirectory {
     static let membershipName = "cluster.id"
     static let promiseName = "cluster.promise"
     static let lostName = "cluster.lost"
-    private static let promiseHead = "cordwood-promise-1"
-    private static let lostHead = "cordwood-lost-1"
+    private static let promiseHeader = "cordwood-promise-1"
+    private static let lostHeader = "cordwood-lost-1"
 
     private func file(_ name: String) -> LineFile { LineFile(name, in: path, on: fileSystem) }
 
@@ -60,12 +60,12 @@ extension DataDirectory {
     /// Parses `cluster.promise`: a header line, and the id of the founder whose cluster this store
     /// will join.
     static func promise(in lines: [Substring]) -> StoreID? {
-        lines.count == 2 && lines[0] == promiseHead ? StoreID(text: String(lines[1])) : nil
+        lines.count == 2 && lines[0] == promiseHeader ? StoreID(text: String(lines[1])) : nil
     }
 
     /// Creates `cluster.promise`.
     package func write(promise founder: StoreID) throws(Fault) {
-        try write([Self.promiseHead, founder.text], to: Self.promiseName)
+        try write([Self.promiseHeader, founder.text], to: Self.promiseName)
     }
 
     /// Reads `cluster.lost`.
@@ -76,12 +76,12 @@ extension DataDirectory {
     /// Parses `cluster.lost`: a header line, and a line for each server that was declared lost.
     static func lostServers(in lines: [Substring]) -> Set<UInt32>? {
         let numbers = lines.dropFirst().compactMap { UInt32($0) }
-        return lines.first == lostHead[...] && numbers.count == lines.count - 1 ? Set(numbers) : nil
+        return lines.first == lostHeader[...] && numbers.count == lines.count - 1 ? Set(numbers) : nil
     }
 
     /// Replaces `cluster.lost`.
     package func writeLostServers(_ servers: Set<UInt32>) throws(Fault) {
-        try write([Self.lostHead] + servers.sorted().map(String.init), to: Self.lostName)
+        try write([Self.lostHeader] + servers.sorted().map(String.init), to: Self.lostName)
     }
 
     /// The feature level in `store.id`; levels below 3 are reported as 3.

@@ -9,7 +9,7 @@ package import Faults
 /// ```
 /// lock                       held by the server that uses the folder
 /// store.id                   the folder's identity, generated once, and its feature level
-/// cluster.*                  the server's place in its cluster
+/// cluster.*                  the server's membership in its cluster
 /// deletions                  the number of topics that a standalone server has deleted
 /// reserve                    space that is freed when the disk is full
 /// meta/                      the metadata log, with all changes of topics

@@ -18,7 +18,7 @@ package struct DefaultsFile {
     package let defaults: TopicDefaults?
 
     static let fileName = "topic.defaults"
-    private static let head = "cordwood-topic-defaults-1"
+    private static let header = "cordwood-topic-defaults-1"
 
     package init(_ defaults: TopicDefaults?) { self.defaults = defaults }
 
@@ -30,7 +30,7 @@ package struct DefaultsFile {
 
     init?(lines: [Substring]) {
         let lines = lines.map(String.init)
-        guard lines.first == Self.head, lines.last == Self.checksum(of: lines.dropLast()) else {
+        guard lines.first == Self.header, lines.last == Self.checksum(of: lines.dropLast()) else {
             return nil
         }
         let entries = lines.dropFirst().dropLast().map { line in
@@ -41,7 +41,7 @@ package struct DefaultsFile {
     }
 
     var lines: [String] {
-        let lines = [Self.head] + (defaults?.entries ?? []).map { "\($0.name)=\($0.value)" }
+        let lines = [Self.header] + (defaults?.entries ?? []).map { "\($0.name)=\($0.value)" }
         return lines + [Self.checksum(of: lines[...])]
     }
 

@@ -13,7 +13,7 @@ package struct DeletionCount {
     package var termFloor: UInt64 = 0
 
     static let fileName = "deletions"
-    private static let head = "cordwood-deletions-1"
+    private static let header = "cordwood-deletions-1"
 
     package init() {}
 
@@ -24,14 +24,14 @@ package struct DeletionCount {
     }
 
     init?(lines: [Substring]) {
-        guard lines.count == 3, lines[0] == Self.head, let count = UInt64(lines[1]),
+        guard lines.count == 3, lines[0] == Self.header, let count = UInt64(lines[1]),
             let termFloor = UInt64(lines[2]), max(count, termFloor) <= ClusterState.termFloorMax
         else { return nil }
         self.count = count
         self.termFloor = termFloor
     }
 
-    var lines: [String] { [Self.head, "\(count)", "\(termFloor)"] }
+    var lines: [String] { [Self.header, "\(count)", "\(termFloor)"] }
 
     /// Replaces the file.
     package func write(in directory: DataDirectory) throws(Fault) {

@@ -21,12 +21,12 @@ struct StoreMark {
     static let fileName = "store.id"
     /// The highest feature level that is written in the first form.
     static let unmarkedLevel = ClusterState.accessLevel
-    private static let firstHead = "cordwood-store-1"
-    private static let secondHead = "cordwood-store-2"
+    private static let firstHeader = "cordwood-store-1"
+    private static let secondHeader = "cordwood-store-2"
 
     var lines: [String] {
         featureLevel > Self.unmarkedLevel
-            ? [Self.secondHead, id.text, "\(featureLevel)"] : [Self.firstHead, id.text]
+            ? [Self.secondHeader, id.text, "\(featureLevel)"] : [Self.firstHeader, id.text]
     }
 
     /// Throws if a newer release has raised the level of the directory at a path.
@@ -46,8 +46,8 @@ extension StoreMark {
     init?(_ lines: [Substring]) {
         guard lines.count >= 2, let id = StoreID(text: String(lines[1])) else { return nil }
         self.init(id: id)
-        if lines[0] == Self.firstHead, lines.count == 2 { return }
-        guard lines[0] == Self.secondHead, lines.count == 3, let level = UInt16(lines[2]) else {
+        if lines[0] == Self.firstHeader, lines.count == 2 { return }
+        guard lines[0] == Self.secondHeader, lines.count == 3, let level = UInt16(lines[2]) else {
             return nil
         }
         featureLevel = level

@@ -23,13 +23,13 @@ public struct StoreMembership: Sendable, Equatable {
 /// The lines of `cluster.id`: a header, the cluster id, the server's number, the incarnation and
 /// the mark of the current start, and then the incarnation and mark of each start in the lineage.
 extension StoreMembership {
-    private static let head = "cordwood-cluster-2"
+    private static let header = "cordwood-cluster-2"
     /// The header line of files without a lineage.
-    private static let earlierHead = "cordwood-cluster-1"
+    private static let earlierHeader = "cordwood-cluster-1"
 
     var lines: [String] {
         [
-            Self.head, cluster.text, "\(server)", "\(start.incarnation)",
+            Self.header, cluster.text, "\(server)", "\(start.incarnation)",
             String(start.mark, radix: 16),
         ] + lineage.starts.map { "\($0.incarnation) \(String($0.mark, radix: 16))" }
     }
@@ -41,7 +41,7 @@ extension StoreMembership {
         else { return nil }
         self.init(cluster: cluster, server: server, start: start)
         switch lines[0] {
-        case Self.head[...]:
+        case Self.header[...]:
             let starts = lines[5...].map { StartID($0.split(separator: " ")[...]) }
             guard let lineage = StartLineage(starts.compactMap(\.self)),
                 lineage.starts.count == starts.count
@@ -51,7 +51,7 @@ extension StoreMembership {
             // like a stale copy.
             self.start.incarnation = lineage.starts.map(\.incarnation).reduce(
                 start.incarnation, max)
-        case Self.earlierHead[...] where lines.count == 5:
+        case Self.earlierHeader[...] where lines.count == 5:
             // This format has no lineage, so the lineage begins at the stored start.
             lineage = StartLineage(since: start)
         default: return nil

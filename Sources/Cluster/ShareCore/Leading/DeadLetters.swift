@@ -29,11 +29,11 @@ package struct DeadLetters: Sendable {
     /// The memory in bytes for building a batch: the read, the copied records, the batch and its call.
     package func footprint(sizeMax: Int) -> Int {
         guard !copiesRecords else { return 4 * min(sizeMax, Self.copySizeMax) }
-        return 3 * min(Self.batchSize, spans.reduce(0) { $0 + $1.offsets.count } * overhead)
+        return 3 * min(Self.batchSize, spans.reduce(0) { $0 + $1.offsets.count } * letterOverhead)
     }
 
     /// An upper bound of a dead letter's size in bytes, without key and value.
-    private var overhead: Int { 400 + source.utf8.count + key.group.utf8.count }
+    private var letterOverhead: Int { 400 + source.utf8.count + key.group.utf8.count }
 
     /// Builds one batch for the dead-letter topic; blocks if it copies records.
     ///
@@ -43,22 +43,22 @@ package struct DeadLetters: Sendable {
         at time: Timestamp
     ) throws(WholeLogError) -> Batch {
         let first = Offset(spans[0].offsets.lowerBound)
-        let copyRoom = min(sizeMax, Self.copySizeMax) - BatchHeader.size - overhead
-        var originals = Originals()
+        let copySizeLimit = min(sizeMax, Self.copySizeMax) - BatchHeader.size - letterOverhead
+        var sourceRecords = SourceRecords()
         if copiesRecords {
-            originals = try read(from: first, of: log, sizeMax: copyRoom, inflatedSizeMax)
+            sourceRecords = try read(from: first, of: log, sizeMax: copySizeLimit, inflatedSizeMax)
         }
         var builder = BatchBuilder()
         var end = first.rawValue
         for (offset, span) in spans.lazy.flatMap({ span in span.offsets.lazy.map { ($0, span) } }) {
-            let record = originals.records[offset]
+            let record = sourceRecords.records[offset]
             let size =
-                builder.size + overhead + (record?.key?.count ?? 0) + (record?.value?.count ?? 0)
-            let wasRead = originals.end.map { offset < $0 } ?? true
+                builder.size + letterOverhead + (record?.key?.count ?? 0) + (record?.value?.count ?? 0)
+            let wasRead = sourceRecords.end.map { offset < $0 } ?? true
             guard builder.isEmpty || wasRead && size <= min(sizeMax, Self.batchSize) else { break }
-            var message = span.status == .rejected ? Self.rejected : Self.exhausted
+            var message = span.status == .rejected ? Self.rejectedMessage : Self.exhaustedMessage
             if copiesRecords, record == nil {
-                let reason = originals.large.contains(offset) ? "is too large" : "has expired"
+                let reason = sourceRecords.oversizedOffsets.contains(offset) ? "is too large" : "has expired"
                 message += " The record \(reason), and was not copied."
             }
             builder.append(
@@ -75,8 +75,8 @@ package struct DeadLetters: Sendable {
     }
 
     // Applications match on these messages, so they equal Kafka's.
-    private static let rejected = "Offset rejected by client."
-    private static let exhausted = "Offset delivery count exceeded the threshold."
+    private static let rejectedMessage = "Offset rejected by client."
+    private static let exhaustedMessage = "Offset delivery count exceeded the threshold."
 
     private func headers(_ offset: Int64, _ deliveries: Int16, _ message: String) -> [Record.Header]
     {
@@ -90,28 +90,28 @@ package struct DeadLetters: Sendable {
     // MARK: Copies
 
     /// The source records to copy; a record before `end` that is absent was deleted or compacted away.
-    private struct Originals {
+    private struct SourceRecords {
         /// The offset after the range that was read; `nil` if the records are not copied.
         var end: Int64?
         var records: [Int64: Record] = [:]
-        var large: Set<Int64> = []
+        var oversizedOffsets: Set<Int64> = []
     }
 
     private func read(
         from first: Offset, of log: WholeLog, sizeMax: Int, _ inflatedSizeMax: Int
-    ) throws(WholeLogError) -> Originals {
+    ) throws(WholeLogError) -> SourceRecords {
         guard first >= log.logStartOffset else {
-            return Originals(end: log.logStartOffset.rawValue)
+            return SourceRecords(end: log.logStartOffset.rawValue)
         }
         let batches = try log.read(from: first, bytesMax: Self.batchSize)
-        var found = Originals(end: batches.nextOffset.rawValue)
+        var found = SourceRecords(end: batches.nextOffset.rawValue)
         var rest = spans[...]
         var total = 0
         do throws(BatchError) {
             try batches.forEachRecord(inflatedSizeMax: inflatedSizeMax) { offset, size in
                 rest = rest.drop { $0.offsets.upperBound <= offset.rawValue }
                 guard rest.first?.offsets.contains(offset.rawValue) == true else { return false }
-                if size > sizeMax { found.large.insert(offset.rawValue) } else { total += size }
+                if size > sizeMax { found.oversizedOffsets.insert(offset.rawValue) } else { total += size }
                 return size <= sizeMax
             } _: { record in
                 found.records[record.offset.rawValue] = record

@@ -50,7 +50,7 @@ final class ShareLeader {
     private static let idleDelay: Int64 = 1000
     /// Milliseconds after which a write of dead letters is reported as blocked; above its call's
     /// timeout.
-    private static let letterPatience: Int64 = 15_000
+    private static let deadLetterTimeout: Int64 = 15_000
 
     let key: ShareKey
     private(set) var id: UInt64 = 0
@@ -67,7 +67,7 @@ final class ShareLeader {
     private var deadLetterPhase = DeadLetterPhase.idle
     /// The average bytes per offset in the last read, from which the size of the next read is
     /// estimated.
-    private(set) var offsetSize = 256
+    private(set) var bytesPerOffset = 256
 
     init(_ key: ShareKey, _ log: ShareLog, _ context: ShareContext) {
         self.key = key
@@ -101,9 +101,9 @@ final class ShareLeader {
         return settings
     }
 
-    func followSettings() {
+    func refreshSettings() {
         let current = settings
-        records?.follow(current, at: context.now)
+        records?.apply(current, at: context.now)
         wake()
     }
 
@@ -136,7 +136,7 @@ final class ShareLeader {
     /// Does the work that is due, sets the timers, and offers records to the waiting sessions.
     private func advance() {
         let now = context.now
-        guard followLog() else { return }
+        guard refreshLog() else { return }
         switch phase {
         case .loadFailed(_, let retryTime) where retryTime <= now:
             return end(because: Fault(.unreachable, "the share partition was not loaded"))
@@ -154,7 +154,7 @@ final class ShareLeader {
         }
         for session in sessions where session.isWaiting {
             guard offer != nil else { break }
-            session.noteOffer()
+            session.offerRecords()
         }
     }
 
@@ -173,7 +173,7 @@ final class ShareLeader {
     }
 
     /// Reloads the log's term and bounds; returns `false` if the leader has ended.
-    private func followLog() -> Bool {
+    private func refreshLog() -> Bool {
         guard !hasEnded else { return false }
         do throws(Fault) {
             let current = try context.host.log(of: key.partition)
@@ -198,7 +198,7 @@ final class ShareLeader {
         while let waiter = writer.takeFinishedWaiter(at: now) {
             waiter.callback(waiter.isDurable ? nil : writeTimeoutFault)
         }
-        account()
+        updateFootprint()
     }
 
     private func write(_ state: ShareState) {
@@ -223,7 +223,7 @@ final class ShareLeader {
             .deadlineExceeded, "the coordinator of \(key.group) has not stored the acknowledgements")
     }
 
-    private func account() {
+    private func updateFootprint() {
         let count = max(0, (records?.spans.recordCount ?? 0) - Self.reservedCount)
         let size = count * Self.recordSize
         context.recordFootprint += size - recordFootprint
@@ -239,7 +239,7 @@ final class ShareLeader {
         guard !hasEnded else { return }
         phase = .ended
         records = nil
-        account()
+        updateFootprint()
         context.footprint -= Self.baseSize(of: key)
         context.remove(self)
         while let waiter = writer.takeWaiter() { waiter.callback(waiter.isDurable ? nil : fault) }
@@ -255,7 +255,7 @@ final class ShareLeader {
         case .failed(let retryTime): if retryTime <= now { writeDeadLetters() }
         case .writing(let blockedTime):
             guard blockedTime <= now else { return }
-            context.blocked[key] = "a write has not ended; it may be waiting for memory.responses"
+            context.deadLetterErrors[key] = "a write has not ended; it may be waiting for memory.responses"
         }
     }
 
@@ -275,7 +275,7 @@ final class ShareLeader {
         guard let target = current.settings.deadLetterTopic else {
             return archive(due.map(\.offsets), hasDeadLetters: false)
         }
-        deadLetterPhase = .writing(blockedAt: context.now + Self.letterPatience)
+        deadLetterPhase = .writing(blockedAt: context.now + Self.deadLetterTimeout)
         let letters = DeadLetters(
             key: key, target: target, source: log.topic,
             copiesRecords: current.settings.deadLettersCopy, spans: due)
@@ -289,7 +289,7 @@ final class ShareLeader {
         case .success(let end):
             archive(spans.map { $0.offsets.clamped(to: 0..<end) }, hasDeadLetters: true)
         case .failure(let fault):
-            context.blocked[key] = fault.message
+            context.deadLetterErrors[key] = fault.message
             deadLetterPhase = .failed(retryAt: context.now + Self.idleDelay)
             // Write the state too: only its response reveals that the group was deleted.
             writer.request(at: context.now + 5 * Self.idleDelay)
@@ -299,7 +299,7 @@ final class ShareLeader {
 
     private func archive(_ ranges: [Range<Int64>], hasDeadLetters: Bool) {
         for offsets in ranges { records?.archive(offsets, hasDeadLetters: hasDeadLetters) }
-        context.blocked[key] = nil
+        context.deadLetterErrors[key] = nil
         deadLetterPhase = .idle
         writer.request(at: context.now)
     }
@@ -309,7 +309,7 @@ final class ShareLeader {
     /// Requests a state write, which verifies that the state epoch is still current.
     ///
     /// - Returns: The write's sequence number; the epoch is verified once that write is durable.
-    func confirm() -> UInt64 {
+    func verifyEpoch() -> UInt64 {
         wake()
         return writer.request(at: context.now)
     }
@@ -320,7 +320,7 @@ final class ShareLeader {
     private var countMax: Int {
         // Deliver no new records while state writes fail: members could not acknowledge them.
         guard let records, !writer.hasFailed else { return 0 }
-        let room = context.recordRoom / Self.recordSize
+        let room = context.freeRecordBytes / Self.recordSize
         // Take only half of the free memory, so that other partitions get a share.
         return min(
             records.settings.inFlightLimit,
@@ -347,8 +347,8 @@ final class ShareLeader {
         precondition(mayBeginRead, "a read of \(key) begins in the phase \(phase)")
         phase = .reading
         // Move the session to the back, so that the sessions take turns.
-        if let place = sessions.firstIndex(where: { $0 === session }) {
-            sessions.append(sessions.remove(at: place))
+        if let index = sessions.firstIndex(where: { $0 === session }) {
+            sessions.append(sessions.remove(at: index))
         }
     }
 
@@ -357,7 +357,7 @@ final class ShareLeader {
         _ read: ShareRead, _ result: Result<FetchedBatches, Fault>,
         into acquisition: inout Acquisition
     ) -> FetchedBatches? {
-        guard followLog() else { return nil }
+        guard refreshLog() else { return nil }
         guard case .reading = phase else {
             preconditionFailure("a read of \(key) ends in the phase \(phase)")
         }
@@ -366,7 +366,7 @@ final class ShareLeader {
         switch result {
         case .success(let found) where found.nextOffset > read.offset:
             writer.request(at: context.now + Self.idleDelay)
-            defer { account() }
+            defer { updateFootprint() }
             return acquire(
                 found.filtered(for: read.isolation), from: read.offset.rawValue, &acquisition)
         // An empty read means that other reads have used up the memory.
@@ -393,17 +393,17 @@ final class ShareLeader {
             guard header.recordCount > 0, header.endOffset.rawValue > next else { continue }
             offsetCount += header.endOffset.distance(from: header.baseOffset)
             let before = acquisition.recordCount
-            let isWanted = acquisition.takes(size: slice.count)
+            let isWanted = acquisition.hasRoom(forBatchOf: slice.count)
             let whole = header.baseOffset.rawValue..<header.endOffset.rawValue
-            let isThinned = isWanted && header.recordCount < whole.count
+            let isCompacted = isWanted && header.recordCount < whole.count
             // Leave out offsets that compaction has removed: librdkafka never acknowledges a
             // delivery without records.
-            let runs = isThinned ? found.keeping([slice]).recordRuns : nil
-            for place in runs?.indices ?? 0..<1 {
-                let run = (runs?[place] ?? whole).clamped(to: next..<Int64.max)
+            let runs = isCompacted ? found.keeping([slice]).recordRuns : nil
+            for index in runs?.indices ?? 0..<1 {
+                let run = (runs?[index] ?? whole).clamped(to: next..<Int64.max)
                 if next < run.lowerBound { records?.skip(next..<run.lowerBound) }
                 next = run.upperBound
-                guard isWanted, acquisition.takes(size: 0) else { continue }
+                guard isWanted, acquisition.hasRoom(forBatchOf: 0) else { continue }
                 records?.acquire(run, countMax: countMax, into: &acquisition)
             }
             guard acquisition.recordCount > before else { continue }
@@ -412,8 +412,8 @@ final class ShareLeader {
         }
         records?.skip(next..<max(next, found.nextOffset.rawValue))
         // Read more next time if this read found only markers and aborted batches.
-        offsetSize = min(
-            offsetCount > 0 ? found.byteCount / offsetCount + 1 : 4 * offsetSize, 1 << 20)
+        bytesPerOffset = min(
+            offsetCount > 0 ? found.byteCount / offsetCount + 1 : 4 * bytesPerOffset, 1 << 20)
         return kept.isEmpty ? nil : found.keeping(kept)
     }
 
@@ -434,7 +434,7 @@ final class ShareLeader {
     }
 
     func release(of owner: UInt64) {
-        if records?.release(of: owner, at: context.now) == true { _ = confirm() }
+        if records?.release(of: owner, at: context.now) == true { _ = verifyEpoch() }
     }
 
     func unlock(of owner: UInt64) {

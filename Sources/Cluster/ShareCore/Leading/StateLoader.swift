@@ -37,7 +37,7 @@ struct StateLoader {
 
     /// Finds the offset at which the share partition starts if the coordinator has no state for it.
     private func findStart(then completion: @escaping Completion<Offset>) {
-        context.followSettings()
+        context.refreshSettings()
         let settings = context.settings(of: key.group)
         let now = context.host.time.wallTime
         context.host.find(

@@ -15,7 +15,7 @@ final class ShareContext {
     /// An estimate of the memory of all records in flight, in bytes; they have a separate budget.
     var recordFootprint = 0
     /// The share partitions whose dead letters cannot be written, with the reasons.
-    var blocked: [ShareKey: String] = [:]
+    var deadLetterErrors: [ShareKey: String] = [:]
     private var configs = GroupConfigs()
     /// Rises with each change of a group's settings.
     private(set) var configsVersion = 0
@@ -35,7 +35,7 @@ final class ShareContext {
     }
 
     /// The bytes that are left for records in flight.
-    var recordRoom: Int {
+    var freeRecordBytes: Int {
         max(0, footprintMax - ShareNode.admissionLimit(of: footprintMax) - recordFootprint)
     }
 
@@ -44,7 +44,7 @@ final class ShareContext {
     func settings(of group: String) -> ShareSettings { ShareSettings(of: group, in: configs) }
 
     /// Passes changed settings on to the leaders.
-    func followSettings() {
+    func refreshSettings() {
         let current = host.groupConfigs
         let hasChanged = current != configs
         // Assign even an equal value: the next comparison is then a fast check for identical storage.
@@ -52,7 +52,7 @@ final class ShareContext {
         guard hasChanged else { return }
         configsVersion += 1
         for leader in allLeaders {
-            leader.followSettings()
+            leader.refreshSettings()
         }
     }
 
@@ -83,7 +83,7 @@ final class ShareContext {
     func remove(_ leader: ShareLeader) {
         let partition = leader.key.partition
         agenda.remove(leader.id)
-        blocked[leader.key] = nil
+        deadLetterErrors[leader.key] = nil
         leaders[partition]?.removeAll { $0 === leader }
         guard leaders[partition]?.isEmpty == true else { return }
         leaders[partition] = nil

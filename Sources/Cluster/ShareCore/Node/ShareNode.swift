@@ -24,7 +24,7 @@ package final class ShareNode {
     private var sessions: [SessionKey: ShareSession] = [:]
     /// The sessions that each connection has opened; other connections may acknowledge in them, but
     /// not fetch.
-    private var opened: [UInt64: [SessionKey]] = [:]
+    private var sessionKeysByConnection: [UInt64: [SessionKey]] = [:]
 
     /// A node without sessions; the host must outlive it, and it must outlive its completions.
     ///
@@ -47,13 +47,13 @@ package final class ShareNode {
 
     /// The groups whose dead letters cannot be written, ascending, with one reason each.
     package var deadLetterFailures: [DeadLetterFailure] {
-        guard !context.blocked.isEmpty else { return [] }
-        return Dictionary(context.blocked.map { ($0.key.group, $0.value) }, uniquingKeysWith: min)
+        guard !context.deadLetterErrors.isEmpty else { return [] }
+        return Dictionary(context.deadLetterErrors.map { ($0.key.group, $0.value) }, uniquingKeysWith: min)
             .sorted { $0.key < $1.key }.map { DeadLetterFailure(group: $0.key, reason: $0.value) }
     }
 
     package func endTurn() {
-        context.followSettings()
+        context.refreshSettings()
         context.agenda.run(at: context.now)
     }
 
@@ -61,7 +61,7 @@ package final class ShareNode {
 
     /// Handles a request, and responds once.
     package func receive(_ request: ShareRequest, then respond: @escaping (ShareResponse) -> Void) {
-        context.followSettings()
+        context.refreshSettings()
         let key = SessionKey(
             group: HashedID(request.group), member: HashedID(request.member),
             principal: HashedID(request.principal))
@@ -89,31 +89,31 @@ package final class ShareNode {
         }
         close(key)
         sessions[key] = ShareSession(for: request, context)
-        opened[request.connection, default: []].append(key)
+        sessionKeysByConnection[request.connection, default: []].append(key)
     }
 
     private func close(_ key: SessionKey) {
         guard let session = sessions.removeValue(forKey: key) else { return }
-        opened[session.connection]?.removeAll { $0 == key }
-        if opened[session.connection]?.isEmpty == true { opened[session.connection] = nil }
+        sessionKeysByConnection[session.connection]?.removeAll { $0 == key }
+        if sessionKeysByConnection[session.connection]?.isEmpty == true { sessionKeysByConnection[session.connection] = nil }
         session.close()
     }
 
     /// Closes the sessions of a closed connection, and releases their records.
     package func disconnect(_ connection: UInt64) {
-        for key in opened.removeValue(forKey: connection) ?? [] { close(key) }
+        for key in sessionKeysByConnection.removeValue(forKey: connection) ?? [] { close(key) }
     }
 
     /// Closes the sessions of a connection that the server has closed, without counting their
     /// deliveries.
     package func dismiss(_ connection: UInt64) {
-        for key in opened[connection] ?? [] { sessions[key]?.unlock() }
+        for key in sessionKeysByConnection[connection] ?? [] { sessions[key]?.unlock() }
         disconnect(connection)
     }
 
     /// Completes the waiting fetches of a connection with empty responses.
     package func interrupt(_ connection: UInt64) {
-        for key in opened[connection] ?? [] { sessions[key]?.endFetch() }
+        for key in sessionKeysByConnection[connection] ?? [] { sessions[key]?.endFetch() }
     }
 
     // MARK: The server
@@ -121,7 +121,7 @@ package final class ShareNode {
     /// Responds to all requests; no completion may run afterwards.
     package func stop() {
         for leader in context.allLeaders { leader.end(because: .stopping) }
-        for connection in opened.keys.sorted() { disconnect(connection) }
+        for connection in sessionKeysByConnection.keys.sorted() { disconnect(connection) }
     }
 
     /// Notes that ``ShareHost/log(of:)`` of a watched partition has changed.
@@ -132,6 +132,6 @@ package final class ShareNode {
     /// Loads a share partition or verifies its state epoch, at the request of its coordinator.
     package func resume(_ key: ShareKey) {
         // The error can be dropped: the coordinator retries.
-        _ = try? context.open(key).confirm()
+        _ = try? context.open(key).verifyEpoch()
     }
 }

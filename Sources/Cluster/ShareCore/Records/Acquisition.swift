@@ -20,7 +20,7 @@ struct Acquisition {
     var acquired: [AcquiredRecords] = []
 
     /// Whether the response has room for a batch; its first batch may have any size.
-    func takes(size: Int) -> Bool {
+    func hasRoom(forBatchOf size: Int) -> Bool {
         recordCount < recordsMax && (recordCount == 0 || size <= bytesLeft)
     }
 

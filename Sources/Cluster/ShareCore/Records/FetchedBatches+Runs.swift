@@ -10,14 +10,14 @@ extension FetchedBatches {
     /// The ranges of offsets that have records; `nil` if a batch is too large to decompress.
     var recordRuns: [Range<Int64>]? {
         var runs: [Range<Int64>] = []
-        func note(_ offset: Offset, size: Int) -> Bool {
+        func extendRuns(_ offset: Offset, size: Int) -> Bool {
             let continues = runs.last?.upperBound == offset.rawValue
             let first = continues ? runs.removeLast().lowerBound : offset.rawValue
             runs.append(first..<offset.advanced(by: 1).rawValue)
             return false
         }
         do throws(BatchError) {
-            try forEachRecord(inflatedSizeMax: Self.inflatedSizeMax, where: note) { _ in true }
+            try forEachRecord(inflatedSizeMax: Self.inflatedSizeMax, where: extendRuns) { _ in true }
             return runs
         } catch {
             // The caller then delivers all offsets, and clients acknowledge the removed offsets as

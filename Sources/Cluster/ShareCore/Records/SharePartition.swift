@@ -20,10 +20,10 @@ struct SharePartition: Sendable {
     struct Offer {
         var offsets: Range<Int64>
         /// Whether the record must be delivered in a response of its own.
-        var isAlone = false
+        var isIsolated = false
         /// Whether the records were delivered before, so that a fetch does not wait for its minimum
         /// size.
-        var isRepeat = false
+        var isRedelivery = false
     }
 
     private(set) var settings: ShareSettings
@@ -59,7 +59,7 @@ struct SharePartition: Sendable {
     }
 
     /// Applies new settings; a lower backoff also shortens the running backoffs.
-    mutating func follow(_ settings: ShareSettings, at now: Int64) {
+    mutating func apply(_ settings: ShareSettings, at now: Int64) {
         guard settings != self.settings else { return }
         self.settings = settings
         spans.update { span in
@@ -88,10 +88,10 @@ struct SharePartition: Sendable {
         }
         if let first = returned.first, let last = returned.last {
             let start = first.offsets.lowerBound
-            let isAlone = goesAlone(first.state)
+            let isIsolated = needsIsolation(first.state)
             return Offer(
-                offsets: start..<(isAlone ? start + 1 : last.offsets.upperBound), isAlone: isAlone,
-                isRepeat: true)
+                offsets: start..<(isIsolated ? start + 1 : last.offsets.upperBound), isIsolated: isIsolated,
+                isRedelivery: true)
         }
         let count = min(readEnd - end, Int64(countMax - spans.recordCount))
         return count > 0 ? Offer(offsets: end..<(end + count)) : nil
@@ -99,7 +99,7 @@ struct SharePartition: Sendable {
 
     /// Whether a record is in its last two deliveries, which are isolated so that a poison record
     /// fails alone.
-    private func goesAlone(_ state: SpanList.State) -> Bool {
+    private func needsIsolation(_ state: SpanList.State) -> Bool {
         state.deliveries > 0 && state.deliveries >= settings.deliveryLimit - 2
     }
 
@@ -125,12 +125,12 @@ struct SharePartition: Sendable {
                 deliveries: deliveries, owner: acquisition.owner, deadline: acquisition.lockEnd)
         }
         for span in spans.overlapping(batch) where span.state.isDeliverable {
-            let isAlone = goesAlone(span.state)
-            guard !isAlone || acquisition.recordCount == 0 else { continue }
+            let isIsolated = needsIsolation(span.state)
+            guard !isIsolated || acquisition.recordCount == 0 else { continue }
             let taken = span.offsets.clamped(to: batch).prefix(
-                isAlone ? 1 : wanted - acquisition.recordCount)
+                isIsolated ? 1 : wanted - acquisition.recordCount)
             spans.update(taken) { lock($0.offsets, deliveries: $0.state.deliveries) }
-            guard isAlone else { continue }
+            guard isIsolated else { continue }
             acquisition.recordsMax = 1
             return
         }

@@ -58,10 +58,10 @@ struct SpanList: Sendable {
         let found = overlapping(offsets).indices
         guard !found.isEmpty else { return false }
         // Include both neighbouring spans, which may merge with the changed spans.
-        let places = max(0, found.lowerBound - 1)..<min(all.count, found.upperBound + 1)
+        let indices = max(0, found.lowerBound - 1)..<min(all.count, found.upperBound + 1)
         var new = SpanList()
         var hasChanged = false
-        for span in all[places] {
+        for span in all[indices] {
             recordCount -= span.offsets.count
             let part = offsets.clamped(to: span.offsets)
             let state = part.isEmpty ? span.state : change(Span(offsets: part, state: span.state))
@@ -71,7 +71,7 @@ struct SpanList: Sendable {
             new.append(part.upperBound..<span.offsets.upperBound, span.state)
         }
         recordCount += new.recordCount
-        all.replaceSubrange(places, with: new.all)
+        all.replaceSubrange(indices, with: new.all)
         return hasChanged
     }
 }

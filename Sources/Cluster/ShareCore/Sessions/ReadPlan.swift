@@ -13,7 +13,7 @@ struct ReadPlan {
     private(set) var reads: [ShareRead] = []
     private var recordCount = 0
     private var size = 0
-    private var hasRepeats = false
+    private var hasRedeliveries = false
 
     init(_ fetch: ShareRequest.Fetch, _ isolation: Isolation) {
         self.fetch = fetch
@@ -21,16 +21,16 @@ struct ReadPlan {
     }
 
     var isFull: Bool { recordCount >= fetch.recordsMax || size >= fetch.bytesMax }
-    var isEnough: Bool { isFull || hasRepeats || size >= fetch.bytesMin }
+    var hasEnoughRecords: Bool { isFull || hasRedeliveries || size >= fetch.bytesMin }
 
     /// Adds a read for an offer; returns `false` if the offer needs a response of its own.
     mutating func add(_ offer: SharePartition.Offer, of leader: ShareLeader) -> Bool {
-        guard reads.isEmpty || !offer.isAlone else { return false }
+        guard reads.isEmpty || !offer.isIsolated else { return false }
         let count = min(offer.offsets.count, fetch.recordsMax - recordCount)
-        let bytes = min(count * leader.offsetSize, fetch.bytesMax - size)
-        recordCount = offer.isAlone ? fetch.recordsMax : recordCount + count
+        let bytes = min(count * leader.bytesPerOffset, fetch.bytesMax - size)
+        recordCount = offer.isIsolated ? fetch.recordsMax : recordCount + count
         size += bytes
-        hasRepeats = hasRepeats || offer.isRepeat
+        hasRedeliveries = hasRedeliveries || offer.isRedelivery
         leaders.append(leader)
         // Add a margin for larger records, and for records that arrive before the read.
         let bytesMax = min(bytes + bytes / 2 + 4096, fetch.bytesMax)

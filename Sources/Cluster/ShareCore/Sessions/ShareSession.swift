@@ -16,18 +16,18 @@ internal import Records
 /// A fetch acquires records only after its acknowledgements are durable. Otherwise it would hold
 /// locks during the write, while another member could process these records.
 final class ShareSession {
-    private struct Row {
+    private struct SessionPartition {
         var partition: GroupPartition
         weak var leader: ShareLeader?
         /// The sequence number of the write that verifies the leader's state epoch for this session.
-        var confirmation: UInt64 = 0
+        var epochSequence: UInt64 = 0
         /// Whether the last fetch got a fault; only the first fault ends a fetch early, or clients
         /// would spin.
-        var hasFailed = false
+        var hasReportedFault = false
     }
 
     /// A request that has no response yet.
-    private final class Call {
+    private final class PendingRequest {
         let request: ShareRequest
         let respond: (ShareResponse) -> Void
         var response = ShareResponse()
@@ -38,7 +38,7 @@ final class ShareSession {
         /// The time at which the request began to wait for records.
         var waitStart: Int64?
         /// The number of partitions whose acknowledgements wait for a state write.
-        var unconfirmedCount = 0
+        var pendingWriteCount = 0
 
         init(_ request: ShareRequest, at now: Int64, _ respond: @escaping (ShareResponse) -> Void) {
             self.request = request
@@ -51,7 +51,7 @@ final class ShareSession {
     /// The memory of a partition in a session in bytes, including its part of a request and a response.
     private static let rowSize = 256
     /// Milliseconds after its deadline at which a fetch stops waiting for its reads.
-    private static let patience: Int64 = 5000
+    private static let readTimeout: Int64 = 5000
 
     let connection: UInt64
     private(set) var id: UInt64 = 0
@@ -61,16 +61,16 @@ final class ShareSession {
     private let baseSize: Int
     private var footprint = 0
     private var nextEpoch = ShareRequest.openingEpoch
-    private var rows: [Row] = []
+    private var rows: [SessionPartition] = []
     private var partitions: Set<GroupPartition> = []
     /// Forgotten partitions in which the session may have locks.
     private var forgotten: [GroupPartition] = []
     /// The index of the partition that the next fetch tries first, so that partitions take turns.
-    private var firstPlace = 0
-    private var fetching: Call?
+    private var firstIndex = 0
+    private var currentFetch: PendingRequest?
     private var isReading = false
     /// Whether the fetch has found records, but fewer than its minimum size.
-    private var isGathering = false
+    private var isBelowMinimumSize = false
     private var settings: (version: Int, values: ShareSettings)
 
     init(for request: ShareRequest, _ context: ShareContext) {
@@ -79,11 +79,11 @@ final class ShareSession {
         connection = request.connection
         baseSize = 1024 + 2 * (request.group.utf8.count + request.member.utf8.count)
         settings = (context.configsVersion, context.settings(of: request.group))
-        id = context.agenda.add { [self] in look() }
+        id = context.agenda.add { [self] in advanceFetch() }
     }
 
     /// Whether a fetch waits for offers.
-    var isWaiting: Bool { fetching?.unconfirmedCount == 0 && !isReading }
+    var isWaiting: Bool { currentFetch?.pendingWriteCount == 0 && !isReading }
 
     // MARK: Requests
 
@@ -96,30 +96,30 @@ final class ShareSession {
         }
         nextEpoch = nextEpoch == .max ? 1 : nextEpoch + 1
         let named = request.partitions.sorted { $0.key < $1.key }
-        if let fetch { try change(adding: named.map(\.key), forgetting: fetch.forgotten) }
-        followSettings()
-        let call = Call(request, at: context.now, respond)
+        if let fetch { try updatePartitions(adding: named.map(\.key), forgetting: fetch.forgotten) }
+        refreshSettings()
+        let pending = PendingRequest(request, at: context.now, respond)
         for (partition, acknowledgements) in named {
             var row = ShareResponse.Row()
             do throws(ShareError) {
                 if !acknowledgements.isEmpty {
-                    try acknowledge(acknowledgements, in: partition, call)
+                    try acknowledge(acknowledgements, in: partition, pending)
                 }
             } catch {
                 row.acknowledgementError = error
             }
-            call.response.rows[partition] = row
+            pending.response.rows[partition] = row
         }
-        if let fetch, fetch.recordsMax > 0 { fetching = call }
-        proceed(call)
+        if let fetch, fetch.recordsMax > 0 { currentFetch = pending }
+        completeIfDurable(pending)
     }
 
-    private func followSettings() {
+    private func refreshSettings() {
         guard settings.version != context.configsVersion else { return }
         settings = (context.configsVersion, context.settings(of: group))
     }
 
-    private func change(adding named: [GroupPartition], forgetting removed: Set<GroupPartition>)
+    private func updatePartitions(adding named: [GroupPartition], forgetting removed: Set<GroupPartition>)
         throws(ShareError)
     {
         endFetch()
@@ -129,7 +129,7 @@ final class ShareSession {
         guard context.admits(size - footprint) else { throw .sessionLimitReached }
         context.footprint += size - footprint
         footprint = size
-        rows += added.map { Row(partition: $0) }
+        rows += added.map { SessionPartition(partition: $0) }
         partitions.formUnion(added)
     }
 
@@ -147,37 +147,37 @@ final class ShareSession {
         context.leader(of: ShareKey(group: group, partition))
     }
 
-    private func acknowledge(_ all: [Acknowledgement], in partition: GroupPartition, _ call: Call)
+    private func acknowledge(_ all: [Acknowledgement], in partition: GroupPartition, _ pending: PendingRequest)
         throws(ShareError)
     {
         do throws(Fault) {
-            try call.request.authorize(partition)
+            try pending.request.authorize(partition)
             _ = try context.host.log(of: partition)
         } catch {
             throw .fault(error)
         }
-        let runs = try Acknowledgement.runs(of: all, mayRenew: call.request.mayRenew)
+        let runs = try Acknowledgement.runs(of: all, mayRenew: pending.request.mayRenew)
         guard let leader = leader(of: partition) else { throw .locksLost }
         try leader.acknowledge(runs, by: id) { [self] fault in
-            call.response.rows[partition]?.acknowledgementError = fault.map(ShareError.fault)
-            call.unconfirmedCount -= 1
-            proceed(call)
+            pending.response.rows[partition]?.acknowledgementError = fault.map(ShareError.fault)
+            pending.pendingWriteCount -= 1
+            completeIfDurable(pending)
         }
-        call.unconfirmedCount += 1
+        pending.pendingWriteCount += 1
     }
 
-    private func proceed(_ call: Call) {
-        guard call.unconfirmedCount == 0 else { return }
-        guard call !== fetching else { return context.agenda.wake(id) }
-        call.response.lockDuration = settings.values.lockDuration
-        call.respond(call.response)
+    private func completeIfDurable(_ pending: PendingRequest) {
+        guard pending.pendingWriteCount == 0 else { return }
+        guard pending !== currentFetch else { return context.agenda.wake(id) }
+        pending.response.lockDuration = settings.values.lockDuration
+        pending.respond(pending.response)
     }
 
     /// Ends the current fetch, which responds as soon as its acknowledgements have an outcome.
     func endFetch() {
-        guard let call = fetching.take() else { return }
-        call.response.waited = call.waitStart.map { context.now - $0 } ?? 0
-        proceed(call)
+        guard let pending = currentFetch.take() else { return }
+        pending.response.waited = pending.waitStart.map { context.now - $0 } ?? 0
+        completeIfDurable(pending)
     }
 
     /// Releases the records of the session.
@@ -197,95 +197,95 @@ final class ShareSession {
     // MARK: Fetching
 
     /// Tells a waiting fetch that a leader has records; it may take them before other sessions do.
-    func noteOffer() {
+    func offerRecords() {
         // Defer a fetch that waits for its minimum size, so that it checks all partitions only once.
-        if isGathering { context.agenda.wake(id) } else { look() }
+        if isBelowMinimumSize { context.agenda.wake(id) } else { advanceFetch() }
     }
 
     /// Advances the current fetch: reads the offered records, responds, or keeps waiting.
-    func look() {
-        guard let call = fetching, let fetch = call.request.fetch, call.unconfirmedCount == 0 else {
+    func advanceFetch() {
+        guard let pending = currentFetch, let fetch = pending.request.fetch, pending.pendingWriteCount == 0 else {
             return
         }
         let now = context.now
-        guard now < call.deadline + Self.patience else { return endFetch() }
+        guard now < pending.deadline + Self.readTimeout else { return endFetch() }
         context.agenda.wake(
-            id, at: now < call.deadline ? call.deadline : call.deadline + Self.patience)
+            id, at: now < pending.deadline ? pending.deadline : pending.deadline + Self.readTimeout)
         guard !isReading else { return }
-        guard now >= call.start else {
-            context.agenda.wake(id, at: call.start)
-            return wait(call, at: now)
+        guard now >= pending.start else {
+            context.agenda.wake(id, at: pending.start)
+            return wait(pending, at: now)
         }
-        followSettings()
+        refreshSettings()
         var plan = ReadPlan(fetch, settings.values.isolation)
-        var served: Int?
+        var firstServed: Int?
         for step in rows.indices where !plan.isFull {
-            let place = (firstPlace + step) % rows.count
-            if let (leader, offer) = offer(at: place, call), plan.add(offer, of: leader) {
-                served = served ?? place
+            let index = (firstIndex + step) % rows.count
+            if let (leader, offer) = offer(at: index, pending), plan.add(offer, of: leader) {
+                firstServed = firstServed ?? index
             }
         }
-        isGathering = served != nil && !plan.isEnough
-        guard let served, plan.isEnough || now >= call.deadline else { return wait(call, at: now) }
-        firstPlace = served + 1
+        isBelowMinimumSize = firstServed != nil && !plan.hasEnoughRecords
+        guard let firstServed, plan.hasEnoughRecords || now >= pending.deadline else { return wait(pending, at: now) }
+        firstIndex = firstServed + 1
         isReading = true
         for leader in plan.leaders { leader.beginRead(by: self) }
-        plan.run(on: context.host) { [self, plan] in deliver($0, of: plan, call, fetch) }
+        plan.run(on: context.host) { [self, plan] in deliver($0, of: plan, pending, fetch) }
     }
 
     /// Lets a fetch without records wait until its deadline.
-    private func wait(_ call: Call, at now: Int64) {
-        call.waitStart = call.waitStart ?? now
-        if now >= call.deadline { endFetch() }
+    private func wait(_ pending: PendingRequest, at now: Int64) {
+        pending.waitStart = pending.waitStart ?? now
+        if now >= pending.deadline { endFetch() }
     }
 
     /// The offer of a partition's leader; adds the partition's fault to the response if there is one.
-    private func offer(at place: Int, _ call: Call) -> (ShareLeader, SharePartition.Offer)? {
-        let partition = rows[place].partition
+    private func offer(at index: Int, _ pending: PendingRequest) -> (ShareLeader, SharePartition.Offer)? {
+        let partition = rows[index].partition
         do throws(Fault) {
-            let leader = try attachedLeader(at: place, call)
+            let leader = try attachedLeader(at: index, pending)
             if let fault = leader.fault { throw fault }
-            guard leader.isDurable(rows[place].confirmation), let offer = leader.offer else {
+            guard leader.isDurable(rows[index].epochSequence), let offer = leader.offer else {
                 return nil
             }
-            try call.request.authorize(partition)
-            rows[place].hasFailed = false
+            try pending.request.authorize(partition)
+            rows[index].hasReportedFault = false
             return (leader, offer)
         } catch {
-            call.response.rows[partition, default: ShareResponse.Row()].fetchFault = error
-            if !rows[place].hasFailed { call.deadline = min(call.deadline, context.now) }
-            rows[place].hasFailed = true
+            pending.response.rows[partition, default: ShareResponse.Row()].fetchFault = error
+            if !rows[index].hasReportedFault { pending.deadline = min(pending.deadline, context.now) }
+            rows[index].hasReportedFault = true
             return nil
         }
     }
 
-    private func attachedLeader(at place: Int, _ call: Call) throws(Fault) -> ShareLeader {
-        if let leader = rows[place].leader, !leader.hasEnded { return leader }
-        try call.request.authorize(rows[place].partition)
-        let leader = try context.open(ShareKey(group: group, rows[place].partition))
+    private func attachedLeader(at index: Int, _ pending: PendingRequest) throws(Fault) -> ShareLeader {
+        if let leader = rows[index].leader, !leader.hasEnded { return leader }
+        try pending.request.authorize(rows[index].partition)
+        let leader = try context.open(ShareKey(group: group, rows[index].partition))
         leader.sessions.append(self)
         // Verify the state epoch: an idle leader makes no writes, and would miss a reset of the group.
-        rows[place].leader = leader
-        rows[place].confirmation = leader.confirm()
+        rows[index].leader = leader
+        rows[index].epochSequence = leader.verifyEpoch()
         return leader
     }
 
     private func deliver(
-        _ results: [Result<FetchedBatches, Fault>], of plan: ReadPlan, _ call: Call,
+        _ results: [Result<FetchedBatches, Fault>], of plan: ReadPlan, _ pending: PendingRequest,
         _ fetch: ShareRequest.Fetch
     ) {
         isReading = false
         var acquisition = Acquisition(
             owner: id, lockEnd: context.now + settings.values.lockDuration,
-            recordsMax: call === fetching ? fetch.recordsMax : 0, isExact: fetch.isExact,
+            recordsMax: pending === currentFetch ? fetch.recordsMax : 0, isExact: fetch.isExact,
             bytesLeft: fetch.bytesMax)
         for (leader, (read, result)) in zip(plan.leaders, zip(plan.reads, results)) {
             guard let batches = leader.endRead(read, result, into: &acquisition) else { continue }
-            var row = call.response.rows[read.partition] ?? ShareResponse.Row()
+            var row = pending.response.rows[read.partition] ?? ShareResponse.Row()
             row.batches = batches
             row.acquired = acquisition.acquired
             row.fetchFault = nil
-            call.response.rows[read.partition] = row
+            pending.response.rows[read.partition] = row
             acquisition.acquired = []
         }
         if acquisition.recordCount > 0 { endFetch() } else { context.agenda.wake(id) }

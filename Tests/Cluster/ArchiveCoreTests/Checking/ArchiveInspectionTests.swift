@@ -149,7 +149,7 @@ struct ArchiveInspectionTests {
         var empty = rows[2]
         empty.object.random += 1
         empty.end = LogPosition(index: empty.first.index.next, offset: empty.first.offset)
-        rows.place(empty)
+        rows.insertReplacingOverlaps(empty)
         var state = try #require(harness.log.archive)
         state.manifest.serial.sequence += 1
         var writer = ObjectWriter(
@@ -191,9 +191,9 @@ struct ArchiveInspectionTests {
     }
 
     @Test("can be replaced by objects without records, which readers pass", arguments: [0, 3])
-    func skipped(place: Int) throws {
+    func skipped(index: Int) throws {
         let harness = try ArchiveHarness.evicted()
-        let row = try harness.segments()[place]
+        let row = try harness.segments()[index]
         harness.bucket[key(row)] = nil
         let found = try inventory(of: harness)
         try harness.commit(

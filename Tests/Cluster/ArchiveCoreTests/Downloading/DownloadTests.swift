@@ -74,7 +74,7 @@ struct DownloadTests {
         damaged[300] ^= 1
         try isDamaged ? harness.bucket.put(key, ObjectContent(damaged)) : harness.bucket.delete(key)
         let failure = #expect(throws: Download.Failure.self) { try download(harness) }
-        guard case .remote(let error) = failure else { throw try #require(failure) }
+        guard case .bucket(let error) = failure else { throw try #require(failure) }
         #expect(error.isLoss && harness.log.localStart == row.end.offset)
         #expect(harness.log.logStartOffset == .zero)
         try harness.bucket.put(key, ObjectContent(bytes))

@@ -42,6 +42,6 @@ struct DiscardBarrierTests {
         host.remove(.metadata)
         let permit = try #require(host.permitDiscard())
         #expect(host.filterRemovable([folder], by: permit).isEmpty)
-        #expect(host.takeKept() == [folder])
+        #expect(host.takeWithheldFolders() == [folder])
     }
 }

@@ -15,15 +15,15 @@ struct JobLimitsTests {
         let starts = [ShardJob.removeFolder(folder), .removeFolder(folder), .removeAside(spec)]
             .map { jobs.add($0) }
         #expect(starts == [true, true, false])
-        #expect(jobs.changeFiles(of: spec.group) && jobs.hasRoom(for: .reopening))
+        #expect(jobs.isChangingFiles(of: spec.group) && jobs.hasRoom(for: .reopening))
         guard case .removeAside? = jobs.end(.removeFolder(folder)) else {
             Issue.record("the waiting job does not start")
             return
         }
         #expect(!jobs.hasRoom(for: .folderRemoval))
         _ = jobs.end(.removeFolder(folder))
-        #expect(jobs.changeFiles(of: spec.group) && !jobs.isEmpty)
+        #expect(jobs.isChangingFiles(of: spec.group) && !jobs.isEmpty)
         _ = jobs.end(.removeAside(spec))
-        #expect(!jobs.changeFiles(of: spec.group) && jobs.isEmpty)
+        #expect(!jobs.isChangingFiles(of: spec.group) && jobs.isEmpty)
     }
 }

@@ -29,7 +29,7 @@ struct LostMembersTests {
             journal: cluster[1].node.journal, now: cluster[1].node.now)
         host = ReplicaHost(node, leaderPause: 0)
         host.add(replica, spec)
-        try #require(replica.isAlone && replica.needsRebuild && host.repairs.condemned.isEmpty)
+        try #require(replica.isAlone && replica.needsRebuild && host.repairs.groupsAwaitingRebuild.isEmpty)
     }
 
     private func receive(_ body: Message.Body) {
@@ -51,7 +51,7 @@ struct LostMembersTests {
     @Test("is rebuilt once it hears a leader")
     func rebuilding() {
         receive(.heartbeat(Heartbeat(commit: .zero, round: 1)))
-        #expect(host.repairs.condemned == [replica.group])
+        #expect(host.repairs.groupsAwaitingRebuild == [replica.group])
     }
 
     @Test(
@@ -66,7 +66,7 @@ struct LostMembersTests {
         let snapshot = Snapshot(
             lastIndex: LogIndex(4), lastTerm: Term(9), configuration: replica.raft.configuration)
         receive(bySnapshot ? .snapshot(snapshot) : .append(append))
-        #expect(replica.raft.hasFailed && host.repairs.condemned == [replica.group])
+        #expect(replica.raft.hasFailed && host.repairs.groupsAwaitingRebuild == [replica.group])
     }
 
     @Test("wakes its leader when it stops, who would count it as in sync while the group is quiet")

@@ -17,7 +17,7 @@ struct ReplicaRepairsTests {
         cluster.run(seconds: 5)
         let leader = cluster.replica(1)
         try #require(leader.isReady)
-        cluster[1].repairs.note(.unrepairable(leader.raft.commit), of: leader)
+        cluster[1].repairs.handle(.unrepairable(leader.raft.commit), of: leader)
         #expect(
             cluster[1].repairs.takeUnsound() == [
                 UnsoundReplica(group: HostCluster.group, isStopped: false, stalledVoters: [])

@@ -18,7 +18,7 @@ struct StopPermitsTests {
         let cluster = try HostCluster(leaderPause: 3_600_000)
         for server in unsound {
             let replica = cluster.replica(server)
-            cluster[server].repairs.note(.unrepairable(replica.raft.commit), of: replica)
+            cluster[server].repairs.handle(.unrepairable(replica.raft.commit), of: replica)
         }
         return cluster
     }

@@ -4,17 +4,17 @@
 ///
 /// Checking every replica once a second would keep a server with a thousand idle partitions busy.
 /// So a replica is skipped while neither it nor the cluster changes.
-struct Attention {
+struct ChangeTracker {
     /// The state at the last check.
-    private var seen: (inputCount: UInt64, view: UInt64)?
+    private var lastChecked: (inputCount: UInt64, view: UInt64)?
     /// The number of checks of that state.
-    private var lookCount = 0
+    private var checkCount = 0
 
     /// The number of checks of an unchanged state; two, because the owner compares consecutive checks.
-    private static let looksMax = 2
+    private static let checksMax = 2
 
     /// Whether the replica needs another check even if nothing changes.
-    var isWanted: Bool { lookCount < Self.looksMax }
+    var needsCheck: Bool { checkCount < Self.checksMax }
 
     /// Returns whether the replica needs a check, and counts that check.
     ///
@@ -22,15 +22,15 @@ struct Attention {
     ///   - inputCount: See ``Replication/Replica/inputCount``.
     ///   - view: A version that changes with each command that may affect the replica.
     mutating func isDue(inputCount: UInt64, view: UInt64) -> Bool {
-        if seen?.inputCount != inputCount || seen?.view != view {
-            seen = (inputCount, view)
-            lookCount = 0
+        if lastChecked?.inputCount != inputCount || lastChecked?.view != view {
+            lastChecked = (inputCount, view)
+            checkCount = 0
         }
-        guard isWanted else { return false }
-        lookCount += 1
+        guard needsCheck else { return false }
+        checkCount += 1
         return true
     }
 
     /// Requests further checks, because the replica has work that depends on time alone.
-    mutating func renew() { lookCount = 0 }
+    mutating func renew() { checkCount = 0 }
 }
