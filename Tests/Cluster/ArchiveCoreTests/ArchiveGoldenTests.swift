@@ -11,7 +11,7 @@ import Testing
 @testable import ArchiveCore
 
 /// Compares objects byte for byte, because existing buckets must stay readable.
-@Suite("The bytes of objects")
+@Suite("The formats of archive objects")
 struct ArchiveGoldenTests {
     /// Checks the golden file, that its beginnings are refused, and that no flipped bit traps.
     private func check(_ name: String, _ bytes: [UInt8], recode: ([UInt8]) -> [UInt8]?) throws {
@@ -34,7 +34,7 @@ struct ArchiveGoldenTests {
         try? ObjectPart(key: "", range: bytes.indices, checksum: 0).decode(bytes)
     }
 
-    @Test("of a manifest are the same as ever") func manifest() throws {
+    @Test("a manifest matches its golden bytes") func manifest() throws {
         let rows = (0..<4).map(Manifest.Row.sample)
         var manifest = Manifest(rows: [.init(page: rows[0].object, of: Array(rows[..<2])), rows[2]])
         manifest.tail = [rows[3]]
@@ -42,7 +42,7 @@ struct ArchiveGoldenTests {
         try check("manifest", manifest.encoded) { decode(Manifest.self, $0)?.encoded }
     }
 
-    @Test("of a footer are the same as ever") func footer() throws {
+    @Test("a footer matches its golden bytes") func footer() throws {
         let harness = try ArchiveHarness(segmentSize: 12_000)
         try harness.lead()
         try harness.appendInTransaction(sequence: 0)
@@ -53,7 +53,7 @@ struct ArchiveGoldenTests {
         try check("footer", footer.encoded) { decode(SliceFooter.self, $0)?.encoded }
     }
 
-    @Test("of a restore point are the same as ever") func point() throws {
+    @Test("a restore point matches its golden bytes") func point() throws {
         let (cluster, name) = (ArchiveHarness.cluster, PointName(number: 2, random: 3))
         var point = RestorePoint(of: cluster, name: name, time: Timestamp(milliseconds: 900))
         let sample = Manifest.Row.sample(4)

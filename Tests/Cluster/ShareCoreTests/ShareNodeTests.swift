@@ -8,13 +8,13 @@ import Testing
 
 @testable import ShareCore
 
-@Suite("Share groups at a leader")
+@Suite("Share groups at a partition's leader")
 struct ShareNodeTests {
     private let withLetters: [GroupConfigKey: String] = [
         .deadLetterTopic: "dlq.t", .deadLetterCopies: "true",
     ]
 
-    @Test("acknowledgements are answered when they are durable, and share the next write")
+    @Test("acknowledgements are confirmed once durable, and concurrent acknowledgements share one write")
     func groupCommit() throws {
         let server = try ShareServer(records: 3)
         for member: UInt64 in 0...2 {
@@ -30,7 +30,7 @@ struct ShareNodeTests {
         #expect(server.coordinator.state?.sequence == before + 2)
     }
 
-    @Test("an acknowledgement fails if its write takes too long")
+    @Test("an acknowledgement fails if its state write times out")
     func timeout() throws {
         let server = try ShareServer(records: 1)
         server.fetch()
@@ -40,7 +40,7 @@ struct ShareNodeTests {
         #expect(reply.row?.acknowledgementError != nil)
     }
 
-    @Test("a deposed leader neither delivers nor overwrites a confirmed acknowledgement")
+    @Test("a deposed leader delivers no records, and cannot overwrite a confirmed acknowledgement")
     func deposed() throws {
         let old = try ShareServer(records: 2)
         old.fetch(1)
@@ -56,7 +56,7 @@ struct ShareNodeTests {
         #expect(old.coordinator.state?.start == 2)
     }
 
-    @Test("a lock that has moved cannot be acknowledged, and a renewed one holds")
+    @Test("an expired lock cannot be acknowledged, but a renewed lock can")
     func locks() throws {
         let server = try ShareServer(records: 2)
         server.fetch()
@@ -69,7 +69,7 @@ struct ShareNodeTests {
         #expect(server.end(0...0, .accept).isConfirmed)
     }
 
-    @Test("a new session makes an idle leader learn of a reset")
+    @Test("an idle leader detects an offset reset when a new session opens")
     func reset() throws {
         let server = try ShareServer(records: 2)
         server.fetch()
@@ -80,7 +80,7 @@ struct ShareNodeTests {
     }
 
     @Test(
-        "offsets that are given again are delivered, even if a leader has died while loading",
+        "offsets that are reused after a truncation are delivered, even if a leader crashed while loading",
         arguments: 0...6)
     func shortened(steps: Int) throws {
         let old = try ShareServer(records: 5)
@@ -95,7 +95,7 @@ struct ShareNodeTests {
         #expect(new.fetch().offsets == [2, 3, 4, 5])
     }
 
-    @Test("a poison record is delivered five times, and its neighbours are processed")
+    @Test("a poison record is delivered five times, and the records around it are processed")
     func poison() throws {
         let server = try ShareServer(records: 3)
         var deliveries: [[Int64]] = []
@@ -113,7 +113,7 @@ struct ShareNodeTests {
         #expect(server.coordinator.state?.counts.exhausted == 1)
     }
 
-    @Test("a delivery does not count if the server ends the connection")
+    @Test("a delivery is not counted if the server closes the connection")
     func dismissal() throws {
         let server = try ShareServer(records: 1, settings: [.deliveryLimit: "1"])
         server.fetch()
@@ -121,7 +121,7 @@ struct ShareNodeTests {
         #expect(server.fetch(as: 2).row?.acquired.first?.deliveryCount == 1)
     }
 
-    @Test("five deliveries with a backoff of 1 s take 15 s, and any number of records pass")
+    @Test("the redelivery backoff doubles, and does not block other records")
     func backoff() throws {
         let server = try ShareServer(
             records: 20, settings: [.backoff: "1000", .inFlightLimit: "2"])
@@ -142,7 +142,7 @@ struct ShareNodeTests {
         #expect(server.coordinator.state?.start == 20)
     }
 
-    @Test("a lower backoff also shortens those that have begun")
+    @Test("lowering the backoff setting shortens running backoffs")
     func lowerBackoff() throws {
         let server = try ShareServer(records: 1, settings: [.backoff: "50000"])
         server.fetch()
@@ -156,7 +156,7 @@ struct ShareNodeTests {
         #expect(reply.offsets == [0])
     }
 
-    @Test("a delayed fetch stores its acknowledgements at once, and leaves records to others")
+    @Test("a throttled fetch stores its acknowledgements at once, and leaves the records to other members")
     func delay() throws {
         let server = try ShareServer(records: 3)
         server.fetch(1)
@@ -175,7 +175,7 @@ struct ShareNodeTests {
         #expect(delayed.offsets == [2])
     }
 
-    @Test("a write of dead letters that does not end is reported until it does")
+    @Test("a hanging write of dead letters is reported until it completes")
     func slowLetters() throws {
         let server = try ShareServer(records: 1, settings: withLetters)
         server.fetch()
@@ -190,7 +190,7 @@ struct ShareNodeTests {
         #expect(server.letters.count == 1)
     }
 
-    @Test("a backoff ends while no member is connected, and then nothing is left")
+    @Test("a leader without members frees its memory and timers after its last backoff")
     func idle() throws {
         let server = try ShareServer(records: 1, settings: [.backoff: "1000"])
         server.fetch()
@@ -203,7 +203,7 @@ struct ShareNodeTests {
     }
 
     @Test(
-        "a record has a dead letter or is delivered again, wherever its leader dies",
+        "after a leader's crash at any step, a rejected record is dead-lettered or redelivered",
         arguments: 0...4)
     func deadLetterSteps(steps: Int) throws {
         let old = try ShareServer(records: 1, settings: withLetters)
@@ -221,7 +221,7 @@ struct ShareNodeTests {
         #expect(new.fetch().offsets == (isConfirmed ? [] : [0]))
     }
 
-    @Test("blocked dead letters stay in flight until the setting is removed")
+    @Test("records whose dead letters cannot be written stay in flight until the dead-letter topic is unset")
     func blocked() throws {
         let server = try ShareServer(
             records: 3, settings: [.deadLetterTopic: "dlq.t", .inFlightLimit: "2"])
@@ -239,7 +239,7 @@ struct ShareNodeTests {
         #expect(server.node.deadLetterFailures == [])
     }
 
-    @Test("dead letters fit the target, without the records that are too large")
+    @Test("dead letters fit the topic's batch limit, and omit the content of oversized records")
     func sizes() throws {
         let server = try ShareServer(records: 30, settings: withLetters)
         server.produce(1, size: 2000)
@@ -252,7 +252,7 @@ struct ShareNodeTests {
         #expect(server.coordinator.state?.counts.deadLetters == 31)
     }
 
-    @Test("sessions and records in flight stay within the node's memory")
+    @Test("sessions and records in flight stay within the node's memory limit")
     func memory() throws {
         let server = try ShareServer(records: 2000)
         server.footprintMax = 40_000
@@ -267,7 +267,7 @@ struct ShareNodeTests {
         #expect(!server.fetch().offsets.isEmpty)
     }
 
-    @Test("another user cannot close a session, and another connection can only acknowledge")
+    @Test("another user cannot close a session, and another connection can acknowledge but not fetch")
     func ownership() throws {
         let server = try ShareServer(records: 1)
         server.fetch()
@@ -286,7 +286,7 @@ struct ShareNodeTests {
         #expect(accepted.isConfirmed)
     }
 
-    @Test("a fetch waits for its minimum size, and takes whole batches unless its limit is exact")
+    @Test("a fetch waits for its minimum size, and takes whole batches unless its record limit is strict")
     func limits() throws {
         let server = try ShareServer(records: 3)
         #expect(server.fetch(1, isExact: false).offsets == [0, 1, 2])

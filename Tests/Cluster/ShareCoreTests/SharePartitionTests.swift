@@ -10,9 +10,9 @@ import Testing
 
 @testable import ShareCore
 
-@Suite("The records in flight, and their bytes")
+@Suite("The records in flight of a share partition")
 struct SharePartitionTests {
-    @Test("spans behave like a state for each offset", arguments: 0..<20 as Range<UInt64>)
+    @Test("a span list matches a model with one state per offset", arguments: 0..<20 as Range<UInt64>)
     func model(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         var list = SpanList()
@@ -39,7 +39,7 @@ struct SharePartitionTests {
         }
     }
 
-    @Test("skipped offsets do not count, and locked records outlive the log start")
+    @Test("skipped offsets are not in flight, and locked records outlive the log start")
     func skipping() {
         var records = SharePartition(
             ShareState(start: 0), cutAt: 0, ShareSettings(of: "g", in: GroupConfigs()), at: 0)
@@ -53,7 +53,7 @@ struct SharePartitionTests {
         #expect(records.spans.recordCount == 0)
     }
 
-    @Test("acknowledgements may come in any order")
+    @Test("acknowledgements may arrive in any order")
     func order() throws {
         let all = [
             Acknowledgement(first: 2, last: 3, kinds: [1, 1]),
@@ -63,7 +63,7 @@ struct SharePartitionTests {
             try Acknowledgement.runs(of: all, mayRenew: false).map(\.offsets) == [0..<2, 2..<4])
     }
 
-    @Test("malformed acknowledgements are refused")
+    @Test("malformed acknowledgements are rejected")
     func malformed() {
         let cases: [[(Int64, Int64, [Int8])]] = [
             [(-1, 0, [1])], [(.min, .max, [1])], [(0, .max, [1])], [(2, 1, [1])], [(0, 0, [])],
@@ -77,7 +77,7 @@ struct SharePartitionTests {
         }
     }
 
-    @Test("the calls between servers keep their bytes")
+    @Test("the calls between servers match their golden bytes")
     func bytes() {
         func check<Payload: PeerPayload>(_ value: Payload, _ hex: String...) {
             let faults = GoldenPayload(hex.joined()).mismatches(of: value.encoded) {

@@ -10,7 +10,7 @@ import Testing
 @testable import ArchiveCore
 @testable import CommitLog
 
-@Suite("Lost objects of an archive")
+@Suite("Finding and replacing the lost objects of an archive")
 struct ArchiveInspectionTests {
     /// A leader with 60 records in segment objects and a tail, all of which are on its disk too.
     private func uploaded(segmentSize: Int = 1024) throws -> ArchiveHarness {
@@ -53,13 +53,13 @@ struct ArchiveInspectionTests {
         }
     }
 
-    @Test("are none in an intact archive") func intact() throws {
+    @Test("an inspection of an intact archive finds no loss") func intact() throws {
         let harness = try uploaded()
         #expect(try inventory(of: harness).flaw == nil)
         #expect(try mend(harness) == 0)
     }
 
-    @Test("are found and uploaded again, whichever object is missing") func eachObject() throws {
+    @Test("any missing object is detected and uploaded again") func eachObject() throws {
         var needed: [String] = []
         try uploaded().archive().forEachObject {
             needed.append(ObjectKeys.key(of: $0, $1, in: ArchiveHarness.id))
@@ -76,7 +76,7 @@ struct ArchiveInspectionTests {
         }
     }
 
-    @Test("are all uploaded again into an emptied bucket, by a replica with other segments")
+    @Test("a replica with different segment boundaries refills an emptied bucket")
     func emptied() throws {
         let leader = try uploaded()
         let follower = try ArchiveHarness(leader.bucket, segmentSize: 700)
@@ -90,7 +90,7 @@ struct ArchiveInspectionTests {
         #expect(try follower.records() == follower.retained)
     }
 
-    @Test("are replaced by the objects of a follower with other segments") func rescued() throws {
+    @Test("a follower's rescue upload replaces lost objects, even with different segment boundaries") func rescued() throws {
         let leader = try uploaded()
         let follower = try ArchiveHarness(leader.bucket, segmentSize: 700)
         try follower.follow(leader)
@@ -106,7 +106,7 @@ struct ArchiveInspectionTests {
         #expect(try leader.records() == leader.retained)
     }
 
-    @Test("cost no segment if they are manifests and pages") func manifests() throws {
+    @Test("lost manifests and pages are rebuilt without uploading any segment") func manifests() throws {
         let harness = try ArchiveHarness.evicted()
         let rows = try harness.segments()
         remove(".manifest", ".page", from: harness)
@@ -117,7 +117,7 @@ struct ArchiveInspectionTests {
     }
 
     @Test(
-        "stay listed if no disk has their records, and can be put back", arguments: [false, true])
+        "a lost object that no replica can replace stays in the manifest, so that it can be put back", arguments: [false, true])
     func putBack(withoutManifest: Bool) throws {
         let harness = try ArchiveHarness.evicted()
         let row = try harness.segments()[2]
@@ -131,7 +131,7 @@ struct ArchiveInspectionTests {
         #expect(try harness.records() == harness.retained)
     }
 
-    @Test("leave the age of the other objects alone, although the clock is behind")
+    @Test("rebuilding a manifest with a slow clock does not make its objects expire early")
     func clockBehind() throws {
         let harness = try ArchiveHarness.evicted()
         remove(".manifest", ".page", from: harness)
@@ -142,7 +142,7 @@ struct ArchiveInspectionTests {
         #expect(rows.count > 2 && rows.allSatisfy { $0.newestTime >= $0.maxTimestamp })
     }
 
-    @Test("leave the manifest if they have no records") func withoutRecords() throws {
+    @Test("a lost object without records is removed from the manifest") func withoutRecords() throws {
         let harness = try ArchiveHarness.evicted()
         // A leader whose segment ends one control entry after its predecessor's uploads such an object.
         var rows = try harness.segments()
@@ -163,7 +163,7 @@ struct ArchiveInspectionTests {
         #expect(try harness.records() == harness.retained)
     }
 
-    @Test("are not missed before the log start") func deleted() throws {
+    @Test("objects before the log start are not reported as lost") func deleted() throws {
         let harness = try ArchiveHarness.evicted()
         let row = try harness.segments()[2]
         harness.bucket[key(row)] = nil
@@ -171,7 +171,7 @@ struct ArchiveInspectionTests {
         #expect(try inventory(of: harness).flaw == nil)
     }
 
-    @Test("are found by a reading if a bit is flipped, and remembered") func flipped() throws {
+    @Test("a full read detects a flipped bit, and later inspections check that object again") func flipped() throws {
         let harness = try uploaded()
         let row = try harness.segments()[2]
         harness.bucket[key(row)]?[200] ^= 1
@@ -190,7 +190,7 @@ struct ArchiveInspectionTests {
         #expect(try harness.records() == harness.retained)
     }
 
-    @Test("can be replaced by objects without records, which readers pass", arguments: [0, 3])
+    @Test("empty objects can replace lost objects, and readers skip them", arguments: [0, 3])
     func skipped(index: Int) throws {
         let harness = try ArchiveHarness.evicted()
         let row = try harness.segments()[index]
@@ -206,7 +206,7 @@ struct ArchiveInspectionTests {
         #expect(match?.offset == lost.upperBound)
     }
 
-    @Test("keep a segment from being confirmed", arguments: [".segment", ".page", ".manifest"])
+    @Test("the check before an eviction fails if a segment, page or manifest is missing", arguments: [".segment", ".page", ".manifest"])
     func confirmation(suffix: String) throws {
         let harness = try uploaded()
         let offsets = Offset.zero..<(try harness.segments()[1].end.offset)
@@ -218,7 +218,7 @@ struct ArchiveInspectionTests {
     }
 
     @Test(
-        "are not replaced by objects of a history that a rollback has left",
+        "objects of a history abandoned by a rollback do not replace lost objects",
         arguments: [".manifest", ".segment"])
     func rolledBack(suffix: String) throws {
         let left = try uploaded()
@@ -240,7 +240,7 @@ struct ArchiveInspectionTests {
         #expect(found.segmentGaps.allSatisfy { $0.offsets.upperBound > Offset(60) })
     }
 
-    @Test("are not replaced by objects of a history that a restore has left") func otherHistory()
+    @Test("objects of a history abandoned by a restore do not replace lost objects") func otherHistory()
         throws
     {
         let (source, bucket) = (try uploaded(), SimulatedBucket())

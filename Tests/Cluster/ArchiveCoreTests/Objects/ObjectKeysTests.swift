@@ -6,13 +6,13 @@ import CommitLog
 import Records
 import Testing
 
-@Suite("The keys of objects")
+@Suite("Object keys")
 struct ObjectKeysTests {
     private let keys = ObjectKeys(of: ArchiveHarness.cluster)
     private let log = ArchiveHarness.id
     private let name = "0000000012-00000000000000000034-00000000000000ab"
 
-    @Test("name the objects of logs", arguments: ObjectKeys.Kind.allCases)
+    @Test("the key of a log's object can be parsed back", arguments: ObjectKeys.Kind.allCases)
     func objects(kind: ObjectKeys.Kind) {
         let object = ObjectReference(
             serial: .init(term: Term(12), sequence: 34), cluster: 7, random: 0xab)
@@ -24,13 +24,13 @@ struct ObjectKeysTests {
         #expect(LogID(text: log.text[...]) == log)
     }
 
-    @Test("name points") func points() {
+    @Test("the key of a restore point can be parsed back") func points() {
         let point = PointName(number: 34, random: .max)
         #expect(keys.point(point) == keys.points + "00000000000000000034-ffffffffffffffff")
         #expect(keys.pointName(in: keys.point(point)) == point)
     }
 
-    @Test("of other programs name nothing") func foreign() {
+    @Test("keys of other programs are ignored") func foreign() {
         for other in [
             "", name, name + ".index", name + ".page.bak", name.uppercased() + ".page",
             "12-34-ab.page", "+" + name.dropFirst() + ".page", "old/" + name + ".page", "34-ab",

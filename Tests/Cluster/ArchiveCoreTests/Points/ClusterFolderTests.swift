@@ -7,7 +7,7 @@ import Records
 import SimulatedDisk
 import Testing
 
-@Suite("The folder of a cluster that another one has claimed")
+@Suite("A cluster's folder that another cluster has claimed")
 struct ClusterFolderTests {
     private let cluster = ArchiveHarness.cluster
     private let owner = StoreID(rawValue: 0xaa)
@@ -27,7 +27,7 @@ struct ClusterFolderTests {
         try RestorePoint(of: cluster, name: name, time: ArchiveHarness.now).write(to: bucket)
     }
 
-    @Test("has a label and claims with fixed bytes") func bytes() throws {
+    @Test("stores its label and claims in a fixed format") func bytes() throws {
         try folder.add(.init(owner: owner, lastNumber: 4))
         let claim = "\(cluster.text)/claims/\(owner.text)-00000000000000000004"
         #expect(bucket[claim] == Array("cordwood-claim-1\n".utf8))
@@ -38,7 +38,7 @@ struct ClusterFolderTests {
         }
     }
 
-    @Test("yields until its cluster writes a point or objects") func yielding() throws {
+    @Test("yields to the claim until its own cluster writes a restore point or an heir marker") func yielding() throws {
         #expect(try !folder.yields(to: owner))
         try folder.add(.init(owner: owner, lastNumber: 4))
         #expect(try folder.yields(to: owner) && !folder.yields(to: StoreID(rawValue: 0xbb)))
@@ -50,7 +50,7 @@ struct ClusterFolderTests {
         #expect(try !folder.yields(to: owner))
     }
 
-    @Test("is removed only without heirs, and without the objects of other programs")
+    @Test("is removed only if it has no heirs, and keeps the objects of other programs")
     func removal() throws {
         let foreign = ["notes", "identity-", "claims/notes", "logs/notes"].map {
             "\(cluster.text)/\($0)"

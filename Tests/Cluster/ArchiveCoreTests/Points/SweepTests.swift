@@ -66,7 +66,7 @@ struct SweepTests {
         return keys
     }
 
-    @Test("deletes nothing beside a hole, until its records are given up in all kept points")
+    @Test("deletes nothing while the manifest of any kept restore point has a hole in its retained records")
     mutating func hole() throws {
         try harness.fill(30)
         try harness.tier()
@@ -84,7 +84,7 @@ struct SweepTests {
         }
     }
 
-    @Test("keeps exactly the objects of the lowest manifest, later ones, and foreign keys")
+    @Test("keeps only the lowest manifest's objects, newer objects, and the keys of other programs")
     func kept() throws {
         let logs = folder.keys.folder(of: id)
         let foreign = [logs + "notes.txt", logs + "1-1-1.segment", folder.keys.points + "0-0"]
@@ -101,7 +101,7 @@ struct SweepTests {
         #expect(try harness.records() == harness.retained)
     }
 
-    @Test("keeps the objects of a highest manifest that descends from an older one")
+    @Test("keeps the objects of the highest manifest, even if a recovery based it on an older manifest")
     mutating func recovered() throws {
         var survivor = archives[0]
         let bytes = bucket[ObjectKeys.key(of: survivor.manifest, .manifest, in: id)]
@@ -147,7 +147,7 @@ struct SweepTests {
         #expect(!bucket.takeDeleted().contains { $0.hasPrefix(folder.keys.logs) })
     }
 
-    @Test("stops at an heir, and at the mark of a copy", arguments: [7, 8] as [UInt128])
+    @Test("stops if the folder has the heir marker of a restored cluster or of its own cluster", arguments: [7, 8] as [UInt128])
     func heirs(heir: UInt128) throws {
         try folder.add(heir: StoreID(rawValue: heir))
         #expect(try sweep() == [StoreID(rawValue: heir)])

@@ -34,7 +34,7 @@ struct TailReaderTests {
         return copy
     }
 
-    @Test("has the records after the segment objects, whichever replica continues it")
+    @Test("contains the records after the segment objects, even if several replicas have uploaded it")
     func continued() throws {
         let bucket = SimulatedBucket()
         var (leader, follower) = (
@@ -52,7 +52,7 @@ struct TailReaderTests {
         }
     }
 
-    @Test("has the latest value of each key after compaction", arguments: [1, 4, 15])
+    @Test("contains the latest value of each key after compaction", arguments: [1, 4, 15])
     func compacted(batchesPerUpload: Int) throws {
         let harness = try ArchiveHarness {
             $0.compaction = CompactionSettings()
@@ -84,7 +84,7 @@ struct TailReaderTests {
         #expect(try harness.segments().isEmpty)
     }
 
-    @Test("fails at a harmed object", arguments: WholeLogTests.Harm.allCases)
+    @Test("cannot be read if one of its objects is missing or damaged", arguments: WholeLogTests.Harm.allCases)
     func damage(harm: WholeLogTests.Harm) throws {
         let harness = try ArchiveHarness.evicted()
         try harness.commit(harness.put(withTail: true))

@@ -33,7 +33,7 @@ struct WholeLogTests {
         }
     }
 
-    @Test("answers alike before and after eviction", arguments: 0..<12 as Range<UInt64>)
+    @Test("returns the same results before and after eviction", arguments: 0..<12 as Range<UInt64>)
     func sameAnswers(run: UInt64) throws {
         var random = TestSeed.generator(run)
         func draw(_ range: ClosedRange<Int64>) -> Int64 { .random(in: range, using: &random) }
@@ -73,7 +73,7 @@ struct WholeLogTests {
         #expect(try harness.records(bytesMax: 2 << 20).elementsEqual(harness.retained))
     }
 
-    @Test("reads each offset once when replicas with other boundaries lead in turn")
+    @Test("returns each offset once after uploads by leaders with different segment boundaries")
     func boundaries() throws {
         let bucket = SimulatedBucket()
         var (leader, follower) = (
@@ -96,7 +96,7 @@ struct WholeLogTests {
         #expect(rows.dropFirst().map(\.first) == rows.dropLast().map(\.end))
     }
 
-    @Test("never shows an aborted transaction that spans objects and the disk") func aborted()
+    @Test("hides an aborted transaction that spans archived and local segments") func aborted()
         throws
     {
         let harness = try ArchiveHarness()
@@ -140,7 +140,7 @@ struct WholeLogTests {
     }
 
     @Test(
-        "reports a harmed object as damage, and skips nothing",
+        "reports a missing or damaged object with its offsets, and skips no records",
         arguments: [ObjectKeys.Kind.segment, .page, .manifest], Harm.allCases)
     func damage(kind: ObjectKeys.Kind, harm: Harm) throws {
         let harness = try ArchiveHarness.evicted()
@@ -171,7 +171,7 @@ struct WholeLogTests {
         #expect(try harness.records() == harness.retained)
     }
 
-    @Test("takes a bucket that is unavailable or not configured for no damage") func outage() throws
+    @Test("does not report an unavailable or unconfigured bucket as data loss") func outage() throws
     {
         let harness = try ArchiveHarness.evicted()
         let detached = WholeLog(harness.log.snapshot, of: ArchiveHarness.id, from: nil)

@@ -12,7 +12,7 @@ import Testing
 
 @Suite("Uploads")
 struct UploadTests {
-    @Test("continue after retention has emptied the manifest") func emptied() throws {
+    @Test("uploads continue after retention has emptied the manifest") func emptied() throws {
         let harness = try ArchiveHarness.evicted()
         harness.log.settings.retentionAge = 1
         let end = harness.log.expiredEnd(now: ArchiveHarness.now)
@@ -26,7 +26,7 @@ struct UploadTests {
         #expect(try harness.records() == harness.retained)
     }
 
-    @Test("continue after retention has overtaken one", arguments: [70, 85, 95] as [Int64])
+    @Test("uploads continue after retention has deleted records during an upload", arguments: [70, 85, 95] as [Int64])
     func overtaken(start: Int64) throws {
         let harness = try ArchiveHarness.evicted()
         try harness.fill(25)
@@ -41,7 +41,7 @@ struct UploadTests {
         #expect(try harness.records() == harness.retained)
     }
 
-    @Test("that fail leave the archive as it was") func failures() throws {
+    @Test("a failed upload leaves the archive unchanged") func failures() throws {
         let harness = try ArchiveHarness.evicted()
         try harness.fill(20)
         harness.bucket.failurePercent = 10
@@ -73,7 +73,7 @@ struct UploadTests {
         func prefetch<Value: ObjectDescription>(description part: ObjectPart) -> Value? { nil }
     }
 
-    @Test("and reads handle few rows of 100,000") func manyObjects() throws {
+    @Test("uploads and reads load only a few rows of a manifest with 100,000 objects") func manyObjects() throws {
         let harness = try ArchiveHarness()
         harness.pageCount = Upload.pageCount
         func store(_ rows: [Manifest.Row], as kind: ObjectKeys.Kind) -> ObjectReference {

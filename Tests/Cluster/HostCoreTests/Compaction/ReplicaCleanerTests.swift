@@ -8,7 +8,7 @@ import Records
 import Replication
 import Testing
 
-@Suite("The cleaner of a host")
+@Suite("The log cleaner of a host")
 struct ReplicaCleanerTests {
     private let cluster: HostCluster
     private var cleanOffset: Offset { cluster.replica(1).log.cleanOffset }
@@ -40,7 +40,7 @@ struct ReplicaCleanerTests {
         return cluster.take(from: 1) { if case .planned(let pass) = $0 { pass } else { nil } }
     }
 
-    @Test("runs a pass only once its settings are confirmed")
+    @Test("runs a pass only after its settings are confirmed")
     func confirmation() throws {
         let planned = clean(seconds: 3)
         #expect(cleanOffset == .zero)
@@ -49,7 +49,7 @@ struct ReplicaCleanerTests {
         #expect(cleanOffset == Offset(2))
     }
 
-    @Test("keeps the horizon while a removed member can return", arguments: [false, true])
+    @Test("does not advance the tombstone horizon while a removed member can return", arguments: [false, true])
     func removedMember(isGoalOutdated: Bool) throws {
         let alone = Configuration(voters: [HostCluster.id(1)], learners: [])
         if isGoalOutdated {
@@ -73,7 +73,7 @@ struct ReplicaCleanerTests {
         #expect(cluster.replica(1).log.horizon == Offset(2))
     }
 
-    @Test("gives up a pass if the confirmation brings another policy")
+    @Test("abandons a pass if the cleanup policy changes before the confirmation")
     func changedPolicy() throws {
         let planned = clean(seconds: 3)
         try cluster[1].configure(HostCluster.group, TopicSettings())
@@ -82,7 +82,7 @@ struct ReplicaCleanerTests {
         #expect(cleanOffset == .zero)
     }
 
-    @Test("plans an unconfirmed pass again, and ignores the confirmation of the earlier one")
+    @Test("plans an unconfirmed pass again, and ignores the late confirmation of the first pass")
     func lateConfirmation() throws {
         let planned = clean(seconds: 9)
         try #require(planned.count == 2)

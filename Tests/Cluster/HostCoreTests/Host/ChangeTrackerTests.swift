@@ -4,9 +4,9 @@ import Testing
 
 @testable import HostCore
 
-@Suite("Attention to a replica")
+@Suite("A replica's change tracker")
 struct ChangeTrackerTests {
-    @Test("ends after two looks at the same state, and begins again with each change")
+    @Test("requests two checks after each change, and then no more")
     func changes() {
         var changeTracker = ChangeTracker()
         func looks(_ inputCount: UInt64, _ view: UInt64) -> [Bool] {
@@ -18,7 +18,7 @@ struct ChangeTrackerTests {
         #expect(looks(1, 1) == [false, false, false])
     }
 
-    @Test("goes on while something is left to do")
+    @Test("keeps requesting checks while it is renewed")
     func renewal() {
         var changeTracker = ChangeTracker()
         for _ in 0..<5 {

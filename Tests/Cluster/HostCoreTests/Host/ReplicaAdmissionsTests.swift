@@ -14,7 +14,7 @@ private struct Queued: QueuedBatch {
     var part: TransactionPart?
 }
 
-@Suite("The admission of transactions to a replica")
+@Suite("The admission of transactional batches to a replica")
 struct ReplicaAdmissionsTests {
     private let transaction = TransactionIdentity(
         id: TransactionalID("p") ?? .unknown, producer: ProducerIdentity(id: 7, epoch: 0),
@@ -60,7 +60,7 @@ struct ReplicaAdmissionsTests {
         #expect(admissions.note(.granted(transaction.ticket), to: questions[0]).isEmpty)
     }
 
-    @Test("writes parked batches after their grant, before the marker of the same step")
+    @Test("appends parked batches after their grant, and before a marker of the same step")
     mutating func granted() throws {
         try grant(step(records(0), records(1)))
         #expect(leader.log.nextOffset == .zero)
@@ -71,7 +71,7 @@ struct ReplicaAdmissionsTests {
         }
     }
 
-    @Test("lets the header of a retry wait for its first attempt, and begins no transaction for it")
+    @Test("parks a header-only retry behind its first attempt, but begins no transaction for it")
     mutating func headerOnly() throws {
         func header(_ sequence: Int32) throws -> Queued {
             var batch = records(sequence)
@@ -88,7 +88,7 @@ struct ReplicaAdmissionsTests {
         #expect(leader.log.nextOffset == Offset(1))
     }
 
-    @Test("does not use a grant that the marker has overtaken")
+    @Test("ignores a grant that arrives after the transaction's marker")
     mutating func overtaken() throws {
         let questions = try step(records(0))
         try step(marker)
@@ -98,14 +98,14 @@ struct ReplicaAdmissionsTests {
         #expect(leader.log.nextOffset == .zero && leader.log.openTransactions.isEmpty)
     }
 
-    @Test("gives the next transaction no batch that came in one step with the marker of its own")
+    @Test("does not admit a batch to the next transaction if it arrived together with its own marker")
     mutating func besideMarker() throws {
         let question = try #require(try step(records(0), marker).first)
         #expect(admissions.note(.granted(TransactionTicket(2)), to: question).count == 1)
         #expect(!admissions.hasGrants)
     }
 
-    @Test("does not use a grant of an earlier term")
+    @Test("ignores a grant from an earlier term")
     mutating func laterTerm() throws {
         try grant(step(records(0)))
         #expect(admissions.takeStale(at: leader).isEmpty)
@@ -119,7 +119,7 @@ struct ReplicaAdmissionsTests {
         #expect(admissions.takeStale(at: leader).count == 1)
     }
 
-    @Test("is followed by inquiries of the leader while the transaction stays open")
+    @Test("the leader asks the coordinator about a transaction for as long as it stays open")
     mutating func inquiries() throws {
         try grant(step(records(0)))
         try step()

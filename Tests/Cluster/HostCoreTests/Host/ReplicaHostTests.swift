@@ -9,7 +9,7 @@ import Records
 import Replication
 import Testing
 
-@Suite("A host of replicas")
+@Suite("A replica host")
 struct ReplicaHostTests {
     private let group = HostCluster.group
 
@@ -26,7 +26,7 @@ struct ReplicaHostTests {
 
     // MARK: Goals
 
-    @Test("brings a group to the wanted members, and reports that until the goal changes")
+    @Test("changes a group to the wanted members, and reports it as settled until the goal changes")
     func reachesMembers() throws {
         let cluster = try HostCluster(voters: [1])
         let wanted = members([1, 2, 3])
@@ -46,7 +46,7 @@ struct ReplicaHostTests {
         #expect(settled(cluster, at: 1) == [])
     }
 
-    @Test("keeps its members while the wanted ones have no majority in sync")
+    @Test("keeps a group's members while no majority of the wanted voters is in sync")
     func waitsForMajority() throws {
         let cluster = try HostCluster()
         cluster[3].perform(.refuse([1, 2]))
@@ -60,7 +60,7 @@ struct ReplicaHostTests {
         #expect(cluster.replica(1).raft.configuration == members([1, 3]))
     }
 
-    @Test("changes no members by a goal that is not confirmed in the leader's term")
+    @Test("changes no members for a goal that was not confirmed in the leader's term")
     func outdatedGoal() throws {
         let cluster = try HostCluster()
         cluster.confirmsGoals = false
@@ -81,7 +81,7 @@ struct ReplicaHostTests {
         #expect(cluster.replica(1).raft.configuration == members([1, 2]))
     }
 
-    @Test("reports the voters in sync once, and again after a change")
+    @Test("reports the in-sync voters once, and again after each change")
     func inSync() throws {
         let cluster = try HostCluster()
         func reported() -> [[UInt32]] {
@@ -98,7 +98,7 @@ struct ReplicaHostTests {
 
     // MARK: Syncing
 
-    @Test("syncs a log always from before it gets other replicas until they have left")
+    @Test("syncs every append while a log has, or is about to get, other replicas")
     func forcedSyncing() throws {
         var settings = TopicSettings()
         settings.durability = .os
@@ -129,7 +129,7 @@ struct ReplicaHostTests {
 
     // MARK: Transfers
 
-    @Test("gives a group to its preferred leader once that may lead and nothing moves")
+    @Test("transfers a group to its preferred leader once that server is eligible and no replicas move")
     func preferredLeader() throws {
         let cluster = try HostCluster()
         cluster.perform(.setGoal(GroupGoal(leader: 3), of: group))
@@ -145,7 +145,7 @@ struct ReplicaHostTests {
         }
     }
 
-    @Test("leaves a group with a new leader for the pause")
+    @Test("waits for the leader pause before it transfers a newly elected group")
     func leaderPause() throws {
         let cluster = try HostCluster(leaderPause: 20_000)
         cluster.perform(.setGoal(GroupGoal(leader: 2), of: group))
@@ -156,7 +156,7 @@ struct ReplicaHostTests {
         #expect(cluster.leaders == [2])
     }
 
-    @Test("gives its groups away if it may not lead, even while replicas move")
+    @Test("hands over its groups if it may not lead, even while replicas move")
     func leaves() throws {
         let cluster = try HostCluster(leaderPause: 60_000)
         cluster.perform(.setGoal(GroupGoal(leader: 1), of: group))
@@ -165,7 +165,7 @@ struct ReplicaHostTests {
         #expect(cluster.leaders == [2])
     }
 
-    @Test("transfers a group on request, if it leads and the heir votes")
+    @Test("transfers a group on request only if it leads and the target is a voter")
     func transfers() throws {
         let cluster = try HostCluster(voters: [1, 2])
         func code(at server: UInt32, to heir: UInt32) -> ErrorCode? {
@@ -184,7 +184,7 @@ struct ReplicaHostTests {
     }
 
     @Test(
-        "reports the end of a handover once, also if the heir never answers",
+        "reports the end of a handover once, even if the target never responds",
         arguments: [true, false])
     func handOver(isAnswered: Bool) throws {
         let cluster = try HostCluster()
@@ -201,7 +201,7 @@ struct ReplicaHostTests {
 
     // MARK: Lost servers
 
-    @Test("neither hears nor answers a server that was given up")
+    @Test("exchanges no messages with a server that was declared lost")
     func lostServers() throws {
         let cluster = try HostCluster()
         let term = cluster.replica(1).raft.term
@@ -215,7 +215,7 @@ struct ReplicaHostTests {
         #expect(cluster.replica(1).raft.term == term)
     }
 
-    @Test("restores a group from the replica that is left, unless that has changed")
+    @Test("restores a group from a surviving replica, unless that replica's log has changed")
     func restores() throws {
         let cluster = try HostCluster()
         cluster[2].perform(.refuse([1, 3]))
@@ -235,7 +235,7 @@ struct ReplicaHostTests {
 
     // MARK: The metadata log
 
-    @Test("reports the voters of the metadata log, and when it begins and ceases to lead that")
+    @Test("reports the voters of the metadata log, and when it gains and loses that log's leadership")
     func controls() throws {
         let cluster = try HostCluster(group: .metadata)
         _ = try cluster[1].respond(to: .transfer(.metadata, to: 2))

@@ -5,9 +5,9 @@ import Testing
 
 @testable import HostCore
 
-@Suite("The jobs of a shard")
+@Suite("The job limits of a shard")
 struct JobLimitsTests {
-    @Test("wait in order behind their kind's limit, and keep their groups busy until they end")
+    @Test("jobs over their kind's limit wait in order, and a group is busy until its jobs end")
     func limits() throws {
         let spec = try HostCluster().stores[0].spec
         let folder = try #require(spec.folder)

@@ -11,7 +11,7 @@ import Testing
 @testable import HostCore
 @testable import RaftCore
 
-@Suite("A replica whose lost entries have named the other voters")
+@Suite("A replica that has lost the entries which name the other voters")
 struct LostMembersTests {
     private let host: ReplicaHost
     private let replica: Replica
@@ -38,7 +38,7 @@ struct LostMembersTests {
         _ = host.endTurn()
     }
 
-    @Test("casts no vote")
+    @Test("does not vote")
     func voting() {
         receive(
             .voteRequest(
@@ -48,14 +48,14 @@ struct LostMembersTests {
         #expect(replica.raft.hardState.vote != HostCluster.id(2))
     }
 
-    @Test("is rebuilt once it hears a leader")
+    @Test("is rebuilt once it hears from a leader")
     func rebuilding() {
         receive(.heartbeat(Heartbeat(commit: .zero, round: 1)))
         #expect(host.repairs.groupsAwaitingRebuild == [replica.group])
     }
 
     @Test(
-        "is rebuilt if a leader's first message replaces these entries", arguments: [false, true])
+        "is rebuilt if the leader's first message replaces the lost entries", arguments: [false, true])
     func replacing(bySnapshot: Bool) {
         let entries = [EntryInfo](
             repeating: EntryInfo(term: Term(9), size: 0, kind: .noOp), count: 5)
@@ -69,7 +69,7 @@ struct LostMembersTests {
         #expect(replica.raft.hasFailed && host.repairs.groupsAwaitingRebuild == [replica.group])
     }
 
-    @Test("wakes its leader when it stops, who would count it as in sync while the group is quiet")
+    @Test("wakes the leader of a quiet group when it stops, so that it no longer counts as in sync")
     func stopping() {
         receive(.heartbeat(Heartbeat(commit: .zero, round: 1)))
         host.node.fail(replica, FileError(.read, "store", code: 0, reason: .inputOutput))

@@ -10,7 +10,7 @@ import Testing
 
 @testable import Replication
 
-@Suite("A replica that restarts with the mark of a rebuild")
+@Suite("A replica that restarts during its rebuild")
 struct RebuildRestartTests {
     /// Reopens a follower that has caught up, with a changed journal record.
     private func votes(
@@ -32,13 +32,13 @@ struct RebuildRestartTests {
         return !replica.raft.hasLostEntries
     }
 
-    @Test("votes if it has an entry of its term, or has voted")
+    @Test("votes if it has an entry of its current term, or has voted before")
     func caughtUp() throws {
         #expect(try votes { $0.state = HardState(term: Term(1), vote: nil) })
         #expect(try votes { $0.state = HardState(term: Term(2), vote: HostCluster.id(2)) })
     }
 
-    @Test("abstains with only older entries, with fewer than the journal records, or with none")
+    @Test("does not vote if its log is empty, has only older terms, or is shorter than the journal records")
     func incomplete() throws {
         #expect(try !votes { $0.state = HardState(term: Term(2), vote: nil) })
         #expect(try !votes { $0.commit = LogIndex(100) })
@@ -52,7 +52,7 @@ struct RebuildRestartTests {
             })
     }
 
-    @Test("abstains after another loss, even if the next term was not saved")
+    @Test("does not vote after a second loss, even if the next term was not saved")
     func lostAgain() throws {
         #expect(try !votes(after: { try $0.markIncomplete(in: $1) }, journal: { _ in }))
         func loseParkedRecords(_ spec: ReplicaSpec, _ directory: DataDirectory) throws {

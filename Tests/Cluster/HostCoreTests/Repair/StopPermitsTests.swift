@@ -9,7 +9,7 @@ import Testing
 @testable import HostCore
 @testable import Replication
 
-@Suite("The permits for unsound replicas to stop")
+@Suite("The permits for damaged replicas to stop")
 struct StopPermitsTests {
     private let group = HostCluster.group
 
@@ -34,7 +34,7 @@ struct StopPermitsTests {
     }
 
     @Test(
-        "go to one of three voters that ask at once",
+        "only one of three voters that ask at once gets a permit",
         arguments: [[1, 2, 3], [2, 3, 1], [3, 1, 2]])
     func one(order: [Int]) throws {
         let servers = order.map { UInt32($0) }
@@ -49,7 +49,7 @@ struct StopPermitsTests {
         }
     }
 
-    @Test("are given in a group that fell quiet as soon as its followers were in sync")
+    @Test("a permit is granted in a group that went quiet as soon as its followers were in sync")
     func quiet() throws {
         let cluster = try cluster(unsound: [])
         cluster.replica(2).raft.settings.quietTicks = 1
@@ -62,7 +62,7 @@ struct StopPermitsTests {
         #expect(try ask(2, for: 3, in: cluster).count == 1)
     }
 
-    @Test("count while their response is delayed, and are repeated if it is lost")
+    @Test("a delayed permit blocks other voters, and a lost permit is granted again")
     func delayed() throws {
         let cluster = try cluster()
         let first = try ask(1, for: 2, in: cluster)
@@ -73,7 +73,7 @@ struct StopPermitsTests {
         #expect(stopped(in: cluster) == [2])
     }
 
-    @Test("are void under the next leader, which gives its own")
+    @Test("a new leader voids the old permits and grants new permits")
     func nextLeader() throws {
         let cluster = try cluster()
         let late = try ask(1, for: 2, in: cluster)
@@ -88,7 +88,7 @@ struct StopPermitsTests {
         #expect(cluster.leaders.count == 1)
     }
 
-    @Test("do not block the others for ever if their holder never stops")
+    @Test("a holder that never stops does not block the other voters forever")
     func unused() throws {
         let cluster = try cluster()
         let late = try ask(1, for: 2, in: cluster)
@@ -103,7 +103,7 @@ struct StopPermitsTests {
         #expect(stopped(in: cluster) == [3])
     }
 
-    @Test("show their holder as out of sync, so that servers of earlier releases wait too")
+    @Test("a holder is reported as out of sync, so that servers of earlier releases wait too")
     func report() throws {
         let cluster = try cluster()
         _ = try ask(1, for: 2, in: cluster)
@@ -112,7 +112,7 @@ struct StopPermitsTests {
         #expect(leadership.followers.filter(\.isInSync).map(\.server) == [3])
     }
 
-    @Test("keep a move from making the group depend on their holder")
+    @Test("a reassignment does not make the group's majority depend on a permit holder")
     func move() throws {
         let cluster = try cluster(unsound: [2])
         let late = try ask(1, for: 2, in: cluster)
@@ -125,7 +125,7 @@ struct StopPermitsTests {
         #expect(cluster.leaders == [1])
     }
 
-    @Test("go to a learner whoever else holds one")
+    @Test("a learner gets a permit even while a voter holds a permit")
     func learner() throws {
         let cluster = try HostCluster(voters: [1])
         let members = Configuration(
@@ -139,7 +139,7 @@ struct StopPermitsTests {
         #expect(leadership.followers.map(\.isInSync) == [true, true], "unused permits end")
     }
 
-    @Test("are not bypassed by the order for a stalled leader, once that commits again")
+    @Test("a stalled leader that can commit again ignores the command to stop without a permit")
     func noLongerStalled() throws {
         let cluster = try cluster(unsound: [1])
         cluster[1].perform(.stopStalled([group]))

@@ -8,7 +8,7 @@ import Records
 import Replication
 import Testing
 
-@Suite("The routes to log shards")
+@Suite("The shard router")
 struct ShardRouterTests {
     private let router = ShardRouter(count: 3)
 
@@ -26,7 +26,7 @@ struct ShardRouterTests {
         return NodeMessage(from: node, incarnation: 7, to: 1, cluster: 9, messages: messages)
     }
 
-    @Test("put the metadata log into the first, and a topic's partitions into all in turn")
+    @Test("assigns the metadata log to the first shard, and a topic's partitions round-robin")
     func groups() {
         for count in ShardRouter.counts {
             #expect(ShardRouter(count: count).shard(of: .metadata) == 0)
@@ -34,7 +34,7 @@ struct ShardRouterTests {
         #expect((0..<4).map { router.shard(of: group($0)) } == [1, 2, 0, 1])
     }
 
-    @Test("lead a command for groups to their shards, and one for the server to all")
+    @Test("routes a group's command to its shard, and a server-wide command to all shards")
     func commands() {
         let permits = [0, 3].map { StopPermit(group: group($0), term: .zero) }
         #expect(router.split(.stop(permits)).map(\.shard) == [1])
@@ -43,7 +43,7 @@ struct ShardRouterTests {
         #expect(router.split(.peerLost(2)).map(\.shard) == [0, 1, 2])
     }
 
-    @Test("keep the order of each group's messages")
+    @Test("keeps the order of each group's messages")
     func order() {
         var splitter = MessageSplitter(router)
         let parts = splitter.split(message([0, 1, 0, 3]), at: 0)
@@ -52,7 +52,7 @@ struct ShardRouterTests {
         #expect(parts.allSatisfy { $0.message.incarnation == 7 && $0.message.from == 2 })
     }
 
-    @Test("give the other shards a sign of life once a tick for each sender, and every beat")
+    @Test("passes every heartbeat to all shards, and derives at most one per tick from other messages")
     func signs() {
         var splitter = MessageSplitter(router)
         #expect(splitter.split(message([0]), at: 0).count == 3)
@@ -62,7 +62,7 @@ struct ShardRouterTests {
         #expect(splitter.split(message([]), at: 51).count == 3)
     }
 
-    @Test("answer with the last part, and with the first failure")
+    @Test("merges the shards' responses once all have arrived, and returns the first failure")
     func sum() {
         var response = HostResponse()
         response.transfers = [group(0)]

@@ -5,9 +5,9 @@ import Testing
 
 @testable import HostCore
 
-@Suite("The file that names a server's bucket")
+@Suite("The file that identifies a server's bucket")
 struct BucketMarkTests {
-    @Test("has fixed lines") func lines() {
+    @Test("has a fixed format") func lines() {
         var state = ClusterState()
         state.apply(ClusterEvent(.found(token: 0xab)))
         state.apply(ClusterEvent(.dispute))

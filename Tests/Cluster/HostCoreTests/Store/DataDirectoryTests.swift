@@ -29,7 +29,7 @@ struct DataDirectoryTests {
         disk.contents("/data/store.id").map { String(decoding: $0, as: UTF8.self) }
     }
 
-    @Test("keeps its id in the form that earlier releases read, up to their feature level")
+    @Test("writes store.id in the old format as long as earlier releases support its feature level")
     func firstForm() throws {
         let first = "cordwood-store-1\n00000000000000000000000000000007\n"
         let directory = try open()
@@ -42,7 +42,7 @@ struct DataDirectoryTests {
     }
 
     @Test(
-        "makes the folders durable that a killed server has left",
+        "syncs the folders that a killed server has left unsynced",
         arguments: 1...8 as ClosedRange<UInt64>)
     func unsyncedFolder(seed: UInt64) throws {
         let disk = SimulatedFileSystem(seed: seed)
@@ -71,7 +71,7 @@ struct DataDirectoryTests {
         #expect(try disk.list("/data/partitions") == [])
     }
 
-    @Test("refuses the journal of a member that is cut", arguments: [128, 4089, 4096, 65_535])
+    @Test("refuses to open a cluster member's truncated journal", arguments: [128, 4089, 4096, 65_535])
     func cutJournal(size: Int) throws {
         let directory = try open()
         _ = try directory.openJournal()
@@ -86,7 +86,7 @@ struct DataDirectoryTests {
         #expect(DamagedStore(directory).explains(fault))
     }
 
-    @Test("has a member rejoin whose id is lost, although no event is known to be committed")
+    @Test("makes a cluster member rejoin if its store id is lost, even without committed events")
     func lostID() throws {
         let directory = try open()
         let life = NodeIdentity(store: directory.storeID).replica.life
@@ -101,7 +101,7 @@ struct DataDirectoryTests {
         #expect(DamagedStore(other).explains(fault))
     }
 
-    @Test("takes no step of a store's replacement that would let it start without its votes")
+    @Test("never starts without its votes after a crash at any step of a store replacement")
     func replacement() throws {
         for calls in 1... {
             let disk = SimulatedFileSystem(seed: UInt64(calls))
@@ -129,7 +129,7 @@ struct DataDirectoryTests {
         }
     }
 
-    @Test("records a higher level in the second form, durably and with the same id")
+    @Test("records a higher feature level durably in the new store.id format, and keeps the id")
     func secondForm() throws {
         try write("cordwood-store-1\n\(Self.id)\n", to: "store.id")
         try open().write(featureLevel: 4)
@@ -139,7 +139,7 @@ struct DataDirectoryTests {
         #expect(try open().readFeatureLevel() == 4)
     }
 
-    @Test("is refused, unchanged, at a level that this release does not know")
+    @Test("is refused and left unchanged if its feature level is unknown to this release")
     func higherLevel() throws {
         let level = ClusterState.knownLevel + 1
         try write("cordwood-store-2\n\(Self.id)\n\(level)\n", to: "store.id")
@@ -153,7 +153,7 @@ struct DataDirectoryTests {
     }
 
     @Test(
-        "gets no new id in place of a damaged one",
+        "does not replace a damaged store id with a new id",
         arguments: [
             "", "cordwood-store-1\n", "cordwood-store-1\nxyz\n", "cordwood-store-1\n\(id)\n4\n",
             "cordwood-store-2\n\(id)\n", "cordwood-store-2\n\(id)\n70000\n",
@@ -166,7 +166,7 @@ struct DataDirectoryTests {
         #expect(mark == text)
     }
 
-    @Test("keeps lost servers and a promise through a crash")
+    @Test("keeps cluster.lost and cluster.promise across a crash")
     func clusterFiles() throws {
         let directory = try open()
         #expect(try directory.readLostServers() == [] && directory.readPromise() == nil)
@@ -177,7 +177,7 @@ struct DataDirectoryTests {
         #expect(try open().readPromise() == StoreID(rawValue: 9))
     }
 
-    @Test("tells the folders of replicas from stray files, and removes them")
+    @Test("distinguishes replica folders from stray files, and removes replica folders")
     func folders() throws {
         let directory = try open()
         let folders = [1, 4].map {
@@ -193,7 +193,7 @@ struct DataDirectoryTests {
         #expect(try open().partitions().known == [folders[1]])
     }
 
-    @Test("writes nothing where its store is gone or another one is", arguments: [false, true])
+    @Test("writes nothing if its path now leads to no store or to another store", arguments: [false, true])
     func replaced(byStore: Bool) throws {
         let disk = SimulatedFileSystem()
         let directory = try DataDirectory("/own", on: disk, newID: StoreID(rawValue: 10))
@@ -206,7 +206,7 @@ struct DataDirectoryTests {
         #expect(try disk.list("/own") == names)
     }
 
-    @Test("takes the incarnation from the lineage if damage has lowered it")
+    @Test("restores the incarnation from the lineage if damage has lowered it")
     func lowerIncarnation() throws {
         let directory = try open()
         var membership = StoreMembership(cluster: StoreID(rawValue: 1), server: 2)
