@@ -144,7 +144,10 @@ final class ArchiveHarness {
         var upload = Upload(
             plan, for: purpose, of: Self.id, in: Self.cluster, term: log.term.rawValue,
             seed: seed ?? log.lastIndex.rawValue, pageCount: pageCount)
-        while upload.progress == .running { try upload.step(bucket) }
+        while upload.progress == .running {
+            try upload.step(bucket)
+            upload.checkInvariants()
+        }
         guard case .done(let state) = upload.progress else { return nil }
         return state
     }

@@ -125,12 +125,17 @@ final class ShareServer: ShareHost {
     }
 
     func settle() {
-        node.endTurn()
+        endTurn()
         while !steps.isEmpty, stepsLeft > 0 {
             stepsLeft -= 1
             steps.removeFirst()()
-            node.endTurn()
+            endTurn()
         }
+    }
+
+    private func endTurn() {
+        node.endTurn()
+        node.checkInvariants()
     }
 
     func pass(_ milliseconds: Int64) {

@@ -39,4 +39,21 @@ package struct ArchiveInventory: Sendable {
 
     /// The first finding; `nil` if the archive is intact.
     package var flaw: String? { manifestDefect ?? gaps.first?.reason }
+
+    /// Checks that the manifest is well formed, and that each of its holes is reported as a gap.
+    package func checkInvariants() {
+        manifest.checkInvariants()
+        precondition(!manifest.rows.contains(where: \.isPage), "an inventory lists a page")
+        for (gaps, holes) in [
+            (segmentGaps, manifest.segmentHoles(in: state)), (tailGaps, manifest.tailHoles(in: state)),
+        ] {
+            let starts = gaps.map(\.entries.lowerBound)
+            precondition(starts == starts.sorted(), "the gaps of \(log.text) are not ascending")
+            for hole in holes {
+                precondition(
+                    gaps.contains { $0.entries == hole },
+                    "the hole \(hole) of \(log.text) is not reported")
+            }
+        }
+    }
 }

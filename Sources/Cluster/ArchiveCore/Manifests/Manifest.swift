@@ -66,6 +66,26 @@ package struct Manifest: ObjectDescription, Equatable {
         return manifest
     }
 
+    /// Checks that the rows are ascending and disjoint, and that the pages come first.
+    func checkInvariants() {
+        for list in [rows, tail] {
+            for row in list {
+                precondition(row.first < row.end, "the row at \(row.first) has no entries")
+                precondition(
+                    row.first.offset <= row.end.offset, "the offsets of the row at \(row.first) fall")
+            }
+            for (left, right) in zip(list, list.dropFirst()) {
+                precondition(left.end <= right.first, "two rows have the entry at \(right.first)")
+                precondition(
+                    left.end.offset <= right.first.offset,
+                    "two rows have the offset \(right.first.offset)")
+            }
+        }
+        precondition(
+            !rows.drop(while: \.isPage).contains(where: \.isPage), "a page follows a segment object")
+        precondition(!tail.contains(where: \.isPage), "the tail lists a page")
+    }
+
     var encoded: [UInt8] {
         var bytes: [UInt8] = []
         bytes.appendBigEndian(Self.magicValue)

@@ -154,6 +154,7 @@ package struct Sweep: Sendable {
 
     /// Deletes all objects of a log, and returns their number.
     package func remove(_ log: LogID, in bucket: any Bucket) throws(BucketError) -> Int {
+        precondition(bounds[log] == nil, "a kept restore point needs the objects of \(log.text)")
         var count = 0
         for keys in clusters.map(ObjectKeys.init) {
             try bucket.list(keys.folder(of: log), folders: false) { page throws(BucketError) in

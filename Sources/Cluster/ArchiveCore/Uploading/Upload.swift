@@ -193,6 +193,31 @@ package struct Upload: Sendable {
     static func inBucket<Value>(_ body: () throws(BucketError) -> Value) throws(Failure) -> Value {
         try Result(catching: body).mapError(Failure.bucket).get()
     }
+
+    // MARK: Invariants
+
+    /// Checks the invariants that hold after each step.
+    package func checkInvariants() {
+        guard let manifest else { return }
+        manifest.checkInvariants()
+        for row in manifest.tail {
+            precondition(
+                row.end > plan.end, "the tail object at \(row.first) is covered by segment objects")
+        }
+        guard case .done(let state) = progress else { return }
+        precondition(segments.isEmpty, "an upload is done with segments left to write")
+        precondition(tail.isEmpty, "an upload is done with parts of the tail left to write")
+        precondition(gaps.isEmpty, "an upload is done with gaps left to fill")
+        for slice in plan.segments {
+            precondition(
+                manifest.rows.contains { $0.first <= slice.first && slice.first < $0.end },
+                "the manifest lacks the uploaded segment at \(slice.first)")
+        }
+        precondition(
+            manifest.rows.count { !$0.isPage } <= pageCount, "a full page is left in the manifest")
+        precondition(
+            ArchiveState(payload: state.payload) == state, "replicas would reject the new state")
+    }
 }
 
 extension [Manifest.Row] {

@@ -56,6 +56,16 @@ struct JobLimits {
         runningCounts[job.kind, default: 0] -= 1
         return nil
     }
+
+    func checkInvariants() {
+        for (kind, count) in runningCounts {
+            precondition((0...kind.runningMax).contains(count), "\(count) jobs of kind \(kind) run")
+        }
+        for (kind, jobs) in waiting {
+            precondition(
+                jobs.isEmpty || !hasRoom(for: kind), "a job of kind \(kind) waits below the limit")
+        }
+    }
 }
 
 extension ShardJob {

@@ -271,6 +271,7 @@ package final class ShardLoop<Open: ShardReplica> {
     /// Checks the invariants that hold after each turn.
     package func checkInvariants() {
         host.checkInvariants()
+        jobs.checkInvariants()
         precondition(
             reopens.keys.allSatisfy { node.replica(of: $0) == nil },
             "a group is open, and waits to be opened")

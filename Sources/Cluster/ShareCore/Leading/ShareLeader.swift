@@ -62,7 +62,8 @@ final class ShareLeader {
     /// `nil` until the state is loaded.
     private var records: SharePartition?
     private var writer = StateWriter()
-    private var recordFootprint = 0
+    /// This leader's part of ``ShareContext/recordFootprint``.
+    private(set) var recordFootprint = 0
     private var phase = Phase.loading
     private var deadLetterPhase = DeadLetterPhase.idle
     /// The average bytes per offset in the last read, from which the size of the next read is
@@ -440,6 +441,28 @@ final class ShareLeader {
     func unlock(of owner: UInt64) {
         records?.unlock(of: owner)
         wake()
+    }
+
+    // MARK: Invariants
+
+    /// Checks the invariants that hold after each turn, given the ids of the node's open sessions.
+    func checkInvariants(openSessions: Set<UInt64>) {
+        switch phase {
+        case .loading, .loadFailed:
+            precondition(records == nil, "\(key) has records before it is loaded")
+        case .ready, .reading, .paused: precondition(records != nil, "\(key) is not loaded")
+        case .ended: preconditionFailure("the leader of \(key) has ended, but is still registered")
+        }
+        writer.checkInvariants()
+        records?.checkInvariants(at: context.now)
+        precondition(
+            sessions.allSatisfy { openSessions.contains($0.id) },
+            "\(key) offers records to a closed session")
+        for span in records?.spans.all ?? [] {
+            precondition(
+                span.state.owner.map(openSessions.contains) ?? true,
+                "a closed session still locks the offsets \(span.offsets) of \(key)")
+        }
     }
 }
 

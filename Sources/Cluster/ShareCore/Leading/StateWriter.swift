@@ -72,6 +72,8 @@ struct StateWriter {
     /// Ends the write in flight; `written` is `nil` if it has failed or its outcome is unknown.
     mutating func end(_ written: ShareState?, at now: Int64) {
         precondition(isWriting, "no write of the share state is in flight")
+        precondition(
+            written?.sequence ?? sequence == sequence, "a write other than \(sequence) has ended")
         isWriting = false
         hasFailed = written == nil
         if let written {
@@ -92,5 +94,21 @@ struct StateWriter {
     /// Removes the oldest waiter.
     mutating func takeWaiter() -> (callback: Callback, isDurable: Bool)? {
         waiters.popFirst().map { ($0.callback, $0.sequence <= durable.sequence) }
+    }
+
+    /// Checks the invariants that hold once the finished waiters have been removed.
+    func checkInvariants() {
+        precondition(
+            durable.sequence <= sequence,
+            "write \(durable.sequence) is durable, but only \(sequence) were begun")
+        precondition(!hasFailed || !isIdle, "a failed write is not retried")
+        for waiter in waiters {
+            precondition(
+                waiter.sequence > durable.sequence,
+                "a caller still waits for the durable write \(waiter.sequence)")
+            precondition(
+                waiter.sequence <= sequence ? !isIdle : dueTime != nil,
+                "a caller waits for write \(waiter.sequence), which is neither in flight nor requested")
+        }
     }
 }

@@ -134,4 +134,41 @@ package final class ShareNode {
         // The error can be dropped: the coordinator retries.
         _ = try? context.open(key).verifyEpoch()
     }
+
+    // MARK: Invariants
+
+    /// Checks the invariants that hold after ``endTurn()``.
+    package func checkInvariants() {
+        precondition(
+            sessionKeysByConnection.values.joined().count == sessions.count,
+            "the connections do not list exactly the \(sessions.count) open sessions")
+        for (key, session) in sessions {
+            precondition(
+                sessionKeysByConnection[session.connection]?.contains(key) == true,
+                "connection \(session.connection) does not list its session")
+            session.checkInvariants()
+        }
+        let openSessions = Set(sessions.values.map(\.id))
+        for leader in context.allLeaders { leader.checkInvariants(openSessions: openSessions) }
+        precondition(
+            context.deadLetterErrors.keys.allSatisfy { context.leader(of: $0) != nil },
+            "dead letters are reported as blocked for a share partition without a leader")
+        checkFootprints()
+    }
+
+    private func checkFootprints() {
+        let leaders = context.allLeaders
+        let sessionBytes = sessions.values.reduce(0) { $0 + $1.footprint }
+        let leaderBytes = leaders.reduce(0) { $0 + ShareLeader.baseSize(of: $1.key) }
+        let recordBytes = leaders.reduce(0) { $0 + $1.recordFootprint }
+        precondition(
+            context.footprint == sessionBytes + leaderBytes,
+            "sessions and leaders take \(sessionBytes + leaderBytes) bytes, not \(context.footprint)")
+        precondition(
+            context.footprint <= Self.admissionLimit(of: context.footprintMax),
+            "sessions and leaders exceed their memory limit with \(context.footprint) bytes")
+        precondition(
+            context.recordFootprint == recordBytes,
+            "the records in flight take \(recordBytes) bytes, not \(context.recordFootprint)")
+    }
 }

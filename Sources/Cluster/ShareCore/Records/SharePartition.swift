@@ -220,4 +220,23 @@ struct SharePartition: Sendable {
         spans.update(offsets) { $0.state.status.isArchiving ? nil : $0.state }
         if hasDeadLetters { counts.deadLetters &+= UInt64(before - spans.recordCount) }
     }
+
+    // MARK: Invariants
+
+    /// Checks the invariants that hold once the expired locks and backoffs have been ended.
+    func checkInvariants(at now: Int64) {
+        spans.checkInvariants()
+        for span in spans.all {
+            let state = span.state
+            precondition(
+                span.offsets.upperBound <= end, "\(span.offsets) is in flight beyond the end \(end)")
+            precondition(
+                state.owner == nil || state.status == .available,
+                "\(span.offsets) is both locked and \(state.status)")
+            precondition(
+                (state.deadline != nil) == (state.owner != nil || state.status == .delayed),
+                "\(span.offsets) must have a deadline exactly if it is locked or delayed")
+            precondition(!state.hasExpired(at: now), "\(span.offsets) has outlived its deadline")
+        }
+    }
 }

@@ -74,4 +74,21 @@ struct SpanList: Sendable {
         all.replaceSubrange(indices, with: new.all)
         return hasChanged
     }
+
+    func checkInvariants() {
+        precondition(
+            recordCount == all.reduce(0) { $0 + $1.offsets.count },
+            "the count of \(recordCount) records in flight differs from the spans")
+        for span in all {
+            precondition(!span.offsets.isEmpty, "the span at \(span.offsets) is empty")
+        }
+        for (left, right) in zip(all, all.dropFirst()) {
+            precondition(
+                left.offsets.upperBound <= right.offsets.lowerBound,
+                "the span \(right.offsets) does not follow \(left.offsets)")
+            precondition(
+                left.offsets.upperBound < right.offsets.lowerBound || left.state != right.state,
+                "the equal spans \(left.offsets) and \(right.offsets) are not merged")
+        }
+    }
 }

@@ -59,7 +59,8 @@ final class ShareSession {
     private unowned let context: ShareContext
     private let group: String
     private let baseSize: Int
-    private var footprint = 0
+    /// This session's part of ``ShareContext/footprint``.
+    private(set) var footprint = 0
     private var nextEpoch = ShareRequest.openingEpoch
     private var rows: [SessionPartition] = []
     private var partitions: Set<GroupPartition> = []
@@ -274,6 +275,9 @@ final class ShareSession {
         _ results: [Result<FetchedBatches, Fault>], of plan: ReadPlan, _ pending: PendingRequest,
         _ fetch: ShareRequest.Fetch
     ) {
+        precondition(isReading, "a read has ended that the session did not begin")
+        precondition(
+            results.count == plan.reads.count, "\(plan.reads.count) reads have \(results.count) results")
         isReading = false
         var acquisition = Acquisition(
             owner: id, lockEnd: context.now + settings.values.lockDuration,
@@ -289,5 +293,18 @@ final class ShareSession {
             acquisition.acquired = []
         }
         if acquisition.recordCount > 0 { endFetch() } else { context.agenda.wake(id) }
+    }
+
+    // MARK: Invariants
+
+    func checkInvariants() {
+        precondition(
+            rows.map(\.partition).sorted() == partitions.sorted(),
+            "the rows of a session differ from its partitions")
+        for case let leader? in rows.map(\.leader) where !leader.hasEnded {
+            precondition(
+                leader.sessions.count { $0 === self } == 1,
+                "the leader of \(leader.key) must list each of its sessions once")
+        }
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import ArchiveCore
 internal import Buckets
 internal import ClusterCore
 internal import CommitLog
@@ -176,8 +177,11 @@ final class ControlThread {
             }
             process.world.store?.perform(at: process) {
                 task(bucket)
-            } then: { [self] in
-                receive(.stored(ticket, $0))
+            } then: { [self] result in
+                if case .success(let inventory as ArchiveInventory) = result {
+                    inventory.checkInvariants()
+                }
+                receive(.stored(ticket, result))
             }
         case .tell(let servers, let note): process.peers.tell(servers, note)
         case .peers(let servers, let lost, let lastServer):

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Buckets
+internal import ArchiveCore
 internal import ClusterCore
 internal import CommitLog
 internal import Completions
@@ -330,6 +331,7 @@ final class ShardThread {
         }
         let ended = job.run(
             in: process.directory, now: process.time.wall, seed: process.random.next())
+        if case .uploaded(.success(let upload)) = ended.outcome { upload.checkInvariants() }
         if case .removeFolder = job, process.machine.losesPowerAfterRemoval {
             process.machine.losesPowerAfterRemoval = false
             world.crash(process.machine, .powerCut, downFor: process.random.time(10...500))

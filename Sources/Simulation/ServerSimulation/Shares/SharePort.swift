@@ -57,7 +57,10 @@ final class SharePort: ShareHost, SimulatedNodeHost {
     var nextDeadline: Int64? { node.nextDeadline }
 
     func beginTurn() -> Bool { true }
-    func endTurn() { node.endTurn() }
+    func endTurn() {
+        node.endTurn()
+        if !hasEnded { node.checkInvariants() }
+    }
 
     // MARK: Clients
 

@@ -27,7 +27,9 @@ struct ArchiveInspectionTests {
     }
 
     private func inventory(of harness: ArchiveHarness) throws -> ArchiveInventory {
-        try harness.inspection().run(harness.bucket)
+        let inventory = try harness.inspection().run(harness.bucket)
+        inventory.checkInvariants()
+        return inventory
     }
 
     /// Uploads again all that the disk has, and returns the number of uploads.
