@@ -14,7 +14,9 @@ struct ShareNodeTests {
         .deadLetterTopic: "dlq.t", .deadLetterCopies: "true",
     ]
 
-    @Test("acknowledgements are confirmed once durable, and concurrent acknowledgements share one write")
+    @Test(
+        "acknowledgements are confirmed once durable, and concurrent acknowledgements share one write"
+    )
     func groupCommit() throws {
         let server = try ShareServer(records: 3)
         for member: UInt64 in 0...2 {
@@ -156,7 +158,9 @@ struct ShareNodeTests {
         #expect(reply.offsets == [0])
     }
 
-    @Test("a throttled fetch stores its acknowledgements at once, and leaves the records to other members")
+    @Test(
+        "a throttled fetch stores its acknowledgements at once, and leaves the records to other members"
+    )
     func delay() throws {
         let server = try ShareServer(records: 3)
         server.fetch(1)
@@ -221,7 +225,9 @@ struct ShareNodeTests {
         #expect(new.fetch().offsets == (isConfirmed ? [] : [0]))
     }
 
-    @Test("records whose dead letters cannot be written stay in flight until the dead-letter topic is unset")
+    @Test(
+        "records whose dead letters cannot be written stay in flight until the dead-letter topic is unset"
+    )
     func blocked() throws {
         let server = try ShareServer(
             records: 3, settings: [.deadLetterTopic: "dlq.t", .inFlightLimit: "2"])
@@ -267,7 +273,8 @@ struct ShareNodeTests {
         #expect(!server.fetch().offsets.isEmpty)
     }
 
-    @Test("another user cannot close a session, and another connection can acknowledge but not fetch")
+    @Test(
+        "another user cannot close a session, and another connection can acknowledge but not fetch")
     func ownership() throws {
         let server = try ShareServer(records: 1)
         server.fetch()
@@ -286,7 +293,9 @@ struct ShareNodeTests {
         #expect(accepted.isConfirmed)
     }
 
-    @Test("a fetch waits for its minimum size, and takes whole batches unless its record limit is strict")
+    @Test(
+        "a fetch waits for its minimum size, and takes whole batches unless its record limit is strict"
+    )
     func limits() throws {
         let server = try ShareServer(records: 3)
         #expect(server.fetch(1, isExact: false).offsets == [0, 1, 2])

@@ -12,7 +12,8 @@ import Testing
 
 @Suite("The records in flight of a share partition")
 struct SharePartitionTests {
-    @Test("a span list matches a model with one state per offset", arguments: 0..<20 as Range<UInt64>)
+    @Test(
+        "a span list matches a model with one state per offset", arguments: 0..<20 as Range<UInt64>)
     func model(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         var list = SpanList()

@@ -143,12 +143,16 @@ package struct ArchiveInspection: Sendable {
         let archive = LogArchive(of: log, state, from: UncachedSource(bucket))
         var lost: [LostRow] = []
         for row in rows {
-            let damagedBlock = damaged.first { $0.random == row.object.random }.map { Int($0.block) }
+            let damagedBlock = damaged.first { $0.random == row.object.random }.map {
+                Int($0.block)
+            }
             let isRead = admitToReading(of: row, &inventory) || damagedBlock != nil
             guard isRead || !listing.has(row) else { continue }
             do throws(BucketError) {
                 let file = try archive.open(row, as: kind)
-                if isRead { try read(file, of: row, first: damagedBlock, in: bucket, into: &inventory) }
+                if isRead {
+                    try read(file, of: row, first: damagedBlock, in: bucket, into: &inventory)
+                }
             } catch  where error.isLoss {
                 lost.append((row, error.description))
             }
@@ -173,7 +177,8 @@ package struct ArchiveInspection: Sendable {
     ) throws(BucketError) {
         let starts = stride(from: 0, to: file.footer.blockChecksums.count, by: Self.blockCount)
         let requests =
-            (damagedBlock.map { [$0..<($0 + 1)] } ?? []) + starts.map { $0..<($0 + Self.blockCount) }
+            (damagedBlock.map { [$0..<($0 + 1)] } ?? [])
+            + starts.map { $0..<($0 + Self.blockCount) }
         for numbers in requests {
             for (number, block) in zip(numbers, ObjectPart.read(file.blocks(numbers), from: bucket))
             {

@@ -45,7 +45,8 @@ package struct ArchiveInventory: Sendable {
         manifest.checkInvariants()
         precondition(!manifest.rows.contains(where: \.isPage), "an inventory lists a page")
         for (gaps, holes) in [
-            (segmentGaps, manifest.segmentHoles(in: state)), (tailGaps, manifest.tailHoles(in: state)),
+            (segmentGaps, manifest.segmentHoles(in: state)),
+            (tailGaps, manifest.tailHoles(in: state)),
         ] {
             let starts = gaps.map(\.entries.lowerBound)
             precondition(starts == starts.sorted(), "the gaps of \(log.text) are not ascending")

@@ -97,7 +97,8 @@ struct ObjectSalvage {
     }
 
     /// The unreferenced objects that may belong to the state's history, newest first.
-    private func unreferencedObjects(_ kind: ObjectKeys.Kind, besides rows: [Manifest.Row]) -> [FolderListing
+    private func unreferencedObjects(_ kind: ObjectKeys.Kind, besides rows: [Manifest.Row])
+        -> [FolderListing
         .Entry]
     {
         let known = Set(rows.map(\.object.random))
@@ -123,11 +124,14 @@ struct ObjectSalvage {
         var waiting: [Manifest.Row] = []
         for row in candidates where !remainingHoles.isEmpty {
             waiting.append(row)
-            while let part = waiting.compactMap({ part(of: $0, in: remainingHoles, between: rows) }).first {
+            while let part = waiting.compactMap({ part(of: $0, in: remainingHoles, between: rows) })
+                .first
+            {
                 rows.insertReplacingOverlaps(part)
                 remainingHoles = holes(rows)
             }
-            waiting.removeAll { row in !remainingHoles.contains { $0.overlaps(row.first..<row.end) } }
+            waiting.removeAll { row in !remainingHoles.contains { $0.overlaps(row.first..<row.end) }
+            }
         }
         for index in rows.indices.dropFirst() {
             rows[index].lastTerm = max(rows[index].lastTerm, rows[index - 1].lastTerm)

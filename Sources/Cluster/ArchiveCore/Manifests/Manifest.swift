@@ -72,7 +72,8 @@ package struct Manifest: ObjectDescription, Equatable {
             for row in list {
                 precondition(row.first < row.end, "the row at \(row.first) has no entries")
                 precondition(
-                    row.first.offset <= row.end.offset, "the offsets of the row at \(row.first) fall")
+                    row.first.offset <= row.end.offset,
+                    "the offsets of the row at \(row.first) fall")
             }
             for (left, right) in zip(list, list.dropFirst()) {
                 precondition(left.end <= right.first, "two rows have the entry at \(right.first)")
@@ -82,7 +83,8 @@ package struct Manifest: ObjectDescription, Equatable {
             }
         }
         precondition(
-            !rows.drop(while: \.isPage).contains(where: \.isPage), "a page follows a segment object")
+            !rows.drop(while: \.isPage).contains(where: \.isPage), "a page follows a segment object"
+        )
         precondition(!tail.contains(where: \.isPage), "the tail lists a page")
     }
 

@@ -120,7 +120,9 @@ package struct RestorePoint: Sendable, Equatable {
     }
 
     /// Verifies a trailing checksum, and returns the bytes before it.
-    private static func verifyingChecksum(_ bytes: [UInt8], of key: String) throws(BucketError) -> [UInt8] {
+    private static func verifyingChecksum(_ bytes: [UInt8], of key: String) throws(BucketError)
+        -> [UInt8]
+    {
         let content = Array(bytes.dropLast(4))
         guard bytes.count > 4,
             bytes.suffix(4).reduce(0, { $0 << 8 | UInt32($1) }) == CRC32C.checksum(content)

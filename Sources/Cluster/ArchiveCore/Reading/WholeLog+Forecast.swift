@@ -19,7 +19,8 @@ extension WholeLog {
     /// were evicted.
     ///
     /// Retention deletes whole segments. A segment without usable timestamps counts as expired.
-    package func forecast(under limits: RetentionForecast.Limits, now: Timestamp) throws(WholeLogError)
+    package func forecast(under limits: RetentionForecast.Limits, now: Timestamp)
+        throws(WholeLogError)
         -> RetentionForecast
     {
         let segments = try segments()

@@ -56,8 +56,8 @@ package struct WholeLog: Sendable {
             next = found.nextOffset
         }
         return try onDisk { () throws(LogError) in
-try snapshot.read(from: next, bytesMax: bytesMax, verifying: true).batches
-}
+            try snapshot.read(from: next, bytesMax: bytesMax, verifying: true).batches
+        }
     }
 
     private func prefetch(after offset: Offset, in row: Manifest.Row, _ file: ObjectFile) {
@@ -98,24 +98,29 @@ try snapshot.read(from: next, bytesMax: bytesMax, verifying: true).batches
             next = row.end.offset
         }
         return try onDisk { () throws(LogError) in
-try snapshot.firstRecord(atOrAfter: time, inflatedSizeMax: inflatedSizeMax)
-}
+            try snapshot.firstRecord(atOrAfter: time, inflatedSizeMax: inflatedSizeMax)
+        }
     }
 
     /// The first record with the highest timestamp; `nil` without records.
     package func recordWithMaxTimestamp(inflatedSizeMax: Int) throws(WholeLogError) -> Match? {
         var best = try onDisk { () throws(LogError) in
-try snapshot.recordWithMaxTimestamp(inflatedSizeMax: inflatedSizeMax)
-}
+            try snapshot.recordWithMaxTimestamp(inflatedSizeMax: inflatedSizeMax)
+        }
         func mayBeBest(_ offset: Offset, _ time: Timestamp) -> Bool {
             best.map { time > $0.timestamp || time == $0.timestamp && offset < $0.offset } ?? true
         }
-        guard let highest = evictedTimestampMax, mayBeBest(logStartOffset, highest) else { return best }
+        guard let highest = evictedTimestampMax, mayBeBest(logStartOffset, highest) else {
+            return best
+        }
         // A row's highest timestamp is only an upper bound: it may belong to a marker or a deleted
         // record.
-        var candidates = try inArchive { archive throws(BucketError) in try archive.manifest().rows }
+        var candidates = try inArchive { archive throws(BucketError) in try archive.manifest().rows
+        }
         while true {
-            candidates.removeAll { $0.first.offset >= end || !mayBeBest($0.first.offset, $0.maxTimestamp) }
+            candidates.removeAll {
+                $0.first.offset >= end || !mayBeBest($0.first.offset, $0.maxTimestamp)
+            }
             guard let time = candidates.map(\.maxTimestamp).max(),
                 let index = candidates.firstIndex(where: { $0.maxTimestamp == time })
             else { return best }
@@ -134,17 +139,19 @@ try snapshot.recordWithMaxTimestamp(inflatedSizeMax: inflatedSizeMax)
     /// The term of the batch that contains an offset; `nil` if there is none.
     package func term(at offset: Offset) throws(WholeLogError) -> Term? {
         guard snapshot.isArchived(offset) else {
-return try onDisk { () throws(LogError) in try snapshot.term(at: offset) }
-}
+            return try onDisk { () throws(LogError) in try snapshot.term(at: offset) }
+        }
         return try query(row(of: offset)) { part, _ throws(LogError) in try part.term(at: offset)
         }
     }
 
     /// The highest term up to `term` that has records, and the offset after its records.
-    package func endOffset(ofTerm term: Term) throws(WholeLogError) -> (term: Term, offset: Offset) {
+    package func endOffset(ofTerm term: Term) throws(WholeLogError) -> (term: Term, offset: Offset)
+    {
         let start = logStartOffset
         guard snapshot.isArchived(start),
-try onDisk(snapshot.firstLocalTerm) ?? .max > term else {
+            try onDisk(snapshot.firstLocalTerm) ?? .max > term
+        else {
             return try onDisk { () throws(LogError) in try snapshot.endOffset(ofTerm: term) }
         }
         let later = try firstRow(from: start) { $0.lastTerm > term }
@@ -243,7 +250,8 @@ try onDisk(snapshot.firstLocalTerm) ?? .max > term else {
         }
     }
 
-    private func onDisk<Value>(_ body: () throws(LogError) -> Value) throws(WholeLogError) -> Value {
+    private func onDisk<Value>(_ body: () throws(LogError) -> Value) throws(WholeLogError) -> Value
+    {
         try Result(catching: body).mapError(WholeLogError.local).get()
     }
 
@@ -251,7 +259,8 @@ try onDisk(snapshot.firstLocalTerm) ?? .max > term else {
         guard error.isLoss else { return .bucketUnavailable(reason: "cannot be read: \(error)") }
         return .objectLost(
             Damage(
-                offsets: offsets.lowerBound.rawValue..<offsets.upperBound.rawValue, path: "the bucket",
+                offsets: offsets.lowerBound.rawValue..<offsets.upperBound.rawValue,
+                path: "the bucket",
                 position: 0, reason: error.description))
     }
 }

@@ -90,7 +90,8 @@ package struct Upload: Sendable {
         }
         if let slice = segments.popFirst() {
             let term = manifest.rows.lastTerm(before: slice.first)
-            manifest.rows.insertReplacingOverlaps(try writer.put(slice, .segment, after: term, in: bucket))
+            manifest.rows.insertReplacingOverlaps(
+                try writer.put(slice, .segment, after: term, in: bucket))
         } else if let slice = tail.popFirst() {
             let term = (manifest.tail.last ?? manifest.rows.last)?.lastTerm ?? .zero
             manifest.tail.append(try writer.put(slice, .tail, after: term, in: bucket))

@@ -132,7 +132,9 @@ package final class ReplicaArchiver {
     package func suspect(_ archive: SuspectArchive) {
         guard !suspects.contains(archive) else { return }
         suspects.append(archive)
-        if node.replica(of: archive.group)?.isReady == true { groupsToInspect.insert(archive.group) }
+        if node.replica(of: archive.group)?.isReady == true {
+            groupsToInspect.insert(archive.group)
+        }
     }
 
     /// The checks to run now.

@@ -57,7 +57,9 @@ extension StoreCheck {
     /// A new `store.id`; if the feature level is lost, it assumes the highest known level.
     private func restoredMark(newID: StoreID) -> StoreMark {
         var id = mark?.id ?? newID
-        if let life = recordedIncarnation { id.rawValue = (id.rawValue >> 64) << 64 | UInt128(life) }
+        if let life = recordedIncarnation {
+            id.rawValue = (id.rawValue >> 64) << 64 | UInt128(life)
+        }
         return StoreMark(
             id: metadata.state.clusterID ?? id,
             featureLevel: mark?.featureLevel ?? ClusterState.knownLevel)

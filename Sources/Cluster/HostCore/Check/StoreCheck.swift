@@ -78,10 +78,13 @@ package final class StoreCheck {
         }
         mark = try read(StoreMark.fileName) { StoreMark($0) }
         try mark?.requireKnownLevel(in: path)
-        let membershipLines = try LineFile(DataDirectory.membershipName, in: path, on: files).readLines()
+        let membershipLines = try LineFile(DataDirectory.membershipName, in: path, on: files)
+            .readLines()
         isBeingReset = membershipLines == [UnusedStore.marker[...]]
         membership = try read(DataDirectory.membershipName) { StoreMembership($0) }
-        if membershipLines == nil { _ = try read(DataDirectory.promiseName, as: DataDirectory.promise) }
+        if membershipLines == nil {
+            _ = try read(DataDirectory.promiseName, as: DataDirectory.promise)
+        }
         _ = try read(DataDirectory.lostName, as: DataDirectory.lostServers)
         _ = try read(DeletionCount.fileName) { DeletionCount(lines: $0) }
         _ = try read(DefaultsFile.fileName) { DefaultsFile(lines: $0) }

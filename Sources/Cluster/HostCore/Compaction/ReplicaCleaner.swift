@@ -175,9 +175,12 @@ package final class ReplicaCleaner {
             node.tendCleaning(
                 of: replica, allReplicasAreMembers: reconciler.confirmSettled(replica))
             // Skip a log that waits for its rebuild: a pass would treat outdated stores as current.
-            if replica.log.mayHaveOlderStores, groupsAwaitingRebuild.contains(replica.group) { continue }
+            if replica.log.mayHaveOlderStores, groupsAwaitingRebuild.contains(replica.group) {
+                continue
+            }
             let failed = failures[replica.group]?.time
-            guard failed.map({ now - $0 >= Self.intervalsAfterFailure * settings.interval }) ?? true,
+            guard
+                failed.map({ now - $0 >= Self.intervalsAfterFailure * settings.interval }) ?? true,
                 let need = replica.log.cleaningNeed(now: node.now.wall)
             else { continue }
             needs.append((need, replica.group))

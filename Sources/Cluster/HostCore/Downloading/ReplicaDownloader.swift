@@ -108,7 +108,8 @@ package final class ReplicaDownloader {
             failures[group].map({ node.now.milliseconds - $0.time >= archiver.retryPause }) ?? true
         else { return }
         guard !archiver.permit.isAbandoned else {
-            return recordFailure(.bucket(BucketError(.missingObject, "the bucket is given up")), of: replica)
+            return recordFailure(
+                .bucket(BucketError(.missingObject, "the bucket is given up")), of: replica)
         }
         guard let bucket = archiver.bucket else { return }
         do throws(LogError) {

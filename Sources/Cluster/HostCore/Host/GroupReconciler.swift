@@ -60,7 +60,9 @@ final class GroupReconciler {
     /// Whether this server may not lead, and must hand over all its groups.
     private var isIneligible: Bool { policy.map { !$0.eligible.contains(localServer) } ?? false }
 
-    init(_ node: ReplicaNode, permits: StopPermits, lastCopyGuard: LastCopyGuard, leaderPause: Int64) {
+    init(
+        _ node: ReplicaNode, permits: StopPermits, lastCopyGuard: LastCopyGuard, leaderPause: Int64
+    ) {
         self.node = node
         self.permits = permits
         self.lastCopyGuard = lastCopyGuard
@@ -238,7 +240,8 @@ final class GroupReconciler {
     private func moveLeaders(of replicas: [Replica]) {
         guard let policy else { return }
         let now = node.now.milliseconds
-        var transfersLeft = (isIneligible ? Self.handoversMax : Self.transfersMax) / node.commons.shardCount
+        var transfersLeft =
+            (isIneligible ? Self.handoversMax : Self.transfersMax) / node.commons.shardCount
         for replica in replicas where transfersLeft > 0 && replica.isReady {
             guard let state = states[replica.group] else { continue }
             let mustHandOver = isIneligible || state.isUnsound

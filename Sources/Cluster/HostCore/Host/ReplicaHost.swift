@@ -56,7 +56,8 @@ package final class ReplicaHost {
         stopPermits = StopPermits(node)
         archiver = ReplicaArchiver(node, repairs: repairs)
         reconciler = GroupReconciler(
-            node, permits: stopPermits, lastCopyGuard: archiver.lastCopyGuard, leaderPause: leaderPause)
+            node, permits: stopPermits, lastCopyGuard: archiver.lastCopyGuard,
+            leaderPause: leaderPause)
         cleaner = ReplicaCleaner(node, repairs: repairs, reconciler: reconciler)
         downloader = ReplicaDownloader(node, archiver: archiver, repairs: repairs)
         mirrors = ReplicaMirrors(node)

@@ -156,7 +156,8 @@ package final class ShardLoop<Open: ShardReplica> {
         case (.reopen(let spec, _, _), .reopened(let result)): endReopening(by: spec, result)
         case (.check(let check), .checked(let result)) where !isClosed:
             host.repairs.end(check, result)
-        case (.clean(let step), .cleaned(let error)) where runsBackgroundWork: host.cleaner.end(step, error)
+        case (.clean(let step), .cleaned(let error)) where runsBackgroundWork:
+            host.cleaner.end(step, error)
         case (.upload(let step), .uploaded(let result)) where runsBackgroundWork:
             host.archiver.end(step, result)
         case (.confirm(let check), .confirmed(let error)) where runsBackgroundWork:
@@ -377,7 +378,9 @@ package final class ShardLoop<Open: ShardReplica> {
     // MARK: Reopening
 
     /// Schedules the reopening of a partition's log: after a shortage has passed, or after a rebuild.
-    private func scheduleReopening(_ partition: Open.Handle, by spec: ReplicaSpec, after fault: Fault?) {
+    private func scheduleReopening(
+        _ partition: Open.Handle, by spec: ReplicaSpec, after fault: Fault?
+    ) {
         guard !isClosed else {
             return outputs.append(.ended(partition, nil, because: .stopping, nil))
         }

@@ -84,7 +84,8 @@ package final class ReplicaRepairs {
         } else if replica.log.mayHaveOlderStores,
             replica.raft.configuration.voters.count(where: { $0 != replica.id }) >= 2
         {
-            scheduleRebuild(replica.group, because: "\(replica.log.directory)/cleaned is lost or outdated")
+            scheduleRebuild(
+                replica.group, because: "\(replica.log.directory)/cleaned is lost or outdated")
         } else if replica.log.hasDamagedEntries {
             states[replica.group, default: RepairState()].damagedSince = now
         }
@@ -129,7 +130,8 @@ package final class ReplicaRepairs {
             scheduleRebuild(replica.group, because: "\(path) \(reason)")
         case .failed(.unusable(let path, let reason)):
             guard hasPeers, states[replica.group]?.rebuildReason == nil else { return }
-            states[replica.group] = RepairState(rebuildReason: "\(path) \(reason)", isContradicted: true)
+            states[replica.group] = RepairState(
+                rebuildReason: "\(path) \(reason)", isContradicted: true)
         case .failed(let error):
             guard hasPeers, replica.log.failure?.isPassing != true else { return }
             scheduleRebuild(replica.group, because: error.description)
@@ -156,7 +158,8 @@ package final class ReplicaRepairs {
     /// Schedules a check of a store in which a read has failed; of all stores of the log if `path`
     /// is `nil`.
     package func suspect(_ group: GroupID, store path: String?) {
-        guard let replica = node.replica(of: group), replica.hasCopies, states[group]?.rebuildReason == nil
+        guard let replica = node.replica(of: group), replica.hasCopies,
+            states[group]?.rebuildReason == nil
         else { return }
         var repair = states[group] ?? RepairState()
         for path in path.map({ [$0] }) ?? replica.log.storePaths {
@@ -304,7 +307,8 @@ package final class ReplicaRepairs {
         {
             scheduleRebuild(group, because: "damaged entries have expired on the other replicas")
         }
-        guard let repair = states[group], repair.rebuildReason == nil, !replica.raft.hasLostEntries else {
+        guard let repair = states[group], repair.rebuildReason == nil, !replica.raft.hasLostEntries
+        else {
             return
         }
         // Keep the rebuild's mark while the journal has the old copy's log start, which would apply
@@ -318,7 +322,9 @@ package final class ReplicaRepairs {
     }
 
     /// The groups whose replicas need a rebuild, ascending.
-    var groupsAwaitingRebuild: [GroupID] { states.filter { $0.value.rebuildReason != nil }.keys.sorted() }
+    var groupsAwaitingRebuild: [GroupID] {
+        states.filter { $0.value.rebuildReason != nil }.keys.sorted()
+    }
 
     /// The unsound replicas to report to the control plane; empty unless a report is due.
     func takeUnsound() -> [UnsoundReplica] {
@@ -335,7 +341,8 @@ package final class ReplicaRepairs {
                 reason = "\(rebuildReason); \(ServerReport.Failure.isKept)"
             } else if let rebuildReason = repair.rebuildReason {
                 reason =
-                    keepsFailing(group) ? "\(rebuildReason); \(ServerReport.Failure.keepsFailing)" : rebuildReason
+                    keepsFailing(group)
+                    ? "\(rebuildReason); \(ServerReport.Failure.keepsFailing)" : rebuildReason
             } else if repair.isRebuilding {
                 reason = "the replica is being rebuilt from the other replicas"
             } else if repair.damagedSince != nil {

@@ -42,7 +42,9 @@ final class StopPermits {
 
     /// Whether a member of a leader's group holds a permit, and so may stop at any moment.
     func isHeld(by member: ReplicaID, from leader: Replica) -> Bool {
-        guard let permits = permitsByGroup[leader.group], permits.term == leader.raft.term else { return false }
+        guard let permits = permitsByGroup[leader.group], permits.term == leader.raft.term else {
+            return false
+        }
         return permits.deadlines[member.server] != nil
     }
 
@@ -53,7 +55,9 @@ final class StopPermits {
         guard let member = raft.configuration.members.first(where: { $0.server == server }),
             !raft.configuration.isVoter(member) || hasMajority(leader, without: member)
         else { return nil }
-        if permitsByGroup[group]?.term != raft.term { permitsByGroup[group] = TermPermits(term: raft.term) }
+        if permitsByGroup[group]?.term != raft.term {
+            permitsByGroup[group] = TermPermits(term: raft.term)
+        }
         if permitsByGroup[group]?.deadlines[server] == nil {
             permitsByGroup[group]?.deadlines[server] = node.now.milliseconds + Self.permitTimeout
         }
@@ -106,7 +110,8 @@ final class StopPermits {
         let successors = [holder.id] + others.filter { $0 != holder.id }
         let attempt = permitsByGroup[group]?.transferCount ?? 0
         permitsByGroup[group]?.transferCount += 1
-        permitsByGroup[group]?.deadlines[holder.id.server] = node.now.milliseconds + Self.permitTimeout
+        permitsByGroup[group]?.deadlines[holder.id.server] =
+            node.now.milliseconds + Self.permitTimeout
         node.perform(.transfer(to: successors[attempt % successors.count]), of: group)
     }
 }

@@ -201,20 +201,23 @@ package struct ReplicaSpec: Sendable, Equatable {
         guard isMarked, folder == nil, formerMembers == nil else {
             settings.isRebuilding = isMarked
             return try recover(
-                with: settings, logGroup: logGroup, in: directory, record: own, now: now, seed: seed)
+                with: settings, logGroup: logGroup, in: directory, record: own, now: now, seed: seed
+            )
         }
         // A server starts from its metadata log, so either the new copy or the old copy must have
         // all entries that the journal records as durable. Try the new copy first.
         settings.mayHaveLostEntries = true
         do throws(Fault) {
             return try recover(
-                with: settings, logGroup: logGroup, in: directory, record: own, now: now, seed: seed)
+                with: settings, logGroup: logGroup, in: directory, record: own, now: now, seed: seed
+            )
         } catch {
             guard try onDisk({ () throws(FileError) in try aside(in: directory).restore() }) else {
                 throw error
             }
             return try recover(
-                with: settings, logGroup: logGroup, in: directory, record: own, now: now, seed: seed)
+                with: settings, logGroup: logGroup, in: directory, record: own, now: now, seed: seed
+            )
         }
     }
 

@@ -48,7 +48,8 @@ package struct BucketMark: Sendable, Equatable {
     }
 
     init?(lines: [Substring]) {
-        guard lines.count >= 4, lines[0] == Self.header, let cluster = StoreID(text: String(lines[1]))
+        guard lines.count >= 4, lines[0] == Self.header,
+            let cluster = StoreID(text: String(lines[1]))
         else { return nil }
         self.cluster = cluster
         token = UInt64(lines[2], radix: 16)

@@ -76,7 +76,8 @@ extension DataDirectory {
     /// Parses `cluster.lost`: a header line, and a line for each server that was declared lost.
     static func lostServers(in lines: [Substring]) -> Set<UInt32>? {
         let numbers = lines.dropFirst().compactMap { UInt32($0) }
-        return lines.first == lostHeader[...] && numbers.count == lines.count - 1 ? Set(numbers) : nil
+        return lines.first == lostHeader[...] && numbers.count == lines.count - 1
+            ? Set(numbers) : nil
     }
 
     /// Replaces `cluster.lost`.

@@ -53,12 +53,14 @@ package struct DeadLetters: Sendable {
         for (offset, span) in spans.lazy.flatMap({ span in span.offsets.lazy.map { ($0, span) } }) {
             let record = sourceRecords.records[offset]
             let size =
-                builder.size + letterOverhead + (record?.key?.count ?? 0) + (record?.value?.count ?? 0)
+                builder.size + letterOverhead + (record?.key?.count ?? 0)
+                + (record?.value?.count ?? 0)
             let wasRead = sourceRecords.end.map { offset < $0 } ?? true
             guard builder.isEmpty || wasRead && size <= min(sizeMax, Self.batchSize) else { break }
             var message = span.status == .rejected ? Self.rejectedMessage : Self.exhaustedMessage
             if copiesRecords, record == nil {
-                let reason = sourceRecords.oversizedOffsets.contains(offset) ? "is too large" : "has expired"
+                let reason =
+                    sourceRecords.oversizedOffsets.contains(offset) ? "is too large" : "has expired"
                 message += " The record \(reason), and was not copied."
             }
             builder.append(
@@ -111,7 +113,11 @@ package struct DeadLetters: Sendable {
             try batches.forEachRecord(inflatedSizeMax: inflatedSizeMax) { offset, size in
                 rest = rest.drop { $0.offsets.upperBound <= offset.rawValue }
                 guard rest.first?.offsets.contains(offset.rawValue) == true else { return false }
-                if size > sizeMax { found.oversizedOffsets.insert(offset.rawValue) } else { total += size }
+                if size > sizeMax {
+                    found.oversizedOffsets.insert(offset.rawValue)
+                } else {
+                    total += size
+                }
                 return size <= sizeMax
             } _: { record in
                 found.records[record.offset.rawValue] = record

@@ -221,7 +221,8 @@ final class ShareLeader {
 
     private var writeTimeoutFault: Fault {
         Fault(
-            .deadlineExceeded, "the coordinator of \(key.group) has not stored the acknowledgements")
+            .deadlineExceeded, "the coordinator of \(key.group) has not stored the acknowledgements"
+        )
     }
 
     private func updateFootprint() {
@@ -256,7 +257,8 @@ final class ShareLeader {
         case .failed(let retryTime): if retryTime <= now { writeDeadLetters() }
         case .writing(let blockedTime):
             guard blockedTime <= now else { return }
-            context.deadLetterErrors[key] = "a write has not ended; it may be waiting for memory.responses"
+            context.deadLetterErrors[key] =
+                "a write has not ended; it may be waiting for memory.responses"
         }
     }
 

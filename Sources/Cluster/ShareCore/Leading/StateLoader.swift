@@ -56,7 +56,9 @@ struct StateLoader {
     }
 
     /// Loads the state, which fences the writes of earlier leaders.
-    private func load(start: Offset, then completion: @escaping Completion<ShareStateRequest.Answer>) {
+    private func load(
+        start: Offset, then completion: @escaping Completion<ShareStateRequest.Answer>
+    ) {
         context.host.call(
             ShareStateCall(key: key, step: .load(term, start: start.rawValue)), then: completion)
     }
@@ -71,7 +73,9 @@ struct StateLoader {
             { [term] log, _ throws(WholeLogError) in
                 guard let stored = state.term, stored < term else { return log.highWatermark }
                 return try log.endOffset(ofTerm: stored).offset
-            }, then: { found in completion(found.map { LoadedState(state: state, cut: $0.rawValue) }) })
+            },
+            then: { found in completion(found.map { LoadedState(state: state, cut: $0.rawValue) }) }
+        )
     }
 
     private func fault(for error: GroupError?) -> Fault {

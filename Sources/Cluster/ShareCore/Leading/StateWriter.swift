@@ -108,7 +108,8 @@ struct StateWriter {
                 "a caller still waits for the durable write \(waiter.sequence)")
             precondition(
                 waiter.sequence <= sequence ? !isIdle : dueTime != nil,
-                "a caller waits for write \(waiter.sequence), which is neither in flight nor requested")
+                "a caller waits for write \(waiter.sequence), which is neither in flight nor requested"
+            )
         }
     }
 }

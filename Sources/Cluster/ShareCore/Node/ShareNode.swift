@@ -48,8 +48,10 @@ package final class ShareNode {
     /// The groups whose dead letters cannot be written, ascending, with one reason each.
     package var deadLetterFailures: [DeadLetterFailure] {
         guard !context.deadLetterErrors.isEmpty else { return [] }
-        return Dictionary(context.deadLetterErrors.map { ($0.key.group, $0.value) }, uniquingKeysWith: min)
-            .sorted { $0.key < $1.key }.map { DeadLetterFailure(group: $0.key, reason: $0.value) }
+        return Dictionary(
+            context.deadLetterErrors.map { ($0.key.group, $0.value) }, uniquingKeysWith: min
+        )
+        .sorted { $0.key < $1.key }.map { DeadLetterFailure(group: $0.key, reason: $0.value) }
     }
 
     package func endTurn() {
@@ -95,7 +97,9 @@ package final class ShareNode {
     private func close(_ key: SessionKey) {
         guard let session = sessions.removeValue(forKey: key) else { return }
         sessionKeysByConnection[session.connection]?.removeAll { $0 == key }
-        if sessionKeysByConnection[session.connection]?.isEmpty == true { sessionKeysByConnection[session.connection] = nil }
+        if sessionKeysByConnection[session.connection]?.isEmpty == true {
+            sessionKeysByConnection[session.connection] = nil
+        }
         session.close()
     }
 
@@ -163,7 +167,8 @@ package final class ShareNode {
         let recordBytes = leaders.reduce(0) { $0 + $1.recordFootprint }
         precondition(
             context.footprint == sessionBytes + leaderBytes,
-            "sessions and leaders take \(sessionBytes + leaderBytes) bytes, not \(context.footprint)")
+            "sessions and leaders take \(sessionBytes + leaderBytes) bytes, not \(context.footprint)"
+        )
         precondition(
             context.footprint <= Self.admissionLimit(of: context.footprintMax),
             "sessions and leaders exceed their memory limit with \(context.footprint) bytes")

@@ -17,7 +17,8 @@ extension FetchedBatches {
             return false
         }
         do throws(BatchError) {
-            try forEachRecord(inflatedSizeMax: Self.inflatedSizeMax, where: extendRuns) { _ in true }
+            try forEachRecord(inflatedSizeMax: Self.inflatedSizeMax, where: extendRuns) { _ in true
+            }
             return runs
         } catch {
             // The caller then delivers all offsets, and clients acknowledge the removed offsets as

@@ -67,7 +67,8 @@ struct SharePartition: Sendable {
                 return span.state
             }
             var state = span.state
-            state.deadline = min(deadline, now + settings.backoff(afterDeliveries: state.deliveries))
+            state.deadline = min(
+                deadline, now + settings.backoff(afterDeliveries: state.deliveries))
             return state
         }
     }
@@ -90,7 +91,8 @@ struct SharePartition: Sendable {
             let start = first.offsets.lowerBound
             let isIsolated = needsIsolation(first.state)
             return Offer(
-                offsets: start..<(isIsolated ? start + 1 : last.offsets.upperBound), isIsolated: isIsolated,
+                offsets: start..<(isIsolated ? start + 1 : last.offsets.upperBound),
+                isIsolated: isIsolated,
                 isRedelivery: true)
         }
         let count = min(readEnd - end, Int64(countMax - spans.recordCount))
@@ -229,7 +231,8 @@ struct SharePartition: Sendable {
         for span in spans.all {
             let state = span.state
             precondition(
-                span.offsets.upperBound <= end, "\(span.offsets) is in flight beyond the end \(end)")
+                span.offsets.upperBound <= end, "\(span.offsets) is in flight beyond the end \(end)"
+            )
             precondition(
                 state.owner == nil || state.status == .available,
                 "\(span.offsets) is both locked and \(state.status)")

@@ -120,7 +120,9 @@ final class ShareSession {
         settings = (context.configsVersion, context.settings(of: group))
     }
 
-    private func updatePartitions(adding named: [GroupPartition], forgetting removed: Set<GroupPartition>)
+    private func updatePartitions(
+        adding named: [GroupPartition], forgetting removed: Set<GroupPartition>
+    )
         throws(ShareError)
     {
         endFetch()
@@ -148,7 +150,9 @@ final class ShareSession {
         context.leader(of: ShareKey(group: group, partition))
     }
 
-    private func acknowledge(_ all: [Acknowledgement], in partition: GroupPartition, _ pending: PendingRequest)
+    private func acknowledge(
+        _ all: [Acknowledgement], in partition: GroupPartition, _ pending: PendingRequest
+    )
         throws(ShareError)
     {
         do throws(Fault) {
@@ -205,7 +209,9 @@ final class ShareSession {
 
     /// Advances the current fetch: reads the offered records, responds, or keeps waiting.
     func advanceFetch() {
-        guard let pending = currentFetch, let fetch = pending.request.fetch, pending.pendingWriteCount == 0 else {
+        guard let pending = currentFetch, let fetch = pending.request.fetch,
+            pending.pendingWriteCount == 0
+        else {
             return
         }
         let now = context.now
@@ -227,7 +233,9 @@ final class ShareSession {
             }
         }
         isBelowMinimumSize = firstServed != nil && !plan.hasEnoughRecords
-        guard let firstServed, plan.hasEnoughRecords || now >= pending.deadline else { return wait(pending, at: now) }
+        guard let firstServed, plan.hasEnoughRecords || now >= pending.deadline else {
+            return wait(pending, at: now)
+        }
         firstIndex = firstServed + 1
         isReading = true
         for leader in plan.leaders { leader.beginRead(by: self) }
@@ -241,7 +249,9 @@ final class ShareSession {
     }
 
     /// The offer of a partition's leader; adds the partition's fault to the response if there is one.
-    private func offer(at index: Int, _ pending: PendingRequest) -> (ShareLeader, SharePartition.Offer)? {
+    private func offer(at index: Int, _ pending: PendingRequest) -> (
+        ShareLeader, SharePartition.Offer
+    )? {
         let partition = rows[index].partition
         do throws(Fault) {
             let leader = try attachedLeader(at: index, pending)
@@ -254,13 +264,17 @@ final class ShareSession {
             return (leader, offer)
         } catch {
             pending.response.rows[partition, default: ShareResponse.Row()].fetchFault = error
-            if !rows[index].hasReportedFault { pending.deadline = min(pending.deadline, context.now) }
+            if !rows[index].hasReportedFault {
+                pending.deadline = min(pending.deadline, context.now)
+            }
             rows[index].hasReportedFault = true
             return nil
         }
     }
 
-    private func attachedLeader(at index: Int, _ pending: PendingRequest) throws(Fault) -> ShareLeader {
+    private func attachedLeader(at index: Int, _ pending: PendingRequest) throws(Fault)
+        -> ShareLeader
+    {
         if let leader = rows[index].leader, !leader.hasEnded { return leader }
         try pending.request.authorize(rows[index].partition)
         let leader = try context.open(ShareKey(group: group, rows[index].partition))
@@ -277,7 +291,8 @@ final class ShareSession {
     ) {
         precondition(isReading, "a read has ended that the session did not begin")
         precondition(
-            results.count == plan.reads.count, "\(plan.reads.count) reads have \(results.count) results")
+            results.count == plan.reads.count,
+            "\(plan.reads.count) reads have \(results.count) results")
         isReading = false
         var acquisition = Acquisition(
             owner: id, lockEnd: context.now + settings.values.lockDuration,

@@ -83,7 +83,8 @@ extension Partition {
 
     /// Runs a query on a reader thread, and again on one of the bucket's if it needs that.
     func query<Value: Sendable>(
-        _ snapshot: LogSnapshot, _ body: @escaping @Sendable (WholeLog) throws(WholeLogError) -> Value
+        _ snapshot: LogSnapshot,
+        _ body: @escaping @Sendable (WholeLog) throws(WholeLogError) -> Value
     ) async throws(Fault) -> Value {
         let log = LogID(group)
         let local = try await disk.readers.run {

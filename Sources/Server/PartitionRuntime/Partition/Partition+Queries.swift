@@ -71,7 +71,8 @@ extension Partition {
 
     /// Runs a query that decompresses batches; after a failure it runs again with the highest limit.
     package func inspect<Value: Sendable>(
-        _ body: @escaping @Sendable (WholeLog, _ inflatedSizeMax: Int) throws(WholeLogError) -> Value
+        _ body:
+            @escaping @Sendable (WholeLog, _ inflatedSizeMax: Int) throws(WholeLogError) -> Value
     ) async throws(Fault) -> Value {
         try await inspect(snapshot(), body)
     }

@@ -190,7 +190,9 @@ final class ControlThread {
             process.world.network.review()
         case .log(let notice):
             process.trace("\(notice.message) \(notice.fields)")
-            if notice.event == .unrecordedDeletion { process.world.replicas.noteUnrecordedDeletion() }
+            if notice.event == .unrecordedDeletion {
+                process.world.replicas.noteUnrecordedDeletion()
+            }
         case .reply(let reply): reply()
         }
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Buckets
 internal import ArchiveCore
+internal import Buckets
 internal import ClusterCore
 internal import CommitLog
 internal import Completions

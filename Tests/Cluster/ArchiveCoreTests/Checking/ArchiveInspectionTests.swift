@@ -92,7 +92,9 @@ struct ArchiveInspectionTests {
         #expect(try follower.records() == follower.retained)
     }
 
-    @Test("a follower's rescue upload replaces lost objects, even with different segment boundaries") func rescued() throws {
+    @Test(
+        "a follower's rescue upload replaces lost objects, even with different segment boundaries")
+    func rescued() throws {
         let leader = try uploaded()
         let follower = try ArchiveHarness(leader.bucket, segmentSize: 700)
         try follower.follow(leader)
@@ -108,7 +110,9 @@ struct ArchiveInspectionTests {
         #expect(try leader.records() == leader.retained)
     }
 
-    @Test("lost manifests and pages are rebuilt without uploading any segment") func manifests() throws {
+    @Test("lost manifests and pages are rebuilt without uploading any segment") func manifests()
+        throws
+    {
         let harness = try ArchiveHarness.evicted()
         let rows = try harness.segments()
         remove(".manifest", ".page", from: harness)
@@ -119,7 +123,8 @@ struct ArchiveInspectionTests {
     }
 
     @Test(
-        "a lost object that no replica can replace stays in the manifest, so that it can be put back", arguments: [false, true])
+        "a lost object that no replica can replace stays in the manifest, so that it can be put back",
+        arguments: [false, true])
     func putBack(withoutManifest: Bool) throws {
         let harness = try ArchiveHarness.evicted()
         let row = try harness.segments()[2]
@@ -144,7 +149,8 @@ struct ArchiveInspectionTests {
         #expect(rows.count > 2 && rows.allSatisfy { $0.newestTime >= $0.maxTimestamp })
     }
 
-    @Test("a lost object without records is removed from the manifest") func withoutRecords() throws {
+    @Test("a lost object without records is removed from the manifest") func withoutRecords() throws
+    {
         let harness = try ArchiveHarness.evicted()
         // A leader whose segment ends one control entry after its predecessor's uploads such an object.
         var rows = try harness.segments()
@@ -173,7 +179,8 @@ struct ArchiveInspectionTests {
         #expect(try inventory(of: harness).flaw == nil)
     }
 
-    @Test("a full read detects a flipped bit, and later inspections check that object again") func flipped() throws {
+    @Test("a full read detects a flipped bit, and later inspections check that object again")
+    func flipped() throws {
         let harness = try uploaded()
         let row = try harness.segments()[2]
         harness.bucket[key(row)]?[200] ^= 1
@@ -208,7 +215,9 @@ struct ArchiveInspectionTests {
         #expect(match?.offset == lost.upperBound)
     }
 
-    @Test("the check before an eviction fails if a segment, page or manifest is missing", arguments: [".segment", ".page", ".manifest"])
+    @Test(
+        "the check before an eviction fails if a segment, page or manifest is missing",
+        arguments: [".segment", ".page", ".manifest"])
     func confirmation(suffix: String) throws {
         let harness = try uploaded()
         let offsets = Offset.zero..<(try harness.segments()[1].end.offset)
@@ -242,7 +251,8 @@ struct ArchiveInspectionTests {
         #expect(found.segmentGaps.allSatisfy { $0.offsets.upperBound > Offset(60) })
     }
 
-    @Test("objects of a history abandoned by a restore do not replace lost objects") func otherHistory()
+    @Test("objects of a history abandoned by a restore do not replace lost objects")
+    func otherHistory()
         throws
     {
         let (source, bucket) = (try uploaded(), SimulatedBucket())

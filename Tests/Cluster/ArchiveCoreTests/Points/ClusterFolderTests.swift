@@ -38,7 +38,8 @@ struct ClusterFolderTests {
         }
     }
 
-    @Test("yields to the claim until its own cluster writes a restore point or an heir marker") func yielding() throws {
+    @Test("yields to the claim until its own cluster writes a restore point or an heir marker")
+    func yielding() throws {
         #expect(try !folder.yields(to: owner))
         try folder.add(.init(owner: owner, lastNumber: 4))
         #expect(try folder.yields(to: owner) && !folder.yields(to: StoreID(rawValue: 0xbb)))

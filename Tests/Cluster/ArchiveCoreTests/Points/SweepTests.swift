@@ -66,7 +66,9 @@ struct SweepTests {
         return keys
     }
 
-    @Test("deletes nothing while the manifest of any kept restore point has a hole in its retained records")
+    @Test(
+        "deletes nothing while the manifest of any kept restore point has a hole in its retained records"
+    )
     mutating func hole() throws {
         try harness.fill(30)
         try harness.tier()
@@ -101,7 +103,9 @@ struct SweepTests {
         #expect(try harness.records() == harness.retained)
     }
 
-    @Test("keeps the objects of the highest manifest, even if a recovery based it on an older manifest")
+    @Test(
+        "keeps the objects of the highest manifest, even if a recovery based it on an older manifest"
+    )
     mutating func recovered() throws {
         var survivor = archives[0]
         let bytes = bucket[ObjectKeys.key(of: survivor.manifest, .manifest, in: id)]
@@ -147,7 +151,9 @@ struct SweepTests {
         #expect(!bucket.takeDeleted().contains { $0.hasPrefix(folder.keys.logs) })
     }
 
-    @Test("stops if the folder has the heir marker of a restored cluster or of its own cluster", arguments: [7, 8] as [UInt128])
+    @Test(
+        "stops if the folder has the heir marker of a restored cluster or of its own cluster",
+        arguments: [7, 8] as [UInt128])
     func heirs(heir: UInt128) throws {
         try folder.add(heir: StoreID(rawValue: heir))
         #expect(try sweep() == [StoreID(rawValue: heir)])

@@ -34,7 +34,8 @@ struct TailReaderTests {
         return copy
     }
 
-    @Test("contains the records after the segment objects, even if several replicas have uploaded it")
+    @Test(
+        "contains the records after the segment objects, even if several replicas have uploaded it")
     func continued() throws {
         let bucket = SimulatedBucket()
         var (leader, follower) = (
@@ -84,7 +85,9 @@ struct TailReaderTests {
         #expect(try harness.segments().isEmpty)
     }
 
-    @Test("cannot be read if one of its objects is missing or damaged", arguments: WholeLogTests.Harm.allCases)
+    @Test(
+        "cannot be read if one of its objects is missing or damaged",
+        arguments: WholeLogTests.Harm.allCases)
     func damage(harm: WholeLogTests.Harm) throws {
         let harness = try ArchiveHarness.evicted()
         try harness.commit(harness.put(withTail: true))

@@ -182,13 +182,20 @@ struct WholeLogTests {
         }
         #expect(errors.count > 10)
         #expect(errors.first == .needsBucket)
-        #expect(errors.dropFirst().allSatisfy { if case .bucketUnavailable = $0 { true } else { false } })
+        #expect(
+            errors.dropFirst().allSatisfy {
+                if case .bucketUnavailable = $0 { true } else { false }
+            })
         harness.bucket.failurePercent = 100
         let local = harness.log.localStart
         #expect(try harness.records(from: local) == harness.retained.filter { $0.offset >= local })
     }
 
     private func failure(of body: () throws -> Void) -> WholeLogError? {
-        if case .failure(let error) = Result(catching: body) { error as? WholeLogError } else { nil }
+        if case .failure(let error) = Result(catching: body) {
+            error as? WholeLogError
+        } else {
+            nil
+        }
     }
 }

@@ -26,7 +26,9 @@ struct UploadTests {
         #expect(try harness.records() == harness.retained)
     }
 
-    @Test("uploads continue after retention has deleted records during an upload", arguments: [70, 85, 95] as [Int64])
+    @Test(
+        "uploads continue after retention has deleted records during an upload",
+        arguments: [70, 85, 95] as [Int64])
     func overtaken(start: Int64) throws {
         let harness = try ArchiveHarness.evicted()
         try harness.fill(25)
@@ -73,7 +75,8 @@ struct UploadTests {
         func prefetch<Value: ObjectDescription>(description part: ObjectPart) -> Value? { nil }
     }
 
-    @Test("uploads and reads load only a few rows of a manifest with 100,000 objects") func manyObjects() throws {
+    @Test("uploads and reads load only a few rows of a manifest with 100,000 objects")
+    func manyObjects() throws {
         let harness = try ArchiveHarness()
         harness.pageCount = Upload.pageCount
         func store(_ rows: [Manifest.Row], as kind: ObjectKeys.Kind) -> ObjectReference {

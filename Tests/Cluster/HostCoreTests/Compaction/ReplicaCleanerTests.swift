@@ -49,7 +49,9 @@ struct ReplicaCleanerTests {
         #expect(cleanOffset == Offset(2))
     }
 
-    @Test("does not advance the tombstone horizon while a removed member can return", arguments: [false, true])
+    @Test(
+        "does not advance the tombstone horizon while a removed member can return",
+        arguments: [false, true])
     func removedMember(isGoalOutdated: Bool) throws {
         let alone = Configuration(voters: [HostCluster.id(1)], learners: [])
         if isGoalOutdated {

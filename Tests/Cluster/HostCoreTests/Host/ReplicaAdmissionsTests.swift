@@ -98,7 +98,8 @@ struct ReplicaAdmissionsTests {
         #expect(leader.log.nextOffset == .zero && leader.log.openTransactions.isEmpty)
     }
 
-    @Test("does not admit a batch to the next transaction if it arrived together with its own marker")
+    @Test(
+        "does not admit a batch to the next transaction if it arrived together with its own marker")
     mutating func besideMarker() throws {
         let question = try #require(try step(records(0), marker).first)
         #expect(admissions.note(.granted(TransactionTicket(2)), to: question).count == 1)

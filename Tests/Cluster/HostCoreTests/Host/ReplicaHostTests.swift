@@ -129,7 +129,9 @@ struct ReplicaHostTests {
 
     // MARK: Transfers
 
-    @Test("transfers a group to its preferred leader once that server is eligible and no replicas move")
+    @Test(
+        "transfers a group to its preferred leader once that server is eligible and no replicas move"
+    )
     func preferredLeader() throws {
         let cluster = try HostCluster()
         cluster.perform(.setGoal(GroupGoal(leader: 3), of: group))
@@ -235,7 +237,8 @@ struct ReplicaHostTests {
 
     // MARK: The metadata log
 
-    @Test("reports the voters of the metadata log, and when it gains and loses that log's leadership")
+    @Test(
+        "reports the voters of the metadata log, and when it gains and loses that log's leadership")
     func controls() throws {
         let cluster = try HostCluster(group: .metadata)
         _ = try cluster[1].respond(to: .transfer(.metadata, to: 2))

@@ -29,7 +29,8 @@ struct LostMembersTests {
             journal: cluster[1].node.journal, now: cluster[1].node.now)
         host = ReplicaHost(node, leaderPause: 0)
         host.add(replica, spec)
-        try #require(replica.isAlone && replica.needsRebuild && host.repairs.groupsAwaitingRebuild.isEmpty)
+        try #require(
+            replica.isAlone && replica.needsRebuild && host.repairs.groupsAwaitingRebuild.isEmpty)
     }
 
     private func receive(_ body: Message.Body) {
@@ -55,7 +56,8 @@ struct LostMembersTests {
     }
 
     @Test(
-        "is rebuilt if the leader's first message replaces the lost entries", arguments: [false, true])
+        "is rebuilt if the leader's first message replaces the lost entries",
+        arguments: [false, true])
     func replacing(bySnapshot: Bool) {
         let entries = [EntryInfo](
             repeating: EntryInfo(term: Term(9), size: 0, kind: .noOp), count: 5)

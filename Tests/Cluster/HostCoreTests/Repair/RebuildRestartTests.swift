@@ -38,7 +38,9 @@ struct RebuildRestartTests {
         #expect(try votes { $0.state = HardState(term: Term(2), vote: HostCluster.id(2)) })
     }
 
-    @Test("does not vote if its log is empty, has only older terms, or is shorter than the journal records")
+    @Test(
+        "does not vote if its log is empty, has only older terms, or is shorter than the journal records"
+    )
     func incomplete() throws {
         #expect(try !votes { $0.state = HardState(term: Term(2), vote: nil) })
         #expect(try !votes { $0.commit = LogIndex(100) })

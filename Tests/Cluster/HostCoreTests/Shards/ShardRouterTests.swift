@@ -52,7 +52,9 @@ struct ShardRouterTests {
         #expect(parts.allSatisfy { $0.message.incarnation == 7 && $0.message.from == 2 })
     }
 
-    @Test("passes every heartbeat to all shards, and derives at most one per tick from other messages")
+    @Test(
+        "passes every heartbeat to all shards, and derives at most one per tick from other messages"
+    )
     func signs() {
         var splitter = MessageSplitter(router)
         #expect(splitter.split(message([0]), at: 0).count == 3)

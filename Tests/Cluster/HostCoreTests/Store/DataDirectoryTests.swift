@@ -71,7 +71,9 @@ struct DataDirectoryTests {
         #expect(try disk.list("/data/partitions") == [])
     }
 
-    @Test("refuses to open a cluster member's truncated journal", arguments: [128, 4089, 4096, 65_535])
+    @Test(
+        "refuses to open a cluster member's truncated journal",
+        arguments: [128, 4089, 4096, 65_535])
     func cutJournal(size: Int) throws {
         let directory = try open()
         _ = try directory.openJournal()
@@ -193,7 +195,9 @@ struct DataDirectoryTests {
         #expect(try open().partitions().known == [folders[1]])
     }
 
-    @Test("writes nothing if its path now leads to no store or to another store", arguments: [false, true])
+    @Test(
+        "writes nothing if its path now leads to no store or to another store",
+        arguments: [false, true])
     func replaced(byStore: Bool) throws {
         let disk = SimulatedFileSystem()
         let directory = try DataDirectory("/own", on: disk, newID: StoreID(rawValue: 10))
