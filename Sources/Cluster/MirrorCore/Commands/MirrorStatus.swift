@@ -57,26 +57,37 @@ package struct MirrorStatus: Sendable {
     package var groupCount: Int
 
     init(of mirror: Mirror, topics: [ClusterState.Topic], _ report: ClusterReport) {
-        let all = report.notes.filter { $0.mirror == mirror.name }
-        func notes(_ kind: MirrorReport.Note.Kind) -> [MirrorReport.Note] {
-            all.filter { $0.kind == kind }
-        }
         self.mirror = mirror
         self.topics = topics.map { Topic($0, isPaused: mirror.isPaused, report) }
-        skipped = notes(.skipped).map { ($0.topic, $0.text) }
-        failures = Set(notes(.failure).map(\.text)).sorted()
-        (importAge, groupCount) = (
-            notes(.importAge).first?.number, Int(notes(.groupCount).first?.number ?? 0)
-        )
+        skipped = []
+        groupCount = 0
+        var reasons: Set<String> = []
+        for note in report.notes where note.mirror == mirror.name {
+            switch note.finding {
+            case .failure(let reason): reasons.insert(reason)
+            case .skipped(let topic, let reason): skipped.append((topic, reason))
+            case .importAge(let milliseconds): importAge = milliseconds
+            case .groupCount(let count): groupCount = count
+            case .refusedSetting, .surplus: break
+            }
+        }
+        failures = reasons.sorted()
     }
 }
 
 extension MirrorStatus.Topic {
     init(_ topic: ClusterState.Topic, isPaused: Bool, _ report: ClusterReport) {
-        let notes = report.notes.filter { $0.topic == topic.name }
-        (name, phase) = (topic.name, topic.mirror?.phase ?? .promoted)
-        refusedSettings = notes.filter { $0.kind == .refusedSetting }.map(\.text)
-        sourceSurplus = notes.first { $0.kind == .surplus }?.number ?? 0
+        name = topic.name
+        phase = topic.mirror?.phase ?? .promoted
+        refusedSettings = []
+        sourceSurplus = 0
+        for note in report.notes {
+            switch note.finding {
+            case .refusedSetting(topic.name, let reason): refusedSettings.append(reason)
+            case .surplus(topic.name, let offsetCount): sourceSurplus = offsetCount
+            default: break
+            }
+        }
         guard topic.isMirror else { return }
         partitions = (0..<topic.partitionCount).map { [phase] number in
             let found = report.rows[GroupID(topic: topic.id, partition: number)]

@@ -82,25 +82,23 @@ final class MirrorController {
 
     /// The findings about all mirrors.
     var notes: [MirrorReport.Note] {
-        context.state.mirrors.flatMap { mirror -> [MirrorReport.Note] in
-            guard let watch = watches[mirror.name] else { return [] }
-            let failures =
-                mirror.isPaused ? [] : [watch.topics.rounds.failure, watch.offsets.rounds.failure]
-            var notes = failures.compactMap {
-                $0.map { MirrorReport.Note(kind: .failure, mirror: mirror.name, text: $0.message) }
-            }
-            if !mirror.groups.isEmpty {
-                let last = watch.offsets.last
-                notes.append(
-                    .init(
-                        kind: .importAge, mirror: mirror.name,
-                        number: context.now - (last?.time ?? began)))
-                notes.append(
-                    .init(
-                        kind: .groupCount, mirror: mirror.name, number: Int64(last?.groupCount ?? 0)
-                    ))
-            }
-            return notes + watch.topics.notes
+        context.state.mirrors.flatMap { mirror in
+            findings(about: mirror).map { MirrorReport.Note(mirror: mirror.name, finding: $0) }
         }
+    }
+
+    private func findings(about mirror: Mirror) -> [MirrorReport.Finding] {
+        guard let watch = watches[mirror.name] else { return [] }
+        var findings: [MirrorReport.Finding] = []
+        if !mirror.isPaused {
+            let faults = [watch.topics.rounds.failure, watch.offsets.rounds.failure]
+            for case let fault? in faults { findings.append(.failure(reason: fault.message)) }
+        }
+        if !mirror.groups.isEmpty {
+            let last = watch.offsets.last
+            findings.append(.importAge(milliseconds: context.now - (last?.time ?? began)))
+            findings.append(.groupCount(last?.groupCount ?? 0))
+        }
+        return findings + watch.topics.findings
     }
 }

@@ -11,10 +11,10 @@ internal import Records
 final class TopicWatch {
     let rounds = Rounds()
     /// The findings of the last survey.
-    private(set) var notes: [MirrorReport.Note] = []
+    private(set) var findings: [MirrorReport.Finding] = []
 
     /// The most findings that are kept.
-    private static let notesMax = 2000
+    private static let findingsMax = 2000
 
     private let name: String
     private let context: MirrorContext
@@ -26,22 +26,20 @@ final class TopicWatch {
     /// - Parameter required: The topics for which a failure is that of the whole run.
     func run(requiring required: [TopicID] = [], then completion: @escaping Completion<Void>) {
         guard let mirror = try? context.state.mirror(name) else { return completion(.success(())) }
-        var found: [MirrorReport.Note] = []
+        var found: [MirrorReport.Finding] = []
         let surveyed = step(of: completion) { [self] (survey: TopicSurvey) in
             gather(survey.entries) { [self] entry, done in
                 found += (entry.settings.value?.refused ?? []).map {
-                    .init(kind: .refusedSetting, mirror: name, topic: entry.original.name, text: $0)
+                    .refusedSetting(topic: entry.original.name, reason: $0)
                 }
                 follow(entry, in: survey.layout, isPaused: mirror.isPaused, then: done)
             } then: { [self] results in
                 let failures = zip(survey.entries, results).compactMap { entry, result in
                     result.failure.map { (topic: entry.original.name, fault: $0) }
                 }
-                found += failures.map {
-                    .init(kind: .skipped, mirror: name, topic: $0.topic, text: $0.fault.message)
-                }
+                found += failures.map { .skipped(topic: $0.topic, reason: $0.fault.message) }
                 findSurplus(in: survey.layout) { [self] surplus in
-                    notes = Array((surplus + found).prefix(Self.notesMax))
+                    findings = Array((surplus + found).prefix(Self.findingsMax))
                     let names = required.compactMap { context.state.topic(id: $0)?.name }
                     completion(
                         failures.first { names.contains($0.topic) }.map { .failure($0.fault) }
@@ -96,12 +94,12 @@ final class TopicWatch {
 
     /// Finds the promoted topics to which producers still write at the source.
     private func findSurplus(
-        in layout: SourceLayout, then resume: @escaping ([MirrorReport.Note]) -> Void
+        in layout: SourceLayout, then resume: @escaping ([MirrorReport.Finding]) -> Void
     ) {
         let promoted = context.topics(of: name).filter { $0.mirror?.promotion != nil }
         let partitions = promoted.compactMap { try? layout.original(of: $0) }.flatMap(
             layout.partitions)
-        context.source(name).offsets(at: .latest, of: partitions) { [context, name] ends in
+        context.source(name).offsets(at: .latest, of: partitions) { [context] ends in
             var surplus: [String: Int64] = [:]
             for (partition, end) in zip(partitions, ends) {
                 let known =
@@ -114,9 +112,7 @@ final class TopicWatch {
                 }
             }
             resume(
-                surplus.sorted { $0.key < $1.key }.map {
-                    .init(kind: .surplus, mirror: name, topic: $0, number: $1)
-                })
+                surplus.sorted { $0.key < $1.key }.map { .surplus(topic: $0, offsetCount: $1) })
         }
     }
 }

@@ -136,14 +136,16 @@ package final class MirrorNode {
             }
         }
         for note in controller?.notes ?? [] {
-            if note.kind == .importAge { next.importAges.append((note.mirror, note.number)) }
-            if note.kind == .failure {
-                failures.append("mirror \(note.mirror) cannot read its source: \(note.text)")
+            switch note.finding {
+            case .importAge(let milliseconds): next.importAges.append((note.mirror, milliseconds))
+            case .failure(let reason):
+                failures.append("mirror \(note.mirror) cannot read its source: \(reason)")
+            case .surplus(let topic, _):
+                failures.append(
+                    "mirror \(note.mirror): topic \(topic) is promoted, but still grows at the source"
+                )
+            case .skipped, .refusedSetting, .groupCount: break
             }
-            guard note.kind == .surplus else { continue }
-            failures.append(
-                "mirror \(note.mirror): topic \(note.topic) is promoted, but still grows at the source"
-            )
         }
         next.failures = Array(Set(failures).sorted().prefix(Self.failuresMax))
         for failure in next.failures where !figures.failures.contains(failure) {

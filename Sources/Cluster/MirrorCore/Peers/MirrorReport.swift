@@ -43,25 +43,25 @@ struct MirrorReport: PeerPayload {
         var failure: String
     }
 
-    /// A fact that the controller knows.
-    struct Note: Sendable {
-        enum Kind: UInt8 {
-            case failure
-            /// The reason why a topic of the source is not copied.
-            case skipped
-            case refusedSetting
-            /// The number of offsets that a promoted topic has gained at the source.
-            case surplus
-            /// The milliseconds since the last complete import began.
-            case importAge
-            case groupCount
-        }
-
-        var kind: Kind
+    /// A finding of the controller about one mirror.
+    struct Note: Sendable, Equatable {
         var mirror: String
-        var topic = ""
-        var text = ""
-        var number: Int64 = 0
+        var finding: Finding
+    }
+
+    enum Finding: Sendable, Equatable {
+        /// The controller cannot read the source's topics or committed offsets.
+        case failure(reason: String)
+        /// A topic of the source matches a pattern, but is not copied.
+        case skipped(topic: String, reason: String)
+        /// A setting of a copied topic does not carry over.
+        case refusedSetting(topic: String, reason: String)
+        /// A topic has grown at the source since its promotion.
+        case surplus(topic: String, offsetCount: Int64)
+        /// The time since the last complete import of offsets began.
+        case importAge(milliseconds: Int64)
+        /// The number of groups in the last complete import of offsets.
+        case groupCount(Int)
     }
 
     var rows: [Row] = []
@@ -82,15 +82,7 @@ extension MirrorReport {
                 lag: try reader.integer(),
                 isSealed: try reader.flag(), failure: try reader.text())
         }
-        notes = try reader.list { reader throws(ByteReader.Malformed) in
-            // A later release may know other kinds.
-            let kind = Note.Kind(rawValue: try reader.integer())
-            let (mirror, topic, text) = (try reader.text(), try reader.text(), try reader.text())
-            let number = try reader.integer(Int64.self)
-            return kind.map {
-                Note(kind: $0, mirror: mirror, topic: topic, text: text, number: number)
-            }
-        }.compactMap(\.self)
+        notes = try reader.list(of: EncodedNote.init).compactMap(\.note)
     }
 
     func append(to bytes: inout [UInt8]) {
@@ -109,11 +101,7 @@ extension MirrorReport {
             bytes.append(row.isSealed ? 1 : 0)
             bytes.appendText(row.failure.shortened)
         }
-        bytes.appendList(notes) { note, bytes in
-            bytes.append(note.kind.rawValue)
-            for text in [note.mirror, note.topic, note.text] { bytes.appendText(text.shortened) }
-            bytes.appendBigEndian(note.number)
-        }
+        bytes.appendList(notes) { EncodedNote($0).append(to: &$1) }
     }
 }
 

@@ -57,7 +57,7 @@ struct MirrorCallsTests {
         let row = MirrorReport.Row(
             group: GroupID(topic: id, partition: 3), term: Term(4), start: 5, lastStableOffset: 6,
             end: 7, missed: 1..<5, sourceEnd: 8, lag: 9, isSealed: true, failure: "f")
-        let note = MirrorReport.Note(kind: .surplus, mirror: "m", topic: "t", number: 10)
+        let note = MirrorReport.Note(mirror: "m", finding: .surplus(topic: "t", offsetCount: 10))
         check(
             MirrorReport(rows: [row], notes: [note]),
             """
@@ -65,5 +65,24 @@ struct MirrorCallsTests {
             0000000000000007 0000000000000001 0000000000000005 0000000000000008 0000000000000009
             01 0001 66 00000001 03 0001 6d 0001 74 0000 000000000000000a
             """)
+    }
+
+    @Test(
+        "every kind of note has a topic, a reason and a number",
+        arguments: [
+            (MirrorReport.Finding.failure(reason: "r"), "00 0001 6d 0000 0001 72 0000000000000000"),
+            (.skipped(topic: "t", reason: "r"), "01 0001 6d 0001 74 0001 72 0000000000000000"),
+            (.refusedSetting(topic: "t", reason: "r"), "02 0001 6d 0001 74 0001 72 0000000000000000"),
+            (.importAge(milliseconds: 7), "04 0001 6d 0000 0000 0000000000000007"),
+            (.groupCount(8), "05 0001 6d 0000 0000 0000000000000008"),
+        ])
+    func note(finding: MirrorReport.Finding, hex: String) {
+        check(MirrorReport(notes: [.init(mirror: "m", finding: finding)]), "00000000 00000001 \(hex)")
+    }
+
+    @Test("a note of an unknown kind is skipped") func unknownNote() {
+        var bytes = MirrorReport(notes: [.init(mirror: "m", finding: .groupCount(8))]).encoded
+        bytes[8] = 6
+        #expect(MirrorReport(decoding: bytes)?.notes == [])
     }
 }

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+internal import ClusterCore
+
+/// A ``MirrorReport/Note`` on the wire: u8 kind, text mirror, text topic, text reason, i64 number.
+///
+/// Every kind has all fields, so that a server can skip the kinds of a later release.
+struct EncodedNote {
+    private enum Kind: UInt8 {
+        case failure, skipped, refusedSetting, surplus, importAge, groupCount
+    }
+
+    private var kind: UInt8
+    private var mirror: String
+    private var topic = ""
+    private var reason = ""
+    private var number: Int64 = 0
+
+    init(_ note: MirrorReport.Note) {
+        mirror = note.mirror
+        switch note.finding {
+        case .failure(let reason):
+            kind = Kind.failure.rawValue
+            self.reason = reason
+        case .skipped(let topic, let reason):
+            kind = Kind.skipped.rawValue
+            self.topic = topic
+            self.reason = reason
+        case .refusedSetting(let topic, let reason):
+            kind = Kind.refusedSetting.rawValue
+            self.topic = topic
+            self.reason = reason
+        case .surplus(let topic, let offsetCount):
+            kind = Kind.surplus.rawValue
+            self.topic = topic
+            number = offsetCount
+        case .importAge(let milliseconds):
+            kind = Kind.importAge.rawValue
+            number = milliseconds
+        case .groupCount(let count):
+            kind = Kind.groupCount.rawValue
+            number = Int64(count)
+        }
+    }
+
+    /// The decoded note; `nil` if this release does not know its kind.
+    var note: MirrorReport.Note? {
+        guard let kind = Kind(rawValue: kind) else { return nil }
+        let finding: MirrorReport.Finding =
+            switch kind {
+            case .failure: .failure(reason: reason)
+            case .skipped: .skipped(topic: topic, reason: reason)
+            case .refusedSetting: .refusedSetting(topic: topic, reason: reason)
+            case .surplus: .surplus(topic: topic, offsetCount: number)
+            case .importAge: .importAge(milliseconds: number)
+            case .groupCount: .groupCount(Int(number))
+            }
+        return MirrorReport.Note(mirror: mirror, finding: finding)
+    }
+
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        kind = try reader.integer()
+        mirror = try reader.text()
+        topic = try reader.text()
+        reason = try reader.text()
+        number = try reader.integer()
+    }
+
+    func append(to bytes: inout [UInt8]) {
+        bytes.append(kind)
+        for text in [mirror, topic, reason] { bytes.appendText(text.shortened) }
+        bytes.appendBigEndian(number)
+    }
+}
