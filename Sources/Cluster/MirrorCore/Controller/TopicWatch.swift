@@ -63,7 +63,7 @@ final class TopicWatch {
                 return finish(.success(()))
             }
             return context.commit(
-                [.stop(known.id, MirrorStop(.diverged, of: nil, SourceLayout.recreation))],
+                [.stop(known.id, MirrorStop(.diverged, of: nil, SourceLayout.recreatedReason))],
                 then: finish)
         }
         guard let settings = entry.settings.value?.values else {

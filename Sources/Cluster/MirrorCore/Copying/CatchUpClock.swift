@@ -4,27 +4,46 @@ internal import Records
 
 /// Tracks the time up to which a log has all records of its source.
 ///
-/// Under load a log never has the source's end of the moment, so it aims at an end that it has seen.
+/// Under load a log never reaches the source's present end. So the clock keeps an earlier end as a
+/// target, and advances to the target's time when the log reaches the target.
 struct CatchUpClock {
-    private typealias Sample = (end: Offset, time: Timestamp)
+    /// The source's high watermark at some time.
+    private struct Sample {
+        var end: Offset
+        var time: Timestamp
+    }
 
-    /// ``Records/Timestamp/none`` if it is not known.
+    /// The log has all records that the source had at this time; ``Records/Timestamp/none`` at first.
     private(set) var time = Timestamp.none
-    private var goal: Sample?
+    private var target: Sample?
     private var latest: Sample?
 
-    /// The source's high watermark at the last contact.
+    /// The source's high watermark in the last fetch response.
     var sourceEnd: Offset? { latest?.end }
 
     mutating func raise(to known: Timestamp) { time = max(time, known) }
 
-    mutating func note(sourceEnd: Offset, at now: Timestamp) {
-        latest = (sourceEnd, now)
-        if goal.map({ $0.end > sourceEnd }) ?? true { goal = latest }
+    mutating func observe(sourceEnd: Offset, at now: Timestamp) {
+        latest = Sample(end: sourceEnd, time: now)
+        // A high watermark can fall after an election at the source.
+        if let target, target.end <= sourceEnd { return }
+        target = latest
     }
 
-    mutating func note(end: Offset) {
-        guard let aim = goal, end >= aim.end, let latest else { return }
-        (time, goal) = end >= latest.end ? (latest.time, nil) : (aim.time, latest)
+    mutating func observe(logEnd: Offset) {
+        guard let reached = target, logEnd >= reached.end, let latest else { return }
+        if logEnd >= latest.end {
+            time = latest.time
+            target = nil
+        } else {
+            time = reached.time
+            target = latest
+        }
+    }
+
+    func checkInvariants() {
+        guard let target else { return }
+        precondition(
+            target.end <= sourceEnd ?? .zero, "the target \(target.end) is after the source's end")
     }
 }

@@ -4,16 +4,20 @@ internal import ClusterCore
 internal import HostCore
 internal import Records
 
-/// The batches of one partition in a fetch response, as far as they continue a log.
+/// The valid batches of one partition in a fetch response, up to the first flaw.
 struct FetchedRecords {
-    /// The reason why the batches end before the bytes do.
+    /// The reason why a batch and all later batches are rejected.
     enum Flaw: Equatable {
         /// A batch has offsets on both sides of the log's end, so the source has another history.
         case straddles(Range<Offset>)
         /// Compaction has removed records at an offset.
-        case removed(Offset)
+        case compacted(Offset)
+        /// A batch is corrupt, too large or in an unsupported format.
         case invalid(String)
     }
+
+    /// The position of the magic byte, which is the same in all message formats.
+    private static let magicPosition = 16
 
     private(set) var batches: [SourceBatch] = []
     private(set) var flaw: Flaw?
@@ -25,19 +29,18 @@ struct FetchedRecords {
         bytes.count < BatchHeader.size ? nil : unsafe BatchHeader(reading: bytes).baseOffset
     }
 
-    /// Checks and copies batches; a last one that is cut off is fetched again.
+    /// Validates and copies the batches; a partial batch at the end is left for the next fetch.
     ///
-    /// - Parameter takesRemoved: Whether batches may follow a place where compaction has removed records.
+    /// - Parameter allowsCompaction: Whether to accept batches and gaps from which compaction has removed records.
     init(
-        _ bytes: UnsafeRawBufferPointer, after start: Offset, takesRemoved: Bool,
+        _ bytes: UnsafeRawBufferPointer, after start: Offset, allowsCompaction: Bool,
         countMax: Int = .max
     ) {
         end = start
         var position = 0
-        // All formats have their number at this place.
-        while flaw == nil, batches.count < countMax, bytes.count - position > 16 {
+        while flaw == nil, batches.count < countMax, bytes.count - position > Self.magicPosition {
             let rest = unsafe UnsafeRawBufferPointer(rebasing: bytes[position...])
-            let magic = unsafe Int8(bitPattern: rest[16])
+            let magic = unsafe Int8(bitPattern: rest[Self.magicPosition])
             guard magic == BatchHeader.magicValue else {
                 flaw = .invalid(
                     "the record at offset \(end) has message format \(magic), and only 2 is supported"
@@ -46,16 +49,16 @@ struct FetchedRecords {
             }
             guard rest.count >= BatchHeader.size else { return }
             let header = unsafe BatchHeader(reading: rest)
-            flaw = Self.flaw(in: header).map { .invalid("the batch at offset \(end) \($0)") }
+            flaw = Self.defect(in: header).map { .invalid("the batch at offset \(end) \($0)") }
             guard flaw == nil, header.totalSize <= rest.count else { return }
-            flaw = unsafe take(
+            flaw = unsafe validateAndAppend(
                 UnsafeRawBufferPointer(rebasing: rest[..<header.totalSize]), header,
-                takesRemoved: takesRemoved)
+                allowsCompaction: allowsCompaction)
             position += header.totalSize
         }
     }
 
-    private static func flaw(in header: BatchHeader) -> String? {
+    private static func defect(in header: BatchHeader) -> String? {
         guard header.totalSize <= SourceRequest.batchSizeMax else {
             return "exceeds \(SourceRequest.batchSizeMax) bytes"
         }
@@ -69,8 +72,8 @@ struct FetchedRecords {
             ? "is transactional without a producer" : nil
     }
 
-    private mutating func take(
-        _ bytes: UnsafeRawBufferPointer, _ header: BatchHeader, takesRemoved: Bool
+    private mutating func validateAndAppend(
+        _ bytes: UnsafeRawBufferPointer, _ header: BatchHeader, allowsCompaction: Bool
     ) -> Flaw? {
         guard unsafe RecordBatch.checksum(of: bytes) == header.checksum else {
             return .invalid("the batch at offset \(header.baseOffset) has a wrong checksum")
@@ -79,14 +82,14 @@ struct FetchedRecords {
         guard offsets.upperBound > end else { return nil }
         let isMarker =
             unsafe header.attributes.isTransactional && TransactionOutcome(marker: bytes) != nil
-        // An emptied batch of a transaction could stay open here, if its marker is gone.
+        // An empty batch becomes a gap: it could open a transaction whose marker the source has purged.
         let isGap = header.recordCount == 0 || header.attributes.isControl && !isMarker
         guard offsets.lowerBound >= end || isGap else { return .straddles(offsets) }
         guard offsets.lowerBound.distance(from: end) <= MirroredTopic.gapMax else {
             return .invalid("the source leaves out more than 2^42 offsets after \(end)")
         }
         let isWhole = offsets.lowerBound <= end && header.recordCount > header.lastOffsetDelta
-        guard isWhole || takesRemoved else { return .removed(end) }
+        guard isWhole || allowsCompaction else { return .compacted(end) }
         batches.append(
             SourceBatch(
                 offsets: offsets, epoch: max(-1, header.leaderEpoch),

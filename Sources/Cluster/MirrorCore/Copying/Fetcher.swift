@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ClusterCore
-internal import CommitLog
 internal import Completions
-internal import ControlCore
 internal import Faults
 internal import GroupCore
 internal import HostCore
@@ -13,299 +11,329 @@ internal import Replication
 
 /// Copies the partitions of one mirror that this server leads.
 ///
-/// Each broker of the source has one fetch at a time, for all its partitions. The next one begins while the
-/// batches of the last are being appended.
+/// Each partition is a ``PartitionCopy``; the fetcher batches their requests. Each broker of the source
+/// has at most one fetch in flight. Its next fetch begins while the fetched batches are being appended.
 final class Fetcher {
-    /// The milliseconds for which a fetch waits for records.
+    private enum BrokerState: Equatable {
+        /// The next fetch may begin at once.
+        case idle
+        case delayed(until: Int64)
+        case fetching
+    }
+
+    /// Identifies a partition in a fetch response: by topic id from version 13 on, else by topic name.
+    private enum PartitionKey: Hashable {
+        case name(String, partition: Int32)
+        case id(UInt128, partition: Int32)
+    }
+
+    /// The longest time for which a fetch waits for records, in milliseconds.
     static let waitMax: Int32 = 500
-    /// The least milliseconds between two fetches without many records, so that these are batched.
-    private static let gatherTime: Int64 = 10
-    /// The most batches that are taken from a response: each has more memory than its bytes.
+    /// The milliseconds between two fetches with small responses, in which records accumulate.
+    private static let lingerTime: Int64 = 10
+    /// The response size from which the next fetch does not linger, in bytes.
+    private static let largeResponseSize = 256 << 10
+    /// The most batches that are queued from one response; each needs memory beyond its bytes.
     private static let batchesMax = 32_768
     /// The least milliseconds between two Metadata requests.
     private static let layoutPause: Int64 = 100
+    /// The longest throttle time of a source that is obeyed, in milliseconds.
+    private static let throttleTimeMax: Int32 = 60_000
+    /// The milliseconds of unused rate that carry over, to make up for late timers.
+    private static let rateCredit: Int64 = 200
 
-    /// By topic and partition.
+    /// Ordered by topic and partition.
     private(set) var copies: [PartitionCopy] = []
-    /// The time at which ``advance()`` has work without any other input.
-    private(set) var wakeTime = Int64.max
+    /// The time at which delayed work becomes due; `nil` if no work is delayed.
+    private(set) var wakeTime: Int64?
 
     private let context: MirrorContext
     private let source: SourceCluster
     private let settings: MirrorSettings.Source
     private let clusterID: String
-    private var (isReadingLayout, layoutDue) = (false, Int64.min)
-    /// The time of each broker's next fetch; the highest value while one is under way.
-    private var fetchDue: [SourceAddress: Int64] = [:]
-    /// The time until which the bytes so far have used the rate.
-    private var rateDue = 0.0
-    private var turnCount = 0
+    private var isReadingLayout = false
+    private var nextLayoutTime: Int64?
+    private var brokers: [SourceAddress: BrokerState] = [:]
+    /// The time from which the rate limit allows the next fetch, in milliseconds.
+    private var rateLimitEnd = 0.0
+    /// The highest ``PartitionCopy/fetchRank``.
+    private var lastFetchRank = 0
 
     init(_ mirror: Mirror, _ context: MirrorContext) {
-        (self.context, source, clusterID) = (context, context.source(mirror.name), mirror.clusterID)
+        self.context = context
+        source = context.source(mirror.name)
         settings = context.settings(of: mirror.name)
+        clusterID = mirror.clusterID
     }
 
-    /// Takes the partitions that this server leads now, and their states.
-    func review(_ mirror: Mirror, topics: [ClusterState.Topic]) {
+    /// Keeps a copy for each partition that this server leads, and passes it the topic's state.
+    func updatePartitions(of mirror: Mirror, topics: [ClusterState.Topic]) {
         let earlier = copies
         let known = Dictionary(earlier.map { ($0.group, $0) }) { first, _ in first }
-        copies = topics.filter(\.isMirror).flatMap { topic in
+        copies = []
+        for topic in topics where topic.isMirror {
             let retention = topic.mirror?.tombstoneRetention
-            return (0..<topic.partitionCount).compactMap { number -> PartitionCopy? in
-                let group = GroupID(topic: topic.id, partition: number)
-                guard let term = context.term(leading: group) else { return nil }
+            for partition in 0..<topic.partitionCount {
+                let group = GroupID(topic: topic.id, partition: partition)
+                guard let term = context.term(leading: group) else { continue }
                 let copy =
                     known[group].flatMap { $0.term == term ? $0 : nil }
-                    ?? PartitionCopy(number, of: topic, term: term, at: context.wall)
-                (copy.topic, copy.tombstoneRetention) = (topic, retention)
-                copy.isActive =
-                    !mirror.isPaused && topic.mirror?.phase == .copying
-                    && topic.mirror?.stop(of: number)?.holds != true
-                return copy
+                    ?? PartitionCopy(partition, of: topic, term: term, at: context.wall)
+                copy.update(topic: topic, tombstoneRetention: retention, isPaused: mirror.isPaused)
+                copies.append(copy)
             }
         }
         let kept = Set(copies.map(ObjectIdentifier.init))
-        for copy in earlier where !kept.contains(ObjectIdentifier(copy)) { copy.isActive = false }
+        for copy in earlier where !kept.contains(ObjectIdentifier(copy)) { copy.deactivate() }
     }
 
-    /// Begins all steps and requests that are due.
+    /// Begins all writes and requests that are due.
     func advance() {
-        wakeTime = .max
-        write()
-        var unverified: [PartitionCopy] = []
-        var ready: [SourceAddress: [PartitionCopy]] = [:]
-        var delayed: Set<SourceAddress> = []
+        wakeTime = nil
+        var steps: [(copy: PartitionCopy, step: MirrorStep)] = []
+        var leaderless: [PartitionCopy.Run] = []
+        var fetchable: [SourceAddress: [PartitionCopy]] = [:]
+        var backlogged: Set<SourceAddress> = []
         for copy in copies {
-            guard let run = copy.run, run.stop == nil, !run.isAsking else { continue }
-            guard let address = run.verified?.leader.address else {
-                unverified.append(copy)
-                continue
+            if !copy.isWriting, isDueOrWake(at: copy.nextWriteTime) {
+                switch copy.beginWrite() {
+                case .step(let step): steps.append((copy, step))
+                case .proposal(let stop): propose(stop, of: copy)
+                case nil: break
+                }
             }
-            if run.queue.isEmpty, run.blockedSince == nil {
-                ready[address, default: []].append(copy)
-            } else {
-                delayed.insert(address)
-            }
-        }
-        verify(unverified)
-        for (address, copies) in ready.sorted(by: { $0.key < $1.key })
-        where isDue(max(fetchDue[address] ?? .min, Int64(rateDue))) {
-            fetch(copies, from: address, mayWait: !delayed.contains(address))
-        }
-    }
-
-    private func isDue(_ time: Int64) -> Bool {
-        if time > context.now { wakeTime = min(wakeTime, time) }
-        return time <= context.now
-    }
-
-    // MARK: The logs
-
-    private func write() {
-        var taken:
-            [(
-                copy: PartitionCopy, step: MirrorStep, run: PartitionCopy.Run?,
-                claims: [any Sendable]
-            )] = []
-        for copy in copies where !copy.isWriting && isDue(copy.due) {
-            let (run, claims) = (copy.run, copy.run?.claims ?? [])
-            if let step = copy.nextStep() {
-                copy.isWriting = true
-                taken.append((copy, step, run, claims))
-            } else if let stop = copy.dueStop {
-                propose(stop, of: copy)
+            switch copy.state {
+            case .findingLeader: leaderless.append(copy.run)
+            case .fetchable(let cursor) where copy.queue.hasRoom:
+                fetchable[cursor.leader.address, default: []].append(copy)
+            case .fetchable(let cursor): backlogged.insert(cursor.leader.address)
+            case .inactive, .readingPosition, .checkingHistory, .fetching, .stopping: break
             }
         }
-        guard !taken.isEmpty else { return }
-        context.host.perform(taken.map(\.step)) { [context] result in
-            let positions = Dictionary((result.value ?? []).map { ($0.group, $0) }) { first, _ in
-                first
-            }
-            for (copy, step, run, claims) in taken {
-                copy.isWriting = false
-                copy.note(
-                    positions[copy.group], after: step, of: run, claims: claims, at: context.now)
-            }
+        perform(steps)
+        maybeFindLeaders(for: leaderless)
+        for (address, copies) in fetchable.sorted(by: { $0.key < $1.key })
+        where mayFetch(from: address) {
+            // A long poll would keep the broker's backlogged partitions from their next fetch.
+            fetch(copies, from: address, mayLongPoll: !backlogged.contains(address))
         }
     }
 
-    /// A deposed leader must not stop the partition for a position that its successor has left.
+    /// Returns whether a time has come; otherwise requests a turn at that time.
+    private func isDueOrWake(at time: Int64?) -> Bool {
+        guard let time, time > context.now else { return true }
+        wakeTime = min(wakeTime ?? time, time)
+        return false
+    }
+
+    // MARK: Writes
+
+    private func perform(_ steps: [(copy: PartitionCopy, step: MirrorStep)]) {
+        guard !steps.isEmpty else { return }
+        context.host.perform(steps.map(\.step)) { [context] result in
+            let found = result.value ?? []
+            let positions = Dictionary(found.map { ($0.group, $0) }) { first, _ in first }
+            for (copy, _) in steps { copy.endStep(with: positions[copy.group], at: context.now) }
+        }
+    }
+
+    /// Proposes a stop. Only a confirmed leader may: a new leader may have copied further.
     private func propose(_ stop: MirrorStop, of copy: PartitionCopy) {
-        copy.isWriting = true
-        let finish: Completion<Void> = { [context] _ in
-            copy.isWriting = false
-            // The state says whether the partition has stopped; otherwise the next run finds the same.
-            copy.fail(stop.reason, at: context.now)
-        }
-        context.host.confirmLeadership(
-            of: copy.group,
-            then: step(of: finish) { [context] _ throws(Fault) in
+        Steps { [context] next in context.host.confirmLeadership(of: copy.group, then: next) }
+            .map { [context] _ throws(Fault) -> Void in
                 guard context.term(leading: copy.group) == copy.term else {
                     throw Fault(.notLeader, "deposed")
                 }
-                context.commit([.stop(copy.topic.id, stop)], then: finish)
-            })
+            }
+            .then { [context] _, next in context.commit([.stop(copy.topic.id, stop)], then: next) }
+            .run { [context] _ in copy.endProposal(at: context.now) }
     }
 
-    // MARK: Verifying
+    // MARK: Finding leaders
 
-    /// Finds the leaders of partitions with new runs, and asks those whether they continue the logs.
-    private func verify(_ copies: [PartitionCopy]) {
-        guard !copies.isEmpty, !isReadingLayout, isDue(layoutDue) else { return }
-        let asked = copies.compactMap { copy in copy.run.map { (copy: copy, run: $0) } }
-        (isReadingLayout, layoutDue) = (true, context.now + Self.layoutPause)
-        source.layout(
-            of: SourceCluster.runs(of: copies, topic: \.key.topic).map(\.0), clusterID: clusterID
-        ) {
-            [self] result in
+    /// Sends a Metadata request for new runs, unless another request is in flight or too recent.
+    private func maybeFindLeaders(for runs: [PartitionCopy.Run]) {
+        guard !runs.isEmpty, !isReadingLayout, isDueOrWake(at: nextLayoutTime) else { return }
+        isReadingLayout = true
+        nextLayoutTime = context.now + Self.layoutPause
+        let topics = SourceCluster.groupByTopic(runs, topic: \.copy.key.topic).map(\.topic)
+        source.layout(of: topics, clusterID: clusterID) { [self] result in
             isReadingLayout = false
-            var checks: [SourceAddress: [HistoryCheck]] = [:]
-            for (copy, run) in asked where copy.run === run {
-                do throws(Fault) {
-                    guard let check = try HistoryCheck(of: copy, run, in: result.get()) else {
-                        continue
-                    }
-                    checks[check.leader.address, default: []].append(check)
-                } catch {
-                    copy.fail(error.message, at: context.now)
-                }
-            }
-            // Each broker alone, so that one that does not respond delays no other.
-            for (_, checks) in checks.sorted(by: { $0.key < $1.key }) {
-                HistoryCheck.run(checks, at: source, in: context)
-            }
+            checkHistories(of: runs.filter(\.isCurrent), in: result)
         }
     }
 
-    // MARK: Fetching
-
-    private typealias Asked = (copy: PartitionCopy, run: PartitionCopy.Run)
-
-    private func fetch(_ ready: [PartitionCopy], from address: SourceAddress, mayWait: Bool) {
-        let suspect = ready.first(where: \.isSuspect)
-        let asked: [Asked] = (suspect.map { [$0] } ?? ready.sorted { $0.turn < $1.turn }).compactMap
-        { copy in
-            copy.run.map { (copy, $0) }
+    private func checkHistories(
+        of runs: [PartitionCopy.Run], in layout: Result<SourceLayout, Fault>
+    ) {
+        var checks: [SourceAddress: [HistoryCheck]] = [:]
+        for run in runs {
+            do throws(Fault) {
+                guard let check = try HistoryCheck.begin(for: run, in: layout.get()) else {
+                    continue
+                }
+                checks[check.leader.address, default: []].append(check)
+            } catch {
+                run.copy.fail(error.message, at: context.now)
+            }
         }
-        var request = FetchRequest()
+        // Check each broker separately, so that an unresponsive broker delays no other broker.
+        for (_, checks) in checks.sorted(by: { $0.key < $1.key }) {
+            HistoryCheck.perform(checks, at: source, in: context)
+        }
+    }
+
+    // MARK: Fetch requests
+
+    private func mayFetch(from address: SourceAddress) -> Bool {
+        switch brokers[address, default: .idle] {
+        case .idle: isDueOrWake(at: Int64(rateLimitEnd))
+        case .delayed(let time): isDueOrWake(at: max(time, Int64(rateLimitEnd)))
+        case .fetching: false
+        }
+    }
+
+    private func fetch(_ ready: [PartitionCopy], from address: SourceAddress, mayLongPoll: Bool) {
+        let alone = ready.first(where: \.needsOwnFetch)
+        let copies = alone.map { [$0] } ?? ready.sorted { $0.fetchRank < $1.fetchRank }
+        let request = buildFetch(
+            for: copies.map { ($0, $0.beginFetch()) }, isLongPoll: mayLongPoll && alone == nil)
+        let runs = copies.map(\.run)
+        let sendTime = context.host.time
+        brokers[address] = .fetching
+        // Version 13 names topics by id, so it cannot return the records of a recreated topic.
+        let versionMax: Int16 = request.topics.allSatisfy { $0.topicId != .zero } ? 13 : 12
+        source.exchange(SourceRequest(request, .fetch, 10...versionMax, to: address)) {
+            [self] result in
+            brokers[address] = .delayed(until: sendTime.milliseconds + Self.lingerTime)
+            let copies = runs.filter(\.isCurrent).map(\.copy)
+            for copy in copies { copy.endFetch() }
+            processFetchResult(result, for: copies, from: address, sendTime: sendTime.wall)
+        }
+    }
+
+    private func buildFetch(
+        for partitions: [(copy: PartitionCopy, cursor: FetchCursor)], isLongPoll: Bool
+    ) -> FetchRequest {
         let size = Int32(clamping: min(settings.fetchBytes, max(settings.bytesPerSecond / 8, 1)))
-        (request.minBytes, request.maxBytes) = (1, size)
-        request.maxWaitMs = mayWait && suspect == nil ? Self.waitMax : Int32(Self.gatherTime)
-        request.topics = SourceCluster.runs(of: asked, topic: \.copy.key.topic).map { name, run in
+        var request = FetchRequest()
+        request.minBytes = 1
+        request.maxBytes = size
+        request.maxWaitMs = isLongPoll ? Self.waitMax : Int32(Self.lingerTime)
+        for (name, partitions) in SourceCluster.groupByTopic(partitions, topic: \.copy.key.topic) {
+            let id = TopicID(number: partitions[0].copy.topic.mirror?.sourceID ?? 0)
             var topic = FetchRequest.FetchTopic()
-            let id = TopicID(number: run[0].copy.topic.mirror?.sourceID ?? 0)
-            (topic.topic, topic.topicId) = (name, KafkaUUID(high: id.high, low: id.low))
-            topic.partitions = run.map { copy, run in
+            topic.topic = name
+            topic.topicId = KafkaUUID(high: id.high, low: id.low)
+            topic.partitions = partitions.map { copy, cursor in
                 var item = FetchRequest.FetchPartition()
-                (item.partition, item.partitionMaxBytes) = (copy.key.partition, max(1, size / 2))
-                item.fetchOffset = max(run.next, run.verified?.start ?? .zero).rawValue
-                item.currentLeaderEpoch = run.verified?.leader.epoch ?? -1
+                item.partition = copy.key.partition
+                item.partitionMaxBytes = max(1, size / 2)
+                item.fetchOffset = cursor.fetchOffset.rawValue
+                item.currentLeaderEpoch = cursor.leader.epoch
                 return item
             }
-            return topic
+            request.topics.append(topic)
         }
-        for (_, run) in asked { run.isAsking = true }
-        fetchDue[address] = .max
-        // From version 13 on a fetch names topics by their ids, and so cannot meet a recreated one.
-        let last: Int16 = request.topics.allSatisfy { $0.topicId != .zero } ? 13 : 12
-        source.exchange(SourceRequest(request, .fetch, 10...last, to: address)) {
-            [self, began = context.host.time] result in
-            for (_, run) in asked { run.isAsking = false }
-            fetchDue[address] = began.milliseconds + Self.gatherTime
-            take(
-                result, for: asked.filter { $0.copy.run === $0.run }, from: address,
-                since: began.wall)
+        return request
+    }
+
+    // MARK: Fetch responses
+
+    private func processFetchResult(
+        _ result: Result<(FetchResponse, SourceResponse), Fault>, for copies: [PartitionCopy],
+        from address: SourceAddress, sendTime: Timestamp
+    ) {
+        do throws(Fault) {
+            let (response, raw) = try result.get()
+            guard response.errorCode == .none else {
+                throw Fault(source: response.errorCode, about: "a fetch")
+            }
+            delayNextFetch(from: address, size: raw.bytes.count, throttle: response.throttleTimeMs)
+            processPartitions(of: response, raw, for: copies, sendTime: sendTime)
+        } catch {
+            for copy in copies { copy.handleFetchFailure(error, at: context.now) }
         }
     }
 
-    private func take(
-        _ result: Result<(FetchResponse, SourceResponse), Fault>, for asked: [Asked],
-        from address: SourceAddress, since began: Timestamp
+    /// Applies the mirror's rate limit and the source's throttle time after a response.
+    private func delayNextFetch(from address: SourceAddress, size: Int, throttle: Int32) {
+        let duration = 1000 * Double(size) / Double(settings.bytesPerSecond)
+        rateLimitEnd = max(rateLimitEnd, Double(context.now - Self.rateCredit)) + duration
+        if throttle > 0 {
+            let pause = Int64(min(throttle, Self.throttleTimeMax))
+            brokers[address] = .delayed(until: context.now + pause)
+        } else if size >= Self.largeResponseSize {
+            brokers[address] = .idle
+        }
+    }
+
+    private func processPartitions(
+        of response: FetchResponse, _ raw: SourceResponse, for copies: [PartitionCopy],
+        sendTime: Timestamp
     ) {
-        let now = context.now
-        guard let (response, raw) = result.value, response.errorCode == .none else {
-            let fault =
-                result.failure
-                ?? Fault(source: result.value?.0.errorCode ?? .none, about: "a fetch")
-            for (copy, _) in asked {
-                copy.isSuspect = copy.isSuspect || fault.code == .batchTooLarge
-                copy.fail(fault.message, at: now)
-            }
-            return
+        func key(_ name: String, _ id: UInt128, _ partition: Int32) -> PartitionKey {
+            raw.version >= 13 ? .id(id, partition: partition) : .name(name, partition: partition)
         }
-        // Some credit for the last moments, which the timers have rounded.
-        rateDue =
-            max(rateDue, Double(now - 200)) + 1000 * Double(raw.bytes.count)
-            / Double(settings.bytesPerSecond)
-        if raw.bytes.count >= 256 << 10 { fetchDue[address] = nil }
-        if response.throttleTimeMs > 0 {
-            fetchDue[address] = now + Int64(min(response.throttleTimeMs, 60_000))
-        }
-        func key(_ name: String, _ id: UInt128, _ number: Int32) -> RowKey {
-            raw.version >= 13 ? RowKey(id: id, number: number) : RowKey(name: name, number: number)
-        }
-        var open = Dictionary(
-            asked.map {
-                (
-                    key(
-                        $0.copy.key.topic, $0.copy.topic.mirror?.sourceID ?? 0,
-                        $0.copy.key.partition), $0
-                )
-            }
-        ) { first, _ in first }
-        var countLeft = Self.batchesMax
+        let keys = copies.map { key($0.key.topic, $0.topic.mirror?.sourceID ?? 0, $0.key.partition) }
+        var unanswered = Dictionary(zip(keys, copies)) { first, _ in first }
+        var batchesLeft = Self.batchesMax
         for topic in response.responses {
-            for row in topic.partitions {
-                guard
-                    let (copy, run) = open.removeValue(
-                        forKey: key(topic.topic, UInt128(topic.topicId), row.partitionIndex))
-                else { continue }
-                take(row, of: raw, for: (copy, run), since: began, countLeft: &countLeft)
+            for data in topic.partitions {
+                let answered = key(topic.topic, UInt128(topic.topicId), data.partitionIndex)
+                guard let copy = unanswered.removeValue(forKey: answered) else { continue }
+                processPartitionData(
+                    data, of: raw, for: copy, sendTime: sendTime, batchesLeft: &batchesLeft)
             }
         }
-        // A throttled response has no rows.
-        let omitted = Set(open.values.map { ObjectIdentifier($0.copy) })
-        for (copy, _) in asked
-        where response.throttleTimeMs <= 0 && omitted.contains(ObjectIdentifier(copy)) {
-            copy.fail("the source's response leaves the partition out", at: now)
+        // A throttled response has no partitions.
+        guard response.throttleTimeMs <= 0 else { return }
+        for (key, copy) in zip(keys, copies) where unanswered[key] === copy {
+            copy.fail("the source's response leaves the partition out", at: context.now)
         }
     }
 
-    private struct RowKey: Hashable {
-        var name = ""
-        var id: UInt128 = 0
-        var number: Int32
-    }
-
-    private func take(
-        _ row: FetchResponse.PartitionData, of response: SourceResponse, for asked: Asked,
-        since began: Timestamp, countLeft: inout Int
+    private func processPartitionData(
+        _ data: FetchResponse.PartitionData, of response: SourceResponse, for copy: PartitionCopy,
+        sendTime: Timestamp, batchesLeft: inout Int
     ) {
-        let (copy, run) = asked
         var name: String { "\(copy.key.topic)-\(copy.key.partition)" }
-        guard row.errorCode == .none else {
-            guard row.errorCode == .offsetOutOfRange else {
-                return copy.fail(Fault(source: row.errorCode, about: name).message, at: context.now)
-            }
-            copy.refused = run.verified.map { (max(run.next, $0.start), $0.leader.epoch) }
-            return copy.fail("offset \(run.next) is out of range at the source", at: context.now)
+        if data.errorCode == .offsetOutOfRange {
+            return copy.handleOffsetOutOfRange(at: context.now)
         }
-        guard (0...MirroredTopic.offsetMax).contains(row.highWatermark),
-            row.logStartOffset <= row.highWatermark
+        guard data.errorCode == .none else {
+            return copy.fail(Fault(source: data.errorCode, about: name).message, at: context.now)
+        }
+        guard (0...MirroredTopic.offsetMax).contains(data.highWatermark),
+            data.logStartOffset <= data.highWatermark
         else {
             return copy.fail("the source states impossible offsets of \(name)", at: context.now)
         }
-        let range = if case .slice(let range) = row.records { range } else { 0..<0 }
+        let bounds = Offset(max(0, data.logStartOffset))..<Offset(data.highWatermark)
+        let range = if case .slice(let range) = data.records { range } else { 0..<0 }
         let count = unsafe response.bytes.withUnsafeBytes { bytes in
-            unsafe copy.take(
-                UnsafeRawBufferPointer(rebasing: bytes[range]),
-                bounds: Offset(max(0, row.logStartOffset))..<Offset(row.highWatermark), in: run,
-                claim: response.claim, countMax: countLeft, asked: began, at: context.host.time)
+            unsafe copy.enqueue(
+                UnsafeRawBufferPointer(rebasing: bytes[range]), bounds: bounds,
+                claim: response.claim, countMax: batchesLeft, sendTime: sendTime,
+                at: context.host.time)
         }
         guard count > 0 else { return }
-        countLeft -= count
-        turnCount += 1
-        copy.turn = turnCount
+        batchesLeft -= count
+        lastFetchRank += 1
+        copy.moveToEndOfFetch(rank: lastFetchRank)
+    }
+
+    // MARK: Invariants
+
+    func checkInvariants() {
+        precondition(
+            Set(copies.map(\.group)).count == copies.count, "a partition has several copies")
+        for copy in copies {
+            copy.checkInvariants()
+            guard case .fetching(let cursor) = copy.state else { continue }
+            precondition(
+                brokers[cursor.leader.address] == .fetching,
+                "\(copy.key) waits for \(cursor.leader.address), which has no fetch in flight")
+        }
     }
 }

@@ -1,94 +1,92 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ClusterCore
-internal import CommitLog
+internal import Completions
 internal import Faults
 internal import GroupCore
 internal import HostCore
 internal import Records
 
-/// The question to a source's leader whether it has the history that a log here has copied (KIP-320).
+/// Checks that a partition's leader at the source has the history of the local log (KIP-320).
 ///
-/// Fetches then name this leader's epoch, so that no other one answers them.
+/// Later fetches name the checked leader's epoch, so any other leader rejects them.
 struct HistoryCheck {
     let leader: SourceLayout.Leader
-    private let copy: PartitionCopy
     private let run: PartitionCopy.Run
-    /// The log's end, and the source's epoch of the offset before it.
-    private let (end, epoch): (Offset, Int32)
+    /// The end offset of the local log.
+    private let logEnd: Offset
+    /// The source's leader epoch of the last copied offset, if it is known.
+    private let lastEpoch: Int32?
 
-    /// `nil` if the layout alone shows that the partition has diverged.
-    init?(of copy: PartitionCopy, _ run: PartitionCopy.Run, in layout: SourceLayout) throws(Fault) {
+    private var copy: PartitionCopy { run.copy }
+    private var partition: SourcePartition { SourcePartition(key: copy.key, leader: leader) }
+    private var isUndecided: Bool { run.isCurrent && copy.state == .checkingHistory }
+
+    /// Begins the check of a run; stops the copy and returns `nil` if the layout shows a divergence.
+    static func begin(for run: PartitionCopy.Run, in layout: SourceLayout) throws(Fault) -> Self? {
+        let copy = run.copy
         guard !layout.hasRecreated(copy.topic) else {
-            run.stop = (.diverged, SourceLayout.recreation)
+            copy.stopAsDiverged(SourceLayout.recreatedReason)
             return nil
         }
-        let (original, partition) = (
-            try layout.original(of: copy.topic), layout.partition(copy.key)
-        )
+        let original = try layout.original(of: copy.topic)
+        let partition = layout.partition(copy.key)
         guard let leader = partition.leader else {
             throw Fault(.unreachable, "the source has no available leader of \(partition.name)")
         }
-        (self.leader, self.copy, self.run) = (leader, copy, run)
-        (end, epoch) = (copy.position?.end ?? run.next, copy.lastEpoch)
-        guard leader.epoch >= 0, leader.epoch < epoch else { return }
-        let reason =
-            "the source's leader epoch is \(leader.epoch), and records of epoch \(epoch) were copied"
-        // With the same id it is the same topic, and the broker is out of date.
-        guard original.id == 0 || copy.topic.mirror?.sourceID == 0 else {
-            throw Fault(.unreachable, reason)
+        let position = copy.runPosition
+        if let epoch = position.lastSourceEpoch, leader.epoch >= 0, leader.epoch < epoch {
+            let reason =
+                "the source's leader epoch is \(leader.epoch), and records of epoch \(epoch) were copied"
+            // Equal topic ids rule out a recreated topic, so the broker's metadata is stale.
+            if original.id != 0, copy.topic.mirror?.sourceID != 0 {
+                throw Fault(.unreachable, reason)
+            }
+            copy.stopAsDiverged(reason)
+            return nil
         }
-        run.stop = (.diverged, reason)
-        return nil
+        copy.beginHistoryCheck()
+        return HistoryCheck(
+            leader: leader, run: run, logEnd: position.end, lastEpoch: position.lastSourceEpoch)
     }
 
-    private var partition: SourcePartition { SourcePartition(key: copy.key, leader: leader) }
-
-    /// Asks one broker, and verifies, stops or fails the runs.
-    static func run(_ checks: [HistoryCheck], at source: SourceCluster, in context: MirrorContext) {
-        func each<Value>(
-            _ checks: [HistoryCheck], _ results: [Result<Value, Fault>],
-            _ judge: (HistoryCheck, Value) throws(Fault) -> Void
-        ) {
-            for (check, result) in zip(checks, results)
-            where check.copy.run === check.run && check.run.stop == nil {
-                do throws(Fault) { try judge(check, result.get()) } catch {
+    /// Asks one broker where the last copied epochs end, and then for the log start offsets.
+    static func perform(_ checks: [Self], at source: SourceCluster, in context: MirrorContext) {
+        let asked = checks.compactMap { check in check.lastEpoch.map { (check: check, epoch: $0) } }
+        source.ends(ofEpochs: asked.map(\.epoch), in: asked.map(\.check.partition)) { results in
+            for ((check, epoch), result) in zip(asked, results) where check.isUndecided {
+                do throws(Fault) {
+                    try check.compare(epoch, with: result.get())
+                } catch {
                     check.copy.fail(error.message, at: context.now)
                 }
             }
-        }
-        for check in checks { check.run.isAsking = true }
-        let known = checks.filter { $0.epoch != MirrorMark.noEpoch }
-        source.ends(ofEpochs: known.map(\.epoch), in: known.map(\.partition)) { ends in
-            each(known, ends) { check, end throws(Fault) in try check.judge(end: end) }
-            let open = checks.filter { $0.copy.run === $0.run }
-            source.offsets(at: .earliest, of: open.map(\.partition)) { starts in
-                for check in checks { check.run.isAsking = false }
-                each(open, starts) { $0.judge(start: $1) }
-            }
+            finish(checks.filter(\.run.isCurrent), at: source, in: context)
         }
     }
 
-    private func judge(end found: (epoch: Int32, end: Int64)) throws(Fault) {
+    /// Stops the copy if the source's epoch ends before the local log does.
+    private func compare(_ epoch: Int32, with found: SourceCluster.EpochEnd) throws(Fault) {
         guard found.epoch >= 0, found.end >= 0 else {
             throw Fault(.unreachable, "the source does not know where its epoch \(epoch) ends")
         }
-        guard found.epoch < epoch || found.end < end.rawValue else { return }
-        run.stop = (
-            .diverged,
+        guard found.epoch < epoch || found.end < logEnd.rawValue else { return }
+        copy.stopAsDiverged(
             "the source's epoch \(found.epoch) ends at offset \(found.end), but records of epoch \(epoch) were "
-                + "copied up to \(end)"
-        )
+                + "copied up to \(logEnd)")
     }
 
-    private func judge(start: Offset) {
-        // Without an epoch only this shows a source that ends before the log does.
-        if epoch == MirrorMark.noEpoch, let refused = copy.refused, refused.epoch == leader.epoch,
-            refused.offset == run.next, start <= run.next
-        {
-            run.stop = (.diverged, "the source ends before offset \(run.next)")
-        } else {
-            run.verified = (leader, start)
+    private static func finish(
+        _ checks: [Self], at source: SourceCluster, in context: MirrorContext
+    ) {
+        source.offsets(at: .earliest, of: checks.map(\.partition)) { results in
+            for (check, result) in zip(checks, results) where check.isUndecided {
+                switch result {
+                case .success(let start):
+                    check.copy.endHistoryCheck(leader: check.leader, sourceStart: start)
+                case .failure(let fault): check.copy.fail(fault.message, at: context.now)
+                }
+            }
         }
     }
 }

@@ -2,269 +2,494 @@
 
 internal import ClusterCore
 internal import CommitLog
+internal import Completions
 internal import Faults
 internal import GroupCore
 internal import HostCore
 internal import Records
 internal import Replication
 
-/// The copying of one partition, during one term of its leader here.
+/// The state machine that copies one partition, during one term of its local leader.
 ///
 /// ```
-/// no run ──position of the log──▶ run ──the source has that history──▶ verified ──▶ fetch ⇄ append
-///    ▲                                                                                │
-///    └────────────── any error, another leader of the source, a stop ─────────────────┘
+/// inactive ─▶ readingPosition ─▶ findingLeader ─▶ checkingHistory ─▶ fetchable ⇄ fetching
+///                   ▲                  │                 │               │
+///                   │                  └─────────────────┴───────────────┴─▶ stopping
+///                   └── from any active state: a failure, or the end of a stop's proposal
 /// ```
+///
+/// Any state becomes `inactive` when the mirror is paused, the partition stopped or the topic
+/// promoted. The ``Fetcher`` performs all requests, and reports their results to this type.
+///
+/// Invariants, which ``checkInvariants()`` checks:
+/// - at most one write is in flight, and none between reading the position and the first fetch;
+/// - only a run that has passed its history check has queued batches;
+/// - queued batches ascend and end at the next offset, which the local log never passes;
+/// - an inactive copy reports no failure.
 final class PartitionCopy {
-    /// The work from one position of the log on.
-    ///
-    /// A late response finds its run replaced.
-    final class Run {
-        /// The offset after the last batch that was fetched.
-        var next: Offset
-        /// Whether the log has never had an offset of the source, so that it cannot miss one.
-        var isNew: Bool
-        /// The leader whose history continues the log, and its log start offset.
-        var verified: (leader: SourceLayout.Leader, start: Offset)?
-        /// Whether a request to the source is under way.
-        var isAsking = false
-        /// The batches that wait for their append, and the memory of their response.
-        var queue: [SourceBatch] = []
-        var claims: [any Sendable] = []
-        var padEnd = Offset.zero
-        var sourceStart = Offset.zero
-        /// Whether the log has to hear of the source, even without batches.
-        var hasNews = false
-        /// Since when the log has taken none of the batches.
-        var blockedSince: Int64?
-        /// The stop that waits until all before it is committed.
-        var stop: (kind: MirrorStop.Kind, reason: String)?
-
-        init(at position: MirrorPosition) {
-            next = max(position.end, position.mark?.padEnd ?? .zero)
-            isNew =
-                position.mark.map { position.end < $0.padEnd && $0.missed.isEmpty }
-                ?? (next == .zero)
-        }
+    enum State: Equatable {
+        /// No records are to be copied.
+        case inactive
+        /// The next run waits for the position of the local log.
+        case readingPosition
+        /// The run waits for a Metadata response that names the leader at the source.
+        case findingLeader
+        /// The run waits for the result of its ``HistoryCheck``.
+        case checkingHistory
+        /// The partition can join the next fetch, once its queue has room.
+        case fetchable(FetchCursor)
+        /// A fetch is in flight; earlier batches may be appended meanwhile.
+        case fetching(FetchCursor)
+        /// The run waits until its batches are committed, and then proposes a stop.
+        case stopping(PendingStop)
     }
 
-    /// The first and the longest pause after a failure, in milliseconds.
-    private static let pauses: ClosedRange<Int64> = 50...5000
-    /// The milliseconds between two attempts of an append, and after which its batches are dropped.
-    private static let (appendPause, patience): (Int64, Int64) = (3, 1000)
+    /// A stop that is not in the metadata log yet.
+    struct PendingStop: Equatable {
+        var kind: MirrorStop.Kind
+        var reason: String
+        /// The offset after the last fetched batch.
+        var offset: Offset
+        /// Whether a fetch caused the stop, rather than the history check.
+        var isFromFetch: Bool
+    }
+
+    /// One pass through the states, from `findingLeader` until a failure or deactivation.
+    ///
+    /// A request to the source keeps its run, so that a late response can be ignored.
+    struct Run {
+        let copy: PartitionCopy
+        fileprivate let number: Int
+
+        var isCurrent: Bool { copy.runNumber == number }
+    }
+
+    /// A request to the local cluster, which the fetcher has to perform.
+    enum Write {
+        case step(MirrorStep)
+        case proposal(MirrorStop)
+    }
+
+    private enum WriteInFlight {
+        case positionRead
+        case append(AppendQueue.InFlight)
+        case proposal(MirrorStop)
+    }
+
+    /// The milliseconds between two reads of the log's position.
+    private static let positionPause: Int64 = 50
+    /// The milliseconds between two attempts of an append.
+    private static let appendPause: Int64 = 3
+    /// The milliseconds for which the log may refuse appends before the run fails.
+    private static let appendTimeout: Int64 = 1000
 
     let group: GroupID
     let key: TopicPartition
     let term: Term
-    var topic: ClusterState.Topic
+    private let creationTime: Timestamp
+
+    private(set) var topic: ClusterState.Topic
     /// See ``ClusterCore/MirroredTopic/tombstoneRetention``.
-    var tombstoneRetention: Int64?
-    /// Whether records are to be copied: the mirror is not paused, nor the partition stopped or promoted.
-    var isActive = false { didSet { if !isActive { (run, failure) = (nil, nil) } } }
+    private var tombstoneRetention: Int64?
 
-    private(set) var run: Run?
+    private(set) var state = State.inactive
+    private var runNumber = 0
+    /// The local log after the last step; `nil` until a step has found it in this term.
     private(set) var position: MirrorPosition?
+    private(set) var queue = AppendQueue()
+    private var writeInFlight: WriteInFlight?
     private(set) var clock = CatchUpClock()
-    private(set) var failure: (text: String, since: Int64)?
-    /// Whether a step, or the proposal of a stop, is under way.
-    var isWriting = false
-    /// The time before which nothing is tried.
-    private(set) var due = Int64.min
-    /// Orders the partitions of a fetch: those that had records last come last.
-    var turn = 0
-    /// Whether a response with this partition was too large, so that it is fetched alone.
-    var isSuspect = false
-    /// The offset that the source has called out of range, and the epoch in which it did.
-    var refused: (offset: Offset, epoch: Int32)?
-    private var pause = pauses.lowerBound
-    private let began: Timestamp
 
-    init(_ number: Int, of topic: ClusterState.Topic, term: Term, at now: Timestamp) {
-        group = GroupID(topic: topic.id, partition: number)
-        key = TopicPartition(topic: topic.name, partition: Int32(number))
-        (self.topic, self.term, began) = (topic, term, now)
+    /// The reason of the last failure, and the time of the first failure since the last success.
+    private(set) var failure: (reason: String, since: Int64)?
+    /// The earliest time of the next write; `nil` if no write was delayed yet.
+    private(set) var nextWriteTime: Int64?
+    private var backoff = Backoff(50...5000)
+
+    /// The rank in a fetch request, ascending. A partition that received records moves to the end.
+    private(set) var fetchRank = 0
+    /// Whether the partition is fetched alone, because a response that included it was too large.
+    private(set) var needsOwnFetch = false
+    /// The last fetch offset that the source rejected as out of range, and its leader epoch then.
+    private var outOfRange: (offset: Offset, epoch: Int32)?
+
+    init(_ partition: Int, of topic: ClusterState.Topic, term: Term, at now: Timestamp) {
+        group = GroupID(topic: topic.id, partition: partition)
+        key = TopicPartition(topic: topic.name, partition: Int32(partition))
+        self.topic = topic
+        self.term = term
+        creationTime = now
     }
 
-    private var lastStop: MirrorStop? { topic.mirror?.stop(of: Int(key.partition)) }
+    var run: Run { Run(copy: self, number: runNumber) }
 
-    /// The source's epoch of the last offset here.
-    var lastEpoch: Int32 {
-        position.flatMap { $0.mark?.lastEpoch(before: $0.end) } ?? MirrorMark.noEpoch
-    }
+    /// Whether a step or the proposal of a stop is in flight.
+    var isWriting: Bool { writeInFlight != nil }
 
-    /// The milliseconds by which the partition is behind its source, at most.
+    /// The partition's last stop in the metadata log, which an operator may have accepted.
+    var lastStop: MirrorStop? { topic.mirror?.stop(of: Int(key.partition)) }
+
+    /// Returns an upper bound of the milliseconds by which the partition is behind its source.
     ///
-    /// - Parameter mark: The log's, for a copy that has not read its position yet.
+    /// - Parameter mark: The log's mark, for a copy that has not read its position yet.
     func lag(at now: Timestamp, mark: MirrorMark? = nil) -> Int64 {
-        let time = max(clock.time, mark?.caughtUp ?? .none)
-        let lag = max(0, now.milliseconds(since: time > .none ? time : began))
-        // A fetch that waits at the end would have returned a new record.
-        let isAtEnd = failure == nil && run?.verified != nil && position?.end == clock.sourceEnd
+        let caughtUp = max(clock.time, mark?.caughtUp ?? .none)
+        let lag = max(0, now.milliseconds(since: caughtUp > .none ? caughtUp : creationTime))
+        // A long poll at the source's end would have returned any new record.
+        let isAtEnd = failure == nil && hasCheckedHistory && position?.end == clock.sourceEnd
         return isAtEnd && lag <= 3 * Int64(Fetcher.waitMax) ? 0 : lag
     }
 
-    /// Ends the run, and tries again later.
+    private var hasCheckedHistory: Bool {
+        switch state {
+        case .inactive, .readingPosition, .findingLeader, .checkingHistory: false
+        case .fetchable, .fetching: true
+        case .stopping(let stop): stop.isFromFetch
+        }
+    }
+
+    /// The position of the local log, which every run has.
+    var runPosition: MirrorPosition {
+        guard let position else { preconditionFailure("\(key) has no position in \(state)") }
+        return position
+    }
+
+    // MARK: Activation and failures
+
+    /// Applies the topic's present state, which activates or deactivates the copy.
+    func update(topic: ClusterState.Topic, tombstoneRetention: Int64?, isPaused: Bool) {
+        self.topic = topic
+        self.tombstoneRetention = tombstoneRetention
+        guard !isPaused, topic.mirror?.phase == .copying, lastStop?.holds != true else {
+            return deactivate()
+        }
+        if state == .inactive { transition(to: .readingPosition) }
+    }
+
+    func deactivate() {
+        transition(to: .inactive)
+        failure = nil
+    }
+
+    /// Ends the run, and delays the next run with exponential backoff.
     func fail(_ reason: String, at now: Int64) {
-        guard isActive else { return }
-        (run, due, failure) = (nil, now + pause, (reason, failure?.since ?? now))
-        pause = min(2 * pause, Self.pauses.upperBound)
+        guard state != .inactive else { return }
+        transition(to: .readingPosition)
+        failure = (reason, failure?.since ?? now)
+        nextWriteTime = now + backoff.next()
     }
 
-    private func recover() { (failure, pause) = (nil, Self.pauses.lowerBound) }
-
-    // MARK: The log
-
-    /// Returns the next step for the log, if there is one.
-    func nextStep() -> MirrorStep? {
-        guard let run, let position else {
-            return isActive || position == nil ? MirrorStep(group) : nil
-        }
-        guard run.hasNews || !run.queue.isEmpty else {
-            return run.stop != nil && position.highWatermark < position.end
-                ? MirrorStep(group) : nil
-        }
-        var append = MirrorStep.Append(after: position)
-        (append.batches, append.padEnd, append.sourceStart) = (
-            run.queue, run.padEnd, run.sourceStart
-        )
-        append.caughtUp = clock.time
-        (run.queue, run.claims, run.hasNews) = ([], [], false)
-        return MirrorStep(group, append)
+    private func clearFailure() {
+        failure = nil
+        backoff.reset()
     }
 
-    /// Takes the outcome of a step that a run has taken with the memory of a response.
-    func note(
-        _ found: MirrorPosition?, after step: MirrorStep, of earlier: Run?, claims: [any Sendable],
-        at now: Int64
-    ) {
+    /// Changes the state along an edge of the diagram; leaving a run drops its queued batches.
+    private func transition(to next: State) {
+        switch (state, next) {
+        case (_, .inactive), (_, .readingPosition):
+            runNumber += 1
+            queue = AppendQueue()
+        case (.readingPosition, .findingLeader), (.findingLeader, .checkingHistory),
+            (.checkingHistory, .fetchable), (.fetchable, .fetching), (.fetching, .fetchable),
+            (.fetchable, .fetchable), (.findingLeader, .stopping), (.checkingHistory, .stopping),
+            (.fetchable, .stopping):
+            break
+        default: preconditionFailure("\(key) cannot go from \(state) to \(next)")
+        }
+        state = next
+    }
+
+    // MARK: Writes
+
+    /// Begins the next write, if the state needs one.
+    func beginWrite() -> Write? {
+        precondition(!isWriting, "\(key) has a write in flight")
+        switch state {
+        case .inactive:
+            // The metrics of an inactive partition need its position too.
+            return position == nil ? beginPositionRead() : nil
+        case .readingPosition:
+            return beginPositionRead()
+        case .findingLeader, .checkingHistory:
+            return nil
+        case .fetchable, .fetching:
+            return queue.isDrained ? nil : beginAppend()
+        case .stopping(let stop):
+            guard queue.isDrained else { return beginAppend() }
+            let isCommitted = runPosition.highWatermark == runPosition.end
+            return isCommitted ? beginProposal(of: stop) : beginPositionRead()
+        }
+    }
+
+    private func beginPositionRead() -> Write {
+        writeInFlight = .positionRead
+        return .step(MirrorStep(group))
+    }
+
+    private func beginAppend() -> Write {
+        let inFlight = queue.beginAppend(after: runPosition, caughtUp: clock.time)
+        writeInFlight = .append(inFlight)
+        return .step(MirrorStep(group, inFlight.append))
+    }
+
+    private func beginProposal(of pending: PendingStop) -> Write {
+        let stop = MirrorStop(
+            pending.kind, of: group.partition, at: pending.offset.rawValue,
+            hasOpenTransaction: runPosition.hasOpenTransaction, pending.reason)
+        writeInFlight = .proposal(stop)
+        return .proposal(stop)
+    }
+
+    /// Ends a step.
+    ///
+    /// - Parameter found: The log after the step; `nil` if the local replica does not lead.
+    func endStep(with found: MirrorPosition?, at now: Int64) {
+        let step = writeInFlight.take()
         guard let found, found.term == term else {
-            (position, run, due) = (nil, nil, now + Self.pauses.lowerBound)
+            position = nil
+            if state != .inactive { transition(to: .readingPosition) }
+            nextWriteTime = now + Self.positionPause
             return
         }
         position = found
         clock.raise(to: found.mark?.caughtUp ?? .none)
-        clock.note(end: found.end)
-        guard let run, run === earlier else {
-            guard isActive, run == nil, step.append == nil else { return }
+        clock.observe(logEnd: found.end)
+        switch (state, step) {
+        case (.inactive, .positionRead), (.inactive, .append), (.readingPosition, .append):
+            // The run that began the step has ended.
+            break
+        case (.readingPosition, .positionRead):
             if let obstacle = found.obstacle { return fail(obstacle, at: now) }
-            run = Run(at: found)
-            return
+            transition(to: .findingLeader)
+        case (.stopping, .positionRead):
+            nextWriteTime = now + Self.positionPause
+        case (.fetchable, .append(let inFlight)), (.fetching, .append(let inFlight)),
+            (.stopping, .append(let inFlight)):
+            endAppend(inFlight, with: found, at: now)
+        default: preconditionFailure("\(key) has begun no such step in \(state)")
         }
-        guard let append = step.append else {
-            due = now + Self.pauses.lowerBound
-            return
-        }
-        guard let count = found.takenCount else {
+    }
+
+    private func endAppend(
+        _ inFlight: AppendQueue.InFlight, with found: MirrorPosition, at now: Int64
+    ) {
+        guard let takenCount = found.takenCount else {
             return fail(found.obstacle ?? "the log has changed", at: now)
         }
-        guard
-            count < append.batches.count || found.mark == nil
-                || found.mark?.padEnd ?? .zero < run.padEnd
-        else {
-            run.blockedSince = nil
-            return recover()
+        let isComplete = queue.endAppend(inFlight, takenCount: takenCount, position: found, at: now)
+        if isComplete || found.end > inFlight.append.end { clearFailure() }
+        guard let blockedSince = queue.blockedSince else { return }
+        guard now - blockedSince <= Self.appendTimeout else {
+            return fail(found.obstacle ?? "the log waits for a commit", at: now)
         }
-        run.queue = append.batches[count...] + run.queue
-        (run.claims, run.hasNews, due) = (claims + run.claims, true, now + Self.appendPause)
-        if found.end > append.end { recover() }
-        run.blockedSince = found.end > append.end ? now : run.blockedSince ?? now
-        guard now - (run.blockedSince ?? now) > Self.patience else { return }
-        fail(found.obstacle ?? "the log waits for a commit", at: now)
+        nextWriteTime = now + Self.appendPause
     }
 
-    /// The stop to propose, once all that precedes it is committed.
-    var dueStop: MirrorStop? {
-        guard let run, let (kind, reason) = run.stop, let position, run.queue.isEmpty, !run.hasNews,
-            position.highWatermark == position.end
-        else { return nil }
-        return MirrorStop(
-            kind, of: group.partition, at: run.next.rawValue,
-            hasOpenTransaction: position.hasOpenTransaction, reason)
-    }
-
-    // MARK: The source
-
-    /// Takes the rows of a successful fetch.
+    /// Ends the proposal of a stop, whatever its result.
     ///
-    /// - Parameter asked: When the fetch was sent; its response may have been long on its way.
-    /// - Returns: The number of batches that were taken.
-    func take(
-        _ records: UnsafeRawBufferPointer, bounds: Range<Offset>, in run: Run,
-        claim: (any Sendable)?,
-        countMax: Int, asked: Timestamp, at time: NodeTime
-    ) -> Int {
-        (isSuspect, refused) = (false, nil)
-        if run.isNew { clock.raise(to: asked) }
-        let start = run.verified?.start ?? .zero
-        if start > run.next {
-            // The source's start may lie inside of a batch, and an empty response proves nothing.
-            guard
-                let first = unsafe FetchedRecords.firstOffset(in: records)
-                    ?? (bounds.upperBound == start ? start : nil)
-            else { return 0 }
-            guard skip(to: min(first, start), in: run, at: time.milliseconds) else { return 0 }
-            // A second padding would pass the batches of this response.
-            run.verified?.start = run.next
+    /// A committed stop deactivates the copy. Otherwise the next run finds the same reason to stop.
+    func endProposal(at now: Int64) {
+        guard case .proposal(let stop) = writeInFlight.take() else {
+            preconditionFailure("\(key) has proposed no stop")
         }
+        fail(stop.reason, at: now)
+    }
+
+    // MARK: The history check
+
+    func beginHistoryCheck() { transition(to: .checkingHistory) }
+
+    /// Stops the partition, because the source lacks the history that the local log has copied.
+    func stopAsDiverged(_ reason: String) {
+        let offset = runPosition.nextSourceOffset
+        let stop = PendingStop(kind: .diverged, reason: reason, offset: offset, isFromFetch: false)
+        transition(to: .stopping(stop))
+    }
+
+    /// Ends a history check that has found no divergence in the leader epochs.
+    func endHistoryCheck(leader: SourceLayout.Leader, sourceStart: Offset) {
+        precondition(state == .checkingHistory, "\(key) checks no history in \(state)")
+        let nextOffset = runPosition.nextSourceOffset
+        // Without leader epochs, only a rejected fetch shows that the source ends before the log.
+        if runPosition.lastSourceEpoch == nil, let outOfRange, outOfRange.epoch == leader.epoch,
+            outOfRange.offset == nextOffset, sourceStart <= nextOffset
+        {
+            return stopAsDiverged("the source ends before offset \(nextOffset)")
+        }
+        let cursor = FetchCursor(
+            leader: leader, sourceStart: sourceStart, nextOffset: nextOffset,
+            isLogNew: runPosition.hasCopiedNothing)
+        transition(to: .fetchable(cursor))
+    }
+
+    // MARK: Fetches
+
+    private var cursor: FetchCursor {
+        guard case .fetchable(let cursor) = state else {
+            preconditionFailure("\(key) is not fetchable in \(state)")
+        }
+        return cursor
+    }
+
+    func beginFetch() -> FetchCursor {
+        precondition(queue.hasRoom, "\(key) is fetched while its batches wait")
+        let cursor = cursor
+        transition(to: .fetching(cursor))
+        return cursor
+    }
+
+    /// Ends a fetch; the caller then passes on the partition's result, if the response has one.
+    func endFetch() {
+        guard case .fetching(let cursor) = state else {
+            preconditionFailure("\(key) has no fetch in flight in \(state)")
+        }
+        transition(to: .fetchable(cursor))
+    }
+
+    /// Fails the run, because the whole fetch has failed.
+    func handleFetchFailure(_ fault: Fault, at now: Int64) {
+        if fault.code == .batchTooLarge { needsOwnFetch = true }
+        fail(fault.message, at: now)
+    }
+
+    /// Fails the run; the next history check finds out why the offset is out of range.
+    func handleOffsetOutOfRange(at now: Int64) {
+        outOfRange = (cursor.fetchOffset, cursor.leader.epoch)
+        fail("offset \(cursor.nextOffset) is out of range at the source", at: now)
+    }
+
+    /// Sets the rank, so that a response's size limit starves no partition.
+    func moveToEndOfFetch(rank: Int) {
+        precondition(rank > fetchRank, "rank \(rank) is not after \(fetchRank)")
+        fetchRank = rank
+    }
+
+    /// Validates the records of a successful fetch, and queues them for the log.
+    ///
+    /// - Parameters:
+    ///   - bounds: The source's log start offset and high watermark.
+    ///   - sendTime: When the fetch was sent; the response may be much older than its arrival.
+    /// - Returns: The number of queued batches.
+    func enqueue(
+        _ records: UnsafeRawBufferPointer, bounds: Range<Offset>, claim: (any Sendable)?,
+        countMax: Int, sendTime: Timestamp, at time: NodeTime
+    ) -> Int {
+        needsOwnFetch = false
+        outOfRange = nil
+        if cursor.isLogNew { clock.raise(to: sendTime) }
+        if cursor.sourceStart > cursor.nextOffset {
+            // The log start offset may lie inside a batch. An empty response confirms it only if
+            // the source's log is empty.
+            let start = cursor.sourceStart
+            let first = unsafe FetchedRecords.firstOffset(in: records)
+            guard first != nil || bounds.upperBound == start else { return 0 }
+            skipDeletedOffsets(to: min(first ?? start, start), at: time.milliseconds)
+        }
+        guard case .fetchable(var cursor) = state else { return 0 }
         let fetched = unsafe FetchedRecords(
-            records, after: run.next, takesRemoved: !isStale(at: time.wall), countMax: countMax)
+            records, after: cursor.nextOffset, allowsCompaction: !isStale(at: time.wall),
+            countMax: countMax)
         if let flaw = fetched.flaw, fetched.batches.isEmpty {
-            note(flaw, in: run, at: time.milliseconds)
+            stopOrFail(for: flaw, at: time.milliseconds)
             return 0
         }
-        if !fetched.batches.isEmpty {
-            run.queue += fetched.batches
-            if let claim { run.claims.append(claim) }
-        }
-        run.hasNews = run.hasNews || bounds.lowerBound > run.sourceStart || position?.mark == nil
-        (run.next, run.sourceStart, run.isNew) = (
-            fetched.end, max(run.sourceStart, bounds.lowerBound), false
-        )
-        clock.note(sourceEnd: bounds.upperBound, at: asked)
-        if let position { clock.note(end: position.end) }
-        // With batches, only their append shows that the copy works again.
-        if run.queue.isEmpty, !isWriting { recover() }
+        queue.add(fetched.batches, claim: claim)
+        queue.raiseSourceStart(to: bounds.lowerBound)
+        if runPosition.mark == nil { queue.requestMark() }
+        cursor.nextOffset = fetched.end
+        cursor.isLogNew = false
+        transition(to: .fetchable(cursor))
+        clock.observe(sourceEnd: bounds.upperBound, at: sendTime)
+        clock.observe(logEnd: runPosition.end)
+        // If batches are pending, only their append shows that the failure is over.
+        if queue.batches.isEmpty, !isWriting { clearFailure() }
         return fetched.batches.count
     }
 
-    /// Passes over offsets that the source has deleted; returns whether the run goes on.
-    private func skip(to offset: Offset, in run: Run, at now: Int64) -> Bool {
-        guard offset > run.next else { return true }
-        guard offset.distance(from: run.next) <= MirroredTopic.gapMax else {
-            fail("the source starts more than 2^42 offsets after \(run.next)", at: now)
-            return false
+    /// Skips offsets that the source has deleted, or stops if the log must not miss them.
+    private func skipDeletedOffsets(to offset: Offset, at now: Int64) {
+        var cursor = cursor
+        let next = cursor.nextOffset
+        if offset > next {
+            guard offset.distance(from: next) <= MirroredTopic.gapMax else {
+                return fail("the source starts more than 2^42 offsets after \(next)", at: now)
+            }
+            let isAccepted = lastStop?.kind == .overtaken && lastStop?.offset == next.rawValue
+            guard cursor.isLogNew || isAccepted || topic.mirrorSettings?.followsSource == true
+            else {
+                return stopFetching(
+                    .overtaken,
+                    "the source has deleted offsets \(next) to \(offset.rawValue - 1) before they were copied"
+                )
+            }
+            queue.pad(to: offset)
+            cursor.nextOffset = offset
         }
-        let isAccepted = lastStop?.kind == .overtaken && lastStop?.offset == run.next.rawValue
-        guard run.isNew || isAccepted || topic.mirrorSettings?.followsSource == true else {
-            run.stop = (
-                .overtaken,
-                "the source has deleted offsets \(run.next) to \(offset.rawValue - 1) before they were copied"
-            )
-            return false
-        }
-        (run.padEnd, run.next, run.hasNews) = (offset, offset, true)
-        return true
+        // Skip only once a run: more padding would pass the batches of this response.
+        cursor.sourceStart = cursor.nextOffset
+        transition(to: .fetchable(cursor))
     }
 
     /// Whether the source may have purged tombstones or markers since the partition last caught up.
     private func isStale(at now: Timestamp) -> Bool {
+        guard let tombstoneRetention else { return false }
         let accepted = lastStop?.acceptTime.map { Timestamp(rawValue: $0) } ?? .none
-        return now.milliseconds(since: max(clock.time, accepted)) > tombstoneRetention ?? .max
+        return now.milliseconds(since: max(clock.time, accepted)) > tombstoneRetention
     }
 
-    private func note(_ flaw: FetchedRecords.Flaw, in run: Run, at now: Int64) {
+    private func stopOrFail(for flaw: FetchedRecords.Flaw, at now: Int64) {
         switch flaw {
         case .invalid(let reason): fail(reason, at: now)
         case .straddles(let offsets):
-            run.stop = (
+            stopFetching(
                 .diverged,
-                "the source has a batch from offset \(offsets.lowerBound) to \(offsets.upperBound.rawValue - 1), across the end here at \(run.next)"
+                "the source has a batch from offset \(offsets.lowerBound) to \(offsets.upperBound.rawValue - 1), across the end here at \(cursor.nextOffset)"
             )
-        case .removed(let offset):
-            run.stop = (
+        case .compacted(let offset):
+            stopFetching(
                 .stale,
                 "the source has compacted offset \(offset), and the mirror was behind for longer than delete.retention.ms, so it may miss tombstones or transaction markers"
             )
+        }
+    }
+
+    private func stopFetching(_ kind: MirrorStop.Kind, _ reason: String) {
+        let stop = PendingStop(
+            kind: kind, reason: reason, offset: cursor.nextOffset, isFromFetch: true)
+        transition(to: .stopping(stop))
+    }
+
+    // MARK: Invariants
+
+    func checkInvariants() {
+        clock.checkInvariants()
+        if let position {
+            precondition(position.term == term, "\(key) has a position of term \(position.term)")
+        }
+        if state != .inactive {
+            precondition(topic.mirror?.phase == .copying, "\(key) is copied during a promotion")
+            precondition(lastStop?.holds != true, "\(key) is copied although it is stopped")
+        }
+        precondition(hasCheckedHistory || queue.isDrained, "\(key) has queued appends in \(state)")
+        if queue.blockedSince != nil {
+            precondition(!queue.isDrained || isWriting, "\(key) is blocked without an append")
+        }
+        switch state {
+        case .inactive:
+            precondition(failure == nil, "\(key) is inactive, and reports a failure")
+        case .readingPosition: break
+        case .findingLeader, .checkingHistory:
+            precondition(position != nil, "\(key) has no position in \(state)")
+            precondition(!isWriting, "\(key) has a write in flight in \(state)")
+        case .fetchable(let cursor), .fetching(let cursor):
+            queue.checkInvariants(nextOffset: cursor.nextOffset)
+            precondition(
+                runPosition.end <= cursor.nextOffset,
+                "\(key) ends at \(runPosition.end), after the next offset \(cursor.nextOffset)")
+        case .stopping(let stop):
+            precondition(position != nil, "\(key) has no position in \(state)")
+            queue.checkInvariants(nextOffset: stop.offset)
         }
     }
 }

@@ -36,7 +36,7 @@ package struct MirrorFigures: Sendable {
         topics[last].lagOffsets += min(
             Int64(max(0, (copy.clock.sourceEnd ?? end).distance(from: end))), MirroredTopic.gapMax)
         topics[last].lagMilliseconds = max(topics[last].lagMilliseconds, copy.lag(at: now))
-        if isFailing || copy.topic.mirror?.stop(of: Int(copy.key.partition))?.holds == true {
+        if isFailing || copy.lastStop?.holds == true {
             topics[last].stoppedCount += 1
         }
     }

@@ -109,7 +109,7 @@ package final class MirrorNode {
                 $0.mirror.name == mirror.name && $0.mirror.clusterID == mirror.clusterID
             }
             let fetcher = known?.fetcher ?? Fetcher(mirror, context)
-            fetcher.review(mirror, topics: topics[mirror.name] ?? [])
+            fetcher.updatePartitions(of: mirror, topics: topics[mirror.name] ?? [])
             return (mirror, fetcher)
         }
         let term = context.term(leading: .metadata)
@@ -126,7 +126,7 @@ package final class MirrorNode {
         for (mirror, fetcher) in fetchers {
             for copy in fetcher.copies {
                 let failure = copy.failure.flatMap {
-                    context.now - $0.since >= Self.patience ? $0.text : nil
+                    context.now - $0.since >= Self.patience ? $0.reason : nil
                 }
                 next.add(copy, of: mirror.name, isFailing: failure != nil, at: context.wall)
                 if let failure {
@@ -178,7 +178,7 @@ package final class MirrorNode {
                             missed: missed.lowerBound.rawValue..<missed.upperBound.rawValue,
                             sourceEnd: copy.clock.sourceEnd?.rawValue,
                             lag: copy.lag(at: context.wall, mark: position.mark),
-                            isSealed: position.isSealed, failure: copy.failure?.text ?? "")
+                            isSealed: position.isSealed, failure: copy.failure?.reason ?? "")
                     }
                 }
                 completion(.success(MirrorReport(rows: rows, notes: notes)))

@@ -16,6 +16,12 @@ final class SourceCluster {
         case latest = -1
     }
 
+    /// A leader epoch and the offset after its last record; both are negative if the leader knows neither.
+    struct EpochEnd {
+        var epoch: Int32
+        var end: Int64
+    }
+
     let name: String
     private unowned let context: MirrorContext
     /// The brokers of the last layout, which are asked in turn: one may be cut off from the others.
@@ -130,7 +136,7 @@ final class SourceCluster {
         askLeaders(of: partitions, then: resume) { [self] address, places, completion in
             var request = ListOffsetsRequest()
             request.replicaId = -1
-            request.topics = Self.runs(of: places.map { partitions[$0] }, topic: \.key.topic).map {
+            request.topics = Self.groupByTopic(places.map { partitions[$0] }, topic: \.key.topic).map {
                 name, run in
                 var topic = ListOffsetsRequest.ListOffsetsTopic()
                 topic.name = name
@@ -163,12 +169,12 @@ final class SourceCluster {
     /// Finds the highest epoch up to a given one in each partition, and where it ends (KIP-320).
     func ends(
         ofEpochs epochs: [Int32], in partitions: [SourcePartition],
-        then resume: @escaping ([Result<(epoch: Int32, end: Int64), Fault>]) -> Void
+        then resume: @escaping ([Result<EpochEnd, Fault>]) -> Void
     ) {
         askLeaders(of: partitions, then: resume) { [self] address, places, completion in
             var request = OffsetForLeaderEpochRequest()
             request.replicaId = -1
-            request.topics = Self.runs(of: places) { partitions[$0].key.topic }.map { name, run in
+            request.topics = Self.groupByTopic(places) { partitions[$0].key.topic }.map { name, run in
                 var topic = OffsetForLeaderEpochRequest.OffsetForLeaderTopic()
                 topic.topic = name
                 topic.partitions = run.map { place in
@@ -189,7 +195,7 @@ final class SourceCluster {
                             topic.partitions.map {
                                 (
                                     topic.topic, $0.partition, $0.errorCode,
-                                    (epoch: $0.leaderEpoch, end: $0.endOffset)
+                                    EpochEnd(epoch: $0.leaderEpoch, end: $0.endOffset)
                                 )
                             }
                         }
@@ -239,17 +245,19 @@ final class SourceCluster {
         }
     }
 
-    /// Divides items into consecutive ones of the same topic, as requests list them.
-    static func runs<Item>(of items: [Item], topic: (Item) -> String) -> [(String, [Item])] {
-        var runs: [(String, [Item])] = []
+    /// Groups consecutive items of the same topic, as Kafka's requests list their partitions.
+    static func groupByTopic<Item>(_ items: [Item], topic: (Item) -> String)
+        -> [(topic: String, items: [Item])]
+    {
+        var groups: [(topic: String, items: [Item])] = []
         for item in items {
             let name = topic(item)
-            if runs.last?.0 == name {
-                runs[runs.count - 1].1.append(item)
+            if groups.last?.topic == name {
+                groups[groups.count - 1].items.append(item)
             } else {
-                runs.append((name, [item]))
+                groups.append((name, [item]))
             }
         }
-        return runs
+        return groups
     }
 }

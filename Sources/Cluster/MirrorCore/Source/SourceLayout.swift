@@ -83,13 +83,13 @@ struct SourceLayout {
         }
         guard !hasRecreated(topic) else {
             throw Fault(
-                .dataLoss, "\(topic.name): \(Self.recreation)",
+                .dataLoss, "\(topic.name): \(Self.recreatedReason)",
                 hint: "Delete the topic here to copy it again, or promote it with --force.")
         }
         return found
     }
 
-    static let recreation = "the topic was deleted and created again at the source"
+    static let recreatedReason = "the topic was deleted and created again at the source"
 
     /// Whether the source has another topic under the name of a mirrored one.
     func hasRecreated(_ topic: ClusterState.Topic) -> Bool {

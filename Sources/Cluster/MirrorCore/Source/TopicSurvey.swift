@@ -63,7 +63,7 @@ struct TopicSurvey {
                 return Fault(.topicExists, "a topic with this name exists here")
             }
             guard !layout.hasRecreated(known) else {
-                return Fault(.dataLoss, SourceLayout.recreation)
+                return Fault(.dataLoss, SourceLayout.recreatedReason)
             }
         }
         return Result { () throws(Fault) in

@@ -10,8 +10,8 @@ struct CatchUpClockTests {
     private var clock = CatchUpClock()
 
     private mutating func time(sourceEnd: Int64, end: Int64, at now: Int64) -> Int64 {
-        clock.note(sourceEnd: Offset(sourceEnd), at: Timestamp(milliseconds: now))
-        clock.note(end: Offset(end))
+        clock.observe(sourceEnd: Offset(sourceEnd), at: Timestamp(milliseconds: now))
+        clock.observe(logEnd: Offset(end))
         return clock.time.rawValue
     }
 

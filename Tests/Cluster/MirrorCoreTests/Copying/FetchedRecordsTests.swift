@@ -10,8 +10,8 @@ import Testing
 struct FetchedRecordsTests {
     private let first = TestBatch(base: 10).bytes
 
-    private func read(_ bytes: [UInt8], takesRemoved: Bool = true) -> FetchedRecords {
-        bytes.withUnsafeBytes { FetchedRecords($0, after: Offset(10), takesRemoved: takesRemoved) }
+    private func read(_ bytes: [UInt8], allowsCompaction: Bool = true) -> FetchedRecords {
+        bytes.withUnsafeBytes { FetchedRecords($0, after: Offset(10), allowsCompaction: allowsCompaction) }
     }
 
     @Test("keep their bytes and epochs, without those that the log has") func whole() {
@@ -50,7 +50,7 @@ struct FetchedRecordsTests {
 
     @Test("of a stale partition end where compaction has removed records") func removed() {
         for batch in [TestBatch(base: 13), TestBatch(base: 12, count: 1)] {
-            #expect(read(first + batch.bytes, takesRemoved: false).flaw == .removed(Offset(12)))
+            #expect(read(first + batch.bytes, allowsCompaction: false).flaw == .compacted(Offset(12)))
             #expect(read(first + batch.bytes).batches.count == 2)
         }
     }

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import CommitLog
+internal import HostCore
+internal import Records
+
+/// The fetched batches of a partition that wait to be appended to the local log.
+struct AppendQueue {
+    /// An append that was passed to the log.
+    struct InFlight {
+        let append: MirrorStep.Append
+        /// The memory claims of the fetch responses, which are held until the append completes.
+        fileprivate let claims: [any Sendable]
+    }
+
+    private(set) var batches: [SourceBatch] = []
+    /// The time since which the log has refused appends, in milliseconds; `nil` while it accepts them.
+    private(set) var blockedSince: Int64?
+    private var claims: [any Sendable] = []
+    /// The offset up to which the log must be padded, because the source has deleted the records.
+    private var padEnd = Offset.zero
+    /// The highest log start offset that the source has reported.
+    private var sourceStart = Offset.zero
+    /// Whether an append is needed even without batches, for a mark, padding or the log start offset.
+    private var needsEmptyAppend = false
+
+    /// Whether the log needs no further append.
+    var isDrained: Bool { batches.isEmpty && !needsEmptyAppend }
+
+    /// Whether the partition may be fetched again; this bounds the queue's memory.
+    var hasRoom: Bool { batches.isEmpty && blockedSince == nil }
+
+    mutating func add(_ fetched: [SourceBatch], claim: (any Sendable)?) {
+        guard !fetched.isEmpty else { return }
+        batches += fetched
+        if let claim { claims.append(claim) }
+    }
+
+    mutating func pad(to offset: Offset) {
+        precondition(offset > padEnd, "padding to \(offset) after padding to \(padEnd)")
+        padEnd = offset
+        needsEmptyAppend = true
+    }
+
+    mutating func raiseSourceStart(to offset: Offset) {
+        guard offset > sourceStart else { return }
+        sourceStart = offset
+        needsEmptyAppend = true
+    }
+
+    /// Requests an append that writes the log's first mark.
+    mutating func requestMark() { needsEmptyAppend = true }
+
+    /// Moves all queued batches into one append.
+    mutating func beginAppend(after position: MirrorPosition, caughtUp: Timestamp) -> InFlight {
+        precondition(!isDrained, "there is nothing to append")
+        var append = MirrorStep.Append(after: position)
+        append.batches = batches
+        append.padEnd = padEnd
+        append.sourceStart = sourceStart
+        append.caughtUp = caughtUp
+        let inFlight = InFlight(append: append, claims: claims)
+        batches = []
+        claims = []
+        needsEmptyAppend = false
+        return inFlight
+    }
+
+    /// Ends an append, and queues the batches that the log has not taken again.
+    ///
+    /// - Returns: Whether the log has all batches of the append, a mark, and the padding.
+    mutating func endAppend(
+        _ inFlight: InFlight, takenCount: Int, position: MirrorPosition, at now: Int64
+    ) -> Bool {
+        let sent = inFlight.append.batches
+        precondition(takenCount <= sent.count, "\(takenCount) of \(sent.count) batches were taken")
+        if takenCount == sent.count, let mark = position.mark, mark.padEnd >= padEnd {
+            blockedSince = nil
+            return true
+        }
+        batches = sent[takenCount...] + batches
+        claims = inFlight.claims + claims
+        needsEmptyAppend = true
+        if blockedSince == nil || position.end > inFlight.append.end { blockedSince = now }
+        return false
+    }
+
+    /// Checks that the queue holds consecutive fetches up to an offset.
+    func checkInvariants(nextOffset: Offset) {
+        for (earlier, later) in zip(batches, batches.dropFirst()) {
+            precondition(
+                earlier.offsets.upperBound < later.offsets.upperBound,
+                "the batch \(later.offsets) is queued after \(earlier.offsets)")
+        }
+        if let last = batches.last {
+            precondition(
+                last.offsets.upperBound == nextOffset,
+                "the queue ends with \(last.offsets), and the next offset is \(nextOffset)")
+        }
+        precondition(padEnd <= nextOffset, "padding to \(padEnd) passes offset \(nextOffset)")
+    }
+}

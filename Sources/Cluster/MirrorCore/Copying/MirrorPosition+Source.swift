@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import CommitLog
+internal import HostCore
+internal import Records
+
+extension MirrorPosition {
+    /// The first offset that the log needs from the source; padding may not have reached it yet.
+    var nextSourceOffset: Offset { max(end, mark?.padEnd ?? .zero) }
+
+    /// The source's leader epoch of the log's last offset; `nil` if it is not known.
+    var lastSourceEpoch: Int32? {
+        let epoch = mark?.lastEpoch(before: end)
+        return epoch == MirrorMark.noEpoch ? nil : epoch
+    }
+
+    /// Whether the log is empty, or is still being padded to the first offset of the source.
+    var hasCopiedNothing: Bool {
+        guard let mark else { return end == .zero }
+        return end < mark.padEnd && mark.missed.isEmpty
+    }
+}
