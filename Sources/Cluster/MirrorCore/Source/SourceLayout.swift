@@ -127,26 +127,3 @@ struct SourcePartition {
 extension UInt128 {
     init(_ id: KafkaUUID) { self = TopicID(high: id.high, low: id.low).number }
 }
-
-extension Fault {
-    /// The fault for an error code of a source.
-    init(source code: KafkaErrorCode, about subject: String, needing right: String = "Read") {
-        switch code {
-        case .topicAuthorizationFailed, .groupAuthorizationFailed, .clusterAuthorizationFailed:
-            self.init(.accessDenied, "the source does not grant \(right) on \(subject)")
-        case .unknownTopicOrPartition, .unknownTopicId:
-            self.init(.topicNotFound, "the source does not have \(subject)")
-        case .notLeaderOrFollower, .leaderNotAvailable, .fencedLeaderEpoch, .unknownLeaderEpoch,
-            .offsetNotAvailable:
-            self.init(.unreachable, "the source has no available leader of \(subject)")
-        case .coordinatorLoadInProgress, .coordinatorNotAvailable, .notCoordinator:
-            self.init(.unreachable, "the source has no available coordinator of \(subject)")
-        case .unstableOffsetCommit:
-            self.init(.unreachable, "an open transaction at the source has offsets of \(subject)")
-        case .securityDisabled: self.init(.invalidArgument, "the source has no authorizer")
-        default:
-            self.init(
-                .unreachable, "the source responds with error \(code.rawValue) for \(subject)")
-        }
-    }
-}
