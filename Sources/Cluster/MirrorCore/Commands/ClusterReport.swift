@@ -1,41 +1,44 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ClusterCore
+internal import Completions
 internal import ControlCore
 internal import HostCore
 internal import Records
 internal import Replication
 
-/// The reports of all servers that respond.
+/// The combined ``MirrorReport`` of all servers that respond.
 struct ClusterReport {
-    /// The row of each partition's latest leader, and that server.
+    /// For each partition, the leader with the highest term and its row.
     private(set) var rows: [GroupID: (server: UInt32, row: MirrorReport.Row)] = [:]
+    /// The controller's notes.
     private(set) var notes: [MirrorReport.Note] = []
 
-    /// Asks all servers about some topics, or all.
+    /// Asks all servers for their reports, and leaves out the servers that fail.
+    ///
+    /// - Parameter topics: The topics to report on; all topics if empty.
     static func read(
         of topics: [TopicID], in context: MirrorContext,
-        then resume: @escaping (ClusterReport) -> Void
+        then completion: @escaping Completion<ClusterReport>
     ) {
         let servers = context.servers
-        gather(servers) {
-            context.call($0, MirrorReportCall(topics: topics), then: $1)
+        gather(servers) { server, done in
+            context.call(server, MirrorReportCall(topics: topics), then: done)
         } then: { results in
-            var all = ClusterReport()
-            for (server, result) in zip(servers, results) {
-                for row in result.value?.rows ?? []
-                where row.term >= all.rows[row.group]?.row.term ?? .zero {
-                    all.rows[row.group] = (server, row)
+            let controller = context.host.leader(of: .metadata)?.server
+            var combined = ClusterReport()
+            for case (let server, .success(let report)) in zip(servers, results) {
+                for row in report.rows where row.term >= combined.rows[row.group]?.row.term ?? .zero
+                {
+                    combined.rows[row.group] = (server, row)
                 }
-                if server == context.host.leader(of: .metadata)?.server {
-                    all.notes = result.value?.notes ?? []
-                }
+                if server == controller { combined.notes = report.notes }
             }
-            resume(all)
+            completion(.success(combined))
         }
     }
 
-    /// The row of each partition of a topic; `nil` for one without a leader that responds.
+    /// Returns the row of each partition of a topic; `nil` if no leader of the partition responded.
     func rows(of topic: ClusterState.Topic) -> [MirrorReport.Row?] {
         (0..<topic.partitionCount).map { rows[GroupID(topic: topic.id, partition: $0)]?.row }
     }

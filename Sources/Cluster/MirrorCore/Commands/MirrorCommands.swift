@@ -9,28 +9,28 @@ internal import GroupCore
 internal import KafkaProtocol
 internal import Records
 
-/// The requests of operators, which any server takes.
+/// The operators' commands for mirrors; any server can run them.
 package final class MirrorCommands {
-    /// The result of an import that an operator has asked for.
+    /// The result of `mirror sync`.
     package struct Synced: Sendable {
         package struct Offset: Sendable {
             package var group: String
             package var topic: String
             package var partition: Int
             package var offset: Int64
-            /// `false` if the group keeps its own position here: it has a member or an offset of its own.
+            /// `false` if the local group has a member or has committed an offset itself.
             package var isImported: Bool
         }
 
         package var offsets: [Offset]
-        /// The groups that still have members at the source, whose further progress is missing.
+        /// The groups that still have members at the source, and may commit later offsets.
         package var activeGroups: [String]
     }
 
     /// The access rules of a source.
     package struct Rules: Sendable {
         package var rules: [AccessRule] = []
-        /// Those that this cluster cannot have, each with its reason.
+        /// The rules that this cluster does not support, each with the reason.
         package var refused: [String] = []
     }
 
@@ -38,199 +38,238 @@ package final class MirrorCommands {
 
     init(_ context: MirrorContext) { self.context = context }
 
-    /// Continues once this server has all changes that were acknowledged before the request.
-    private func caughtUp<Value>(
-        _ completion: @escaping Completion<Value>, _ next: @escaping () throws(Fault) -> Void
-    ) {
-        context.catchUp(then: step(of: completion) { _ throws(Fault) in try next() })
-    }
+    /// The first step of most commands: applies all changes acknowledged before the request.
+    private var caughtUp: Steps<Void> { Steps(context.catchUp) }
+
+    // MARK: Adding
 
     /// Adds a mirror, or replaces its patterns, once every server has connected to its source.
     package func add(
         _ name: String, topics: [String], groups: [String], isDryRun: Bool,
         then completion: @escaping Completion<MirrorPlan>
     ) {
-        let probed = step(of: completion) { [context] (clusterID: String) throws(Fault) in
-            let mirror = Mirror(name: name, clusterID: clusterID, topics: topics, groups: groups)
-            try context.state.check(adding: mirror)
-            let planned = step(of: completion) { (plan: MirrorPlan) in
-                guard !isDryRun else { return completion(.success(plan)) }
-                let added = step(of: completion) { (_: Void) in
-                    // The status tells of topics that are not created by then.
-                    context.callController(RefreshCall(mirror: name, readsTopics: true)) { _ in
-                        context.catchUp { _ in completion(.success(plan)) }
-                    }
-                }
-                context.host.control(
-                    { node, done throws(Fault) in try node.mirrors.add(mirror, then: done) },
-                    then: added)
-            }
-            MirrorPlanner.plan(mirror, in: context, then: planned)
+        func mirror(of clusterID: String) -> Mirror {
+            Mirror(name: name, clusterID: clusterID, topics: topics, groups: groups)
         }
-        caughtUp(completion) { [self] () throws(Fault) in
-            try Mirror(name: name, clusterID: "", topics: topics, groups: groups).check()
-            context.host.control(
-                { node, done throws(Fault) in done(.success(try node.mirrors.checkLevel())) },
-                then: step(of: completion) { [self] _ in probe(name, then: probed) })
-        }
+        let planned =
+            caughtUp
+            .map { _ throws(Fault) in try mirror(of: "").check() }
+            .then { [self] _, next in checkFeatureLevel(then: next) }
+            .then { [self] _, next in probe(name, then: next) }
+            .then { [self] id, next throws(Fault) in try plan(mirror(of: id), then: next) }
+        guard !isDryRun else { return planned.run(then: completion) }
+        planned
+            .then { [self] plan, next in create(mirror(of: plan.clusterID), plan, then: next) }
+            .run(then: completion)
     }
 
-    /// Has all servers connect to a source, and continues with its cluster id.
+    private func checkFeatureLevel(then completion: @escaping Completion<Void>) {
+        context.host.control(
+            { node, done throws(Fault) in done(.success(try node.mirrors.checkLevel())) },
+            then: completion)
+    }
+
+    /// Makes all servers connect to a source, and continues with its cluster id.
     private func probe(_ name: String, then completion: @escaping Completion<String>) {
         let servers = context.servers
-        gather(servers) { [context] server, done in
-            context.call(server, ProbeCall(source: name)) { result in
-                done(
-                    result.mapError { fault in
-                        // A client would repeat the request after a temporary fault.
-                        Fault(
-                            .invalidSetting,
-                            "server \(server) cannot connect to the source: \(fault.message)",
-                            hint:
-                                "All servers have to run, and to reach the source with mirror.sources.\(name.shortened).*."
-                        )
-                    })
-            }
+        gather(servers) { [self] server, done in
+            probe(name, from: server, then: done)
         } then: { results in
-            step(of: completion) { (responses: [ProbeCall.Response]) throws(Fault) in
-                guard
-                    let other = responses.firstIndex(where: {
-                        $0.clusterID != responses[0].clusterID
-                    })
-                else {
-                    return completion(.success(responses[0].clusterID))
-                }
-                throw Fault(
-                    .invalidSetting,
-                    "servers \(servers[0]) and \(servers[other]) reach different clusters as this source"
-                )
-            }(values(of: results))
+            completion(values(of: results).flatMap { Self.commonClusterID($0, of: servers) })
         }
     }
 
-    /// Reports on one mirror, or on all.
-    package func status(of name: String?, then completion: @escaping Completion<[MirrorStatus]>) {
-        ClusterReport.read(of: [], in: context) { [context] report in
-            completion(
-                Result { () throws(Fault) in
-                    let mirrors =
-                        if let name { [try context.state.mirror(name)] } else {
-                            context.state.mirrors
-                        }
-                    return mirrors.map {
-                        MirrorStatus(of: $0, topics: context.topics(of: $0.name), report)
-                    }
-                })
+    private func probe(
+        _ name: String, from server: UInt32, then completion: @escaping Completion<String>
+    ) {
+        context.call(server, ProbeCall(source: name)) { result in
+            switch result {
+            case .success(let response): completion(.success(response.clusterID))
+            case .failure(let cause):
+                // Report a permanent error: a client would retry the request after a temporary one.
+                let fault = Fault(
+                    .invalidSetting,
+                    "server \(server) cannot connect to the source: \(cause.message)",
+                    hint:
+                        "All servers have to run, and to reach the source with mirror.sources.\(name.shortened).*."
+                )
+                completion(.failure(fault))
+            }
         }
+    }
+
+    private static func commonClusterID(_ ids: [String], of servers: [UInt32])
+        -> Result<String, Fault>
+    {
+        guard let other = ids.firstIndex(where: { $0 != ids[0] }) else { return .success(ids[0]) }
+        return .failure(
+            Fault(
+                .invalidSetting,
+                "servers \(servers[0]) and \(servers[other]) reach different clusters as this source"
+            ))
+    }
+
+    private func plan(_ mirror: Mirror, then completion: @escaping Completion<MirrorPlan>)
+        throws(Fault)
+    {
+        try context.state.check(adding: mirror)
+        MirrorPlanner.plan(mirror, in: context, then: completion)
+    }
+
+    /// Commits a mirror, makes the controller create its topics, and continues with the plan.
+    private func create(
+        _ mirror: Mirror, _ plan: MirrorPlan, then completion: @escaping Completion<MirrorPlan>
+    ) {
+        let add: ControlNode.Operation = { node, done throws(Fault) in
+            try node.mirrors.add(mirror, then: done)
+        }
+        let refresh = RefreshCall(mirror: mirror.name, readsTopics: true)
+        context.host.control(add) { [context] result in
+            if let fault = result.failure { return completion(.failure(fault)) }
+            // The mirror exists now, so ignore later failures: its status lists missing topics.
+            context.callController(refresh) { _ in
+                context.catchUp { _ in completion(.success(plan)) }
+            }
+        }
+    }
+
+    // MARK: Status, pausing and removal
+
+    /// Reports on one mirror, or on all mirrors if `name` is `nil`.
+    package func status(of name: String?, then completion: @escaping Completion<[MirrorStatus]>) {
+        Steps { [context] next in ClusterReport.read(of: [], in: context, then: next) }
+            .map { [self] report throws(Fault) in try status(of: name, in: report) }
+            .run(then: completion)
+    }
+
+    private func status(of name: String?, in report: ClusterReport) throws(Fault) -> [MirrorStatus]
+    {
+        let mirrors =
+            if let name { [try context.state.mirror(name)] } else { context.state.mirrors }
+        return mirrors.map { MirrorStatus(of: $0, topics: context.topics(of: $0.name), report) }
     }
 
     package func pause(_ name: String, then completion: @escaping Completion<Void>) {
-        caughtUp(completion) { [self] () throws(Fault) in
-            commit([.setPaused(try context.state.mirror(name).name, true)], then: completion)
-        }
+        caughtUp
+            .map { [context] _ throws(Fault) in try context.state.mirror(name) }
+            .then { [self] mirror, next in commit([.setPaused(mirror.name, true)], then: next) }
+            .run(then: completion)
     }
 
-    /// Continues a mirror; with `accepts`, also its partitions that are stale or overtaken.
+    /// Resumes a mirror.
+    ///
+    /// - Parameter accepts: Whether stale and overtaken partitions resume too, with their loss.
     package func resume(_ name: String, accepts: Bool, then completion: @escaping Completion<Void>)
     {
-        caughtUp(completion) { [self] () throws(Fault) in
-            var actions = [
-                MirrorChange.Action.setPaused(try context.state.mirror(name).name, false)
-            ]
-            var refusal: Fault?
-            for topic in context.topics(of: name) where accepts && topic.mirror?.phase == .copying {
-                let stops = (topic.mirror?.stops ?? []).filter { $0.holds && $0.kind != .diverged }
-                if stops.contains(where: \.isAcceptable) {
-                    actions.append(.accept(topic.id, time: context.wall.rawValue))
-                }
-                guard let open = stops.first(where: \.hasOpenTransaction) else { continue }
-                refusal =
-                    refusal
-                    ?? Fault(
-                        .invalidArgument,
-                        "\(topic.name)-\(open.partition ?? 0) cannot continue: the marker of an open transaction may be lost",
-                        hint: "Delete the topic to copy it again, or promote it with --force.")
+        caughtUp
+            .map { [context] _ throws(Fault) in try context.state.mirror(name) }
+            .then { [self] mirror, next in resume(mirror, accepts: accepts, then: next) }
+            .run(then: completion)
+    }
+
+    /// Resumes as many partitions as possible, and then fails if an open transaction blocks one.
+    private func resume(
+        _ mirror: Mirror, accepts: Bool, then completion: @escaping Completion<Void>
+    ) {
+        var actions = [MirrorChange.Action.setPaused(mirror.name, false)]
+        var refusal: Fault?
+        for topic in context.topics(of: mirror.name)
+        where accepts && topic.mirror?.phase == .copying {
+            let stops = (topic.mirror?.stops ?? []).filter { $0.holds && $0.kind != .diverged }
+            if stops.contains(where: \.isAcceptable) {
+                actions.append(.accept(topic.id, time: context.wall.rawValue))
             }
-            commit(actions) { [refusal] result in
-                completion(result.flatMap { refusal.map { .failure($0) } ?? .success(()) })
+            guard refusal == nil, let open = stops.first(where: \.hasOpenTransaction) else {
+                continue
             }
+            refusal = Fault(
+                .invalidArgument,
+                "\(topic.name)-\(open.partition ?? 0) cannot continue: the marker of an open transaction may be lost",
+                hint: "Delete the topic to copy it again, or promote it with --force.")
+        }
+        commit(actions) { [refusal] result in
+            guard case .success = result, let refusal else { return completion(result) }
+            completion(.failure(refusal))
         }
     }
 
     /// Removes a mirror whose topics are all promoted.
     package func remove(_ name: String, then completion: @escaping Completion<Void>) {
-        caughtUp(completion) { [self] () throws(Fault) in
-            try context.state.check(removing: name)
-            commit([.remove(name)], then: completion)
-        }
+        caughtUp
+            .map { [context] _ throws(Fault) in try context.state.check(removing: name) }
+            .then { [self] _, next in commit([.remove(name)], then: next) }
+            .run(then: completion)
     }
 
     /// Finds the topics that ``abandon(_:deleting:then:)`` would delete.
     package func topics(
         abandoning name: String, then completion: @escaping Completion<[ClusterState.Topic]>
     ) {
-        caughtUp(completion) { [context] () throws(Fault) in
-            completion(.success(try context.state.topics(abandoning: name)))
-        }
+        caughtUp
+            .map { [context] _ throws(Fault) in try context.state.topics(abandoning: name) }
+            .run(then: completion)
     }
 
-    /// Removes a mirror and deletes the topics that it still copies, or changes nothing.
+    /// Atomically removes a mirror and deletes the topics that it still copies.
     ///
-    /// - Parameter ids: The topics that may be deleted; any other one prevents the removal.
+    /// - Parameter ids: The topics that may be deleted; the removal fails if the mirror copies others.
     package func abandon(
         _ name: String, deleting ids: [TopicID], then completion: @escaping Completion<Void>
     ) {
         guard !ids.isEmpty else { return remove(name, then: completion) }
-        context.host.control(
-            { node, done throws(Fault) in try node.mirrors.abandon(name, deleting: ids, then: done)
-            },
-            then: awaitingEffect(completion))
+        let abandon: ControlNode.Operation = { node, done throws(Fault) in
+            try node.mirrors.abandon(name, deleting: ids, then: done)
+        }
+        Steps { [context] next in context.host.control(abandon, then: next) }
+            .then { [context] _, next in context.awaitEffect(then: next) }
+            .run(then: completion)
     }
 
+    /// Commits changes, and waits until the servers have applied them.
     private func commit(
         _ actions: [MirrorChange.Action], then completion: @escaping Completion<Void>
     ) {
-        context.commit(actions, then: awaitingEffect(completion))
+        Steps { [context] next in context.commit(actions, then: next) }
+            .then { [context] _, next in context.awaitEffect(then: next) }
+            .run(then: completion)
     }
 
-    /// The callback of a change, which continues once the change acts on the servers.
-    private func awaitingEffect(_ completion: @escaping Completion<Void>) -> Completion<Void> {
-        step(of: completion) { [context] _ in
-            context.host.control({ $0.proposals.awaitEffect(then: $1) }, then: completion)
-        }
-    }
+    // MARK: Importing offsets
 
-    /// Imports the offsets of groups now.
+    /// Imports the committed offsets of consumer groups now.
     ///
-    /// - Parameter groups: Patterns; none for those of the mirror.
+    /// - Parameter groups: Patterns of group ids; if empty, the mirror's own patterns apply.
     package func sync(
         _ name: String, groups: [String], then completion: @escaping Completion<Synced>
     ) {
-        caughtUp(completion) { [context] () throws(Fault) in
-            try Mirror.check(patterns: groups)
-            let (mirror, source) = (try context.state.mirror(name), context.source(name))
-            let (patterns, topics) = (
-                groups.isEmpty ? mirror.groups : groups, context.topics(of: name).filter(\.isMirror)
-            )
-            let checked = step(of: completion) {
-                (active: [(group: SourceGroups.Group, topic: String)]) in
-                context.callController(
-                    RefreshCall(mirror: name, readsTopics: false, groups: patterns)
-                ) { result in
-                    completion(
-                        result.map {
-                            Synced(
-                                offsets: Self.offsets(in: $0.groups, of: topics),
-                                activeGroups: active.map(\.group.id))
-                        })
+        caughtUp
+            .map { _ throws(Fault) in try Mirror.check(patterns: groups) }
+            .map { [context] _ throws(Fault) in try context.state.mirror(name) }
+            .then { [self] mirror, next in
+                sync(mirror, patterns: groups.isEmpty ? mirror.groups : groups, then: next)
+            }
+            .run(then: completion)
+    }
+
+    private func sync(
+        _ mirror: Mirror, patterns: [String], then completion: @escaping Completion<Synced>
+    ) {
+        let source = context.source(mirror.name)
+        let topics = context.topics(of: mirror.name).filter(\.isMirror)
+        let names = topics.map(\.name)
+        let refresh = RefreshCall(mirror: mirror.name, readsTopics: false, groups: patterns)
+        Steps { next in source.layout(of: names, clusterID: mirror.clusterID, then: next) }
+            .map { layout in SourceGroups(source: source, layout: layout) }
+            .then { groups, next in groups.consumers(of: Set(names), matching: patterns, then: next)
+            }
+            .then { [context] (consumers, next: @escaping Completion<Synced>) in
+                let active = consumers.map(\.group.id)
+                context.callController(refresh) { result in
+                    let offsets = result.map { Self.offsets(in: $0.groups, of: topics) }
+                    next(offsets.map { Synced(offsets: $0, activeGroups: active) })
                 }
             }
-            let located = step(of: completion) { (layout: SourceLayout) in
-                SourceGroups(source: source, layout: layout).consumers(
-                    of: Set(topics.map(\.name)), matching: patterns, then: checked)
-            }
-            source.layout(of: topics.map(\.name), clusterID: mirror.clusterID, then: located)
-        }
+            .run(then: completion)
     }
 
     private static func offsets(in groups: [GroupOffsets], of topics: [ClusterState.Topic])
@@ -246,31 +285,25 @@ package final class MirrorCommands {
         }.sorted { ($0.group, $0.topic, $0.partition) < ($1.group, $1.topic, $1.partition) }
     }
 
-    /// Promotes the topics that match patterns, and continues with their last status as mirrors.
+    // MARK: Promoting
+
+    /// Promotes the topics that match patterns, and continues with their status before the promotion.
     ///
     /// - Parameters:
-    ///   - isForced: Whether the source is not asked.
-    ///   - gap: The offsets that each partition leaves out; only when forced.
-    ///   - isDryRun: Whether only the status is read.
+    ///   - isForced: Whether to promote without comparing the topics with the source.
+    ///   - gap: The number of offsets that each partition skips; requires `isForced`.
+    ///   - isDryRun: Whether to read the status and change nothing.
     package func promote(
         _ patterns: [String], isForced: Bool, gap: Int64, isDryRun: Bool,
         then completion: @escaping Completion<[MirrorStatus.Topic]>
     ) {
-        let begin = { [context] () throws(Fault) in
-            let topics = try Self.topics(matching: patterns, in: context.state)
-            guard (0...MirroredTopic.gapMax).contains(gap), isForced || gap == 0 else {
-                throw Fault(
-                    .invalidArgument, "a gap needs a forced promotion, and has up to 2^42 offsets")
+        caughtUp
+            .map { [context] _ throws(Fault) -> Promotion in
+                let topics = try Self.topics(matching: patterns, in: context.state)
+                return try Promotion(of: topics, isForced: isForced, gap: gap, context)
             }
-            ClusterReport.read(of: topics.map(\.id), in: context) { report in
-                let last = topics.map { MirrorStatus.Topic($0, isPaused: false, report) }
-                guard !isDryRun else { return completion(.success(last)) }
-                Promotion(of: topics.map(\.id), isForced: isForced, gap: gap, context).run {
-                    completion($0.map { last })
-                }
-            }
-        }
-        caughtUp(completion, begin)
+            .then { promotion, next in promotion.run(isDryRun: isDryRun, then: next) }
+            .run(then: completion)
     }
 
     private static func topics(matching patterns: [String], in state: ClusterState) throws(Fault)
@@ -291,39 +324,46 @@ package final class MirrorCommands {
         return topics
     }
 
+    // MARK: Access rules
+
     /// Reads the access rules of a source, which need not have a mirror.
     package func rules(of name: String, then completion: @escaping Completion<Rules>) {
-        var request = DescribeAclsRequest()
-        // 1 is any.
-        (
-            request.resourceTypeFilter, request.patternTypeFilter, request.operation,
-            request.permissionType
-        ) = (1, 1, 1, 1)
-        (request.resourceNameFilter, request.principalFilter, request.hostFilter) = (nil, nil, nil)
-        let read = step(of: completion) { (response: DescribeAclsResponse) throws(Fault) in
-            guard response.errorCode == .none else {
-                throw Fault(source: response.errorCode, about: "its cluster", needing: "Describe")
-            }
-            var found = Rules()
-            for resource in response.resources {
-                for acl in resource.acls {
-                    do throws(Fault) {
-                        found.rules.append(
-                            try AccessRule(
-                                resourceType: resource.resourceType, name: resource.resourceName,
-                                patternType: resource.patternType, principal: acl.principal,
-                                host: acl.host,
-                                operation: acl.operation, permissionType: acl.permissionType))
-                    } catch {
-                        found.refused.append(
-                            "\(TopicName.quoted(acl.principal)) on \(TopicName.quoted(resource.resourceName)): \(error.message)"
-                        )
-                    }
+        let anyCode: Int8 = 1
+        var describe = DescribeAclsRequest()
+        describe.resourceTypeFilter = anyCode
+        describe.patternTypeFilter = anyCode
+        describe.operation = anyCode
+        describe.permissionType = anyCode
+        describe.resourceNameFilter = nil
+        describe.principalFilter = nil
+        describe.hostFilter = nil
+        let request = SourceRequest(describe, .describeAcls, 1...3, to: nil)
+        Steps { [context] next in context.source(name).send(request, then: next) }
+            .map(Self.rules(in:))
+            .run(then: completion)
+    }
+
+    private static func rules(in response: DescribeAclsResponse) throws(Fault) -> Rules {
+        guard response.errorCode == .none else {
+            throw Fault(source: response.errorCode, about: "its cluster", needing: "Describe")
+        }
+        var found = Rules()
+        for resource in response.resources {
+            for acl in resource.acls {
+                do throws(Fault) {
+                    let rule = try AccessRule(
+                        resourceType: resource.resourceType, name: resource.resourceName,
+                        patternType: resource.patternType, principal: acl.principal, host: acl.host,
+                        operation: acl.operation, permissionType: acl.permissionType)
+                    found.rules.append(rule)
+                } catch {
+                    found.refused.append(
+                        "\(TopicName.quoted(acl.principal)) on \(TopicName.quoted(resource.resourceName)): \(error.message)"
+                    )
                 }
             }
-            found.rules.sort()
-            completion(.success(found))
         }
-        context.source(name).send(SourceRequest(request, .describeAcls, 1...3, to: nil), then: read)
+        found.rules.sort()
+        return found
     }
 }

@@ -2,12 +2,12 @@
 
 internal import Faults
 
-/// The things that a mirror would copy, and those that it cannot.
+/// The topics and groups that a mirror would copy, and the obstacles to copying them.
 package struct MirrorPlan: Sendable {
     package struct Topic: Sendable {
         package var name: String
         package var partitionCount: Int
-        /// The offsets between the starts and the ends of its partitions; `nil` if some are not known.
+        /// The number of offsets in all partitions; `nil` if the source does not report all of them.
         package var offsetCount: Int64?
         /// The size of one replica; `nil` without Describe on the source's cluster.
         package var bytes: Int64?
@@ -19,30 +19,33 @@ package struct MirrorPlan: Sendable {
 
     package struct Group: Sendable {
         package var id: String
-        /// The partitions of the copied topics in which it has an offset.
+        /// The number of copied partitions in which the group has committed an offset.
         package var partitionCount: Int
     }
+
+    /// The number of missing rights and warnings from which further faults are left out.
+    private static let messagesMax = 200
 
     package var clusterID: String
     package var topics: [Topic]
     package var groups: [Group] = []
-    /// The rights that the source does not grant, as sentences.
+    /// One message for each permission that the source denies.
     package var missingRights: [String] = []
     package var warnings: [String] = []
-    /// The sum of the servers' rates.
+    /// The sum of the rate limits of the servers that would fetch.
     package var bytesPerSecond: Int64
 
-    /// The seconds that the copy takes at the rate; `nil` without sizes.
+    /// The estimated duration of the copy at the rate limit; `nil` if a size is unknown.
     package var seconds: Int64? {
         let copied = topics.filter { $0.obstacle == nil }
         guard copied.allSatisfy({ $0.bytes != nil }) else { return nil }
-        return Int64(
-            (copied.reduce(0.0) { $0 + Double($1.bytes ?? 0) } / Double(max(1, bytesPerSecond)))
-                .rounded(.up))
+        let bytes = copied.reduce(0.0) { $0 + Double($1.bytes ?? 0) }
+        return Int64((bytes / Double(max(1, bytesPerSecond))).rounded(.up))
     }
 
-    mutating func note(_ fault: Fault?) {
-        guard let fault, missingRights.count + warnings.count < 200,
+    /// Adds a fault to the missing rights or to the warnings, unless it is listed already.
+    mutating func record(_ fault: Fault?) {
+        guard let fault, missingRights.count + warnings.count < Self.messagesMax,
             !(missingRights + warnings).contains(fault.message)
         else { return }
         if fault.code == .accessDenied {

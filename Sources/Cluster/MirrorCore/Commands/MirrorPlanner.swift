@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ClusterCore
-internal import ControlCore
+internal import Completions
 internal import Faults
 internal import GroupCore
 internal import KafkaProtocol
 internal import Records
 
-/// Reads a source for a ``MirrorPlan``.
+/// Builds a ``MirrorPlan`` by reading a source; once the topics are known, failures become warnings.
 final class MirrorPlanner {
-    /// The limit of a size that a source states, in bytes, so that no sum overflows.
+    /// The upper limit for a partition's size and offset count, so that sums cannot overflow.
     private static let sizeMax: Int64 = 1 << 46
 
     private let mirror: Mirror
@@ -21,43 +21,53 @@ final class MirrorPlanner {
         _ mirror: Mirror, in context: MirrorContext,
         then completion: @escaping Completion<MirrorPlan>
     ) {
-        TopicSurvey.read(
-            for: mirror, in: context,
-            then: step(of: completion) { survey in
-                let planner = MirrorPlanner(mirror, survey, context)
-                planner.countOffsets {
-                    planner.measure { planner.findGroups { completion(.success(planner.plan)) } }
-                }
-            })
+        Steps { next in TopicSurvey.read(for: mirror, in: context, then: next) }
+            .then { survey, next in MirrorPlanner(mirror, survey, context).run(then: next) }
+            .run(then: completion)
     }
 
     private init(_ mirror: Mirror, _ survey: TopicSurvey, _ context: MirrorContext) {
-        (self.mirror, source, layout) = (mirror, context.source(mirror.name), survey.layout)
+        self.mirror = mirror
+        source = context.source(mirror.name)
+        layout = survey.layout
         let topics = survey.entries.map { entry in
             MirrorPlan.Topic(
                 name: entry.original.name, partitionCount: entry.original.leaders.count,
                 obstacle: entry.settings.failure?.message,
                 refusedSettings: entry.settings.value?.refused ?? [])
         }
-        // Only leaders fetch.
-        let serverCount = min(
-            context.servers.count, max(1, topics.reduce(0) { $0 + $1.partitionCount }))
-        plan = MirrorPlan(
-            clusterID: mirror.clusterID, topics: topics,
-            bytesPerSecond: Int64(context.settings(of: mirror.name).bytesPerSecond)
-                * Int64(serverCount))
+        // Only leaders fetch, so no more servers fetch than there are partitions.
+        let partitionCount = topics.reduce(0) { $0 + $1.partitionCount }
+        let serverCount = min(context.servers.count, max(1, partitionCount))
+        let rate = Int64(context.settings(of: mirror.name).bytesPerSecond) * Int64(serverCount)
+        plan = MirrorPlan(clusterID: mirror.clusterID, topics: topics, bytesPerSecond: rate)
         for entry in survey.entries {
             if entry.original.isUnreadable {
-                plan.note(
+                plan.record(
                     Fault(source: .topicAuthorizationFailed, about: "topic \(entry.original.name)"))
             }
-            if entry.settings.failure?.code == .accessDenied { plan.note(entry.settings.failure) }
+            if entry.settings.failure?.code == .accessDenied { plan.record(entry.settings.failure) }
         }
-        noteUnmatched(
+        warnOfUnmatched(
             mirror.topics, among: layout.topics.map(\.name).filter(mirror.covers), kind: "topic")
     }
 
-    private func noteUnmatched(_ patterns: [String], among names: [String], kind: String) {
+    private func run(then completion: @escaping Completion<MirrorPlan>) {
+        Steps(countOffsets)
+            .then { [self] _, next in readSizes(then: next) }
+            .then { [self] _, next in findGroups(then: next) }
+            .map { [self] _ in plan }
+            .run(then: completion)
+    }
+
+    /// The indices of the plan's topics that would be copied.
+    private var copiedIndices: [Int] {
+        plan.topics.indices.filter { plan.topics[$0].obstacle == nil }
+    }
+
+    private var copiedNames: [String] { copiedIndices.map { plan.topics[$0].name } }
+
+    private func warnOfUnmatched(_ patterns: [String], among names: [String], kind: String) {
         for pattern in patterns
         where !names.contains(where: { Mirror.matches($0, anyOf: [pattern]) }) {
             plan.warnings.append(
@@ -66,82 +76,88 @@ final class MirrorPlanner {
         }
     }
 
-    private var copied: [Int] { plan.topics.indices.filter { plan.topics[$0].obstacle == nil } }
-
-    private func countOffsets(then resume: @escaping () -> Void) {
-        let partitions = copied.compactMap { layout[plan.topics[$0].name] }.flatMap(
-            layout.partitions)
+    private func countOffsets(then completion: @escaping Completion<Void>) {
+        let partitions = copiedNames.compactMap { layout[$0] }.flatMap(layout.partitions)
         source.offsets(at: .earliest, of: partitions) { [self] starts in
             source.offsets(at: .latest, of: partitions) { [self] ends in
-                var spans = zip(starts, ends).map { start, end in
-                    values(of: [start, end]).map {
-                        min(max(0, Int64($0[1].distance(from: $0[0]))), Self.sizeMax)
-                    }
-                }[...]
-                for place in copied {
-                    let counts = values(of: Array(spans.prefix(plan.topics[place].partitionCount)))
-                    spans = spans.dropFirst(plan.topics[place].partitionCount)
-                    plan.topics[place].offsetCount = counts.value?.reduce(0, +)
-                    plan.note(counts.failure)
+                var rest = zip(starts, ends).map(Self.offsetCount)[...]
+                for index in copiedIndices {
+                    let partitionCount = plan.topics[index].partitionCount
+                    let counts = values(of: Array(rest.prefix(partitionCount)))
+                    rest = rest.dropFirst(partitionCount)
+                    plan.topics[index].offsetCount = counts.value?.reduce(0, +)
+                    plan.record(counts.failure)
                 }
-                resume()
+                completion(.success(()))
             }
         }
     }
 
-    private func measure(then resume: @escaping () -> Void) {
+    private static func offsetCount(
+        from start: Result<Offset, Fault>, to end: Result<Offset, Fault>
+    )
+        -> Result<Int64, Fault>
+    {
+        start.flatMap { start in
+            end.map { end in min(max(0, Int64(end.distance(from: start))), sizeMax) }
+        }
+    }
+
+    private func readSizes(then completion: @escaping Completion<Void>) {
         var request = DescribeLogDirsRequest()
-        request.topics = copied.map { place in
+        request.topics = copiedIndices.map { index in
             var topic = DescribeLogDirsRequest.DescribableLogDirTopic()
-            (topic.topic, topic.partitions) = (
-                plan.topics[place].name, Array(0..<Int32(plan.topics[place].partitionCount))
-            )
+            topic.topic = plan.topics[index].name
+            topic.partitions = Array(0..<Int32(plan.topics[index].partitionCount))
             return topic
         }
-        gather(copied.isEmpty ? [] : layout.brokers) {
-            [source] (address, completion: @escaping Completion<DescribeLogDirsResponse>) in
-            source.send(
-                SourceRequest(request, .describeLogDirs, 1...4, to: address), then: completion)
+        gather(copiedIndices.isEmpty ? [] : layout.brokers) {
+            [source] (address, done: @escaping Completion<DescribeLogDirsResponse>) in
+            source.send(SourceRequest(request, .describeLogDirs, 1...4, to: address), then: done)
         } then: { [self] results in
-            var sizes: [TopicPartition: Int64] = [:]
-            for topic in results.compactMap(\.value).flatMap(\.results).flatMap(\.topics) {
-                for row in topic.partitions {
-                    let key = TopicPartition(topic: topic.name, partition: row.partitionIndex)
-                    sizes[key] = max(sizes[key] ?? 0, min(row.partitionSize, Self.sizeMax))
-                }
-            }
-            for place in copied {
-                let topic = plan.topics[place]
-                let found = (0..<Int32(topic.partitionCount)).compactMap {
-                    sizes[TopicPartition(topic: topic.name, partition: $0)]
-                }
-                plan.topics[place].bytes =
-                    found.count == topic.partitionCount ? found.reduce(0, +) : nil
-            }
-            if plan.seconds == nil {
-                plan.warnings.append(
-                    "some sizes are not known: they need Describe on the source's cluster")
-            }
-            resume()
+            recordSizes(in: results.compactMap(\.value))
+            completion(.success(()))
         }
     }
 
-    private func findGroups(then resume: @escaping () -> Void) {
-        let (reader, names) = (
-            SourceGroups(source: source, layout: layout), Set(copied.map { plan.topics[$0].name })
-        )
+    /// Sets each topic's size from the largest replica of each of its partitions.
+    private func recordSizes(in responses: [DescribeLogDirsResponse]) {
+        var sizes: [TopicPartition: Int64] = [:]
+        for topic in responses.flatMap(\.results).flatMap(\.topics) {
+            for row in topic.partitions {
+                let key = TopicPartition(topic: topic.name, partition: row.partitionIndex)
+                sizes[key] = max(sizes[key] ?? 0, min(row.partitionSize, Self.sizeMax))
+            }
+        }
+        for index in copiedIndices {
+            let topic = plan.topics[index]
+            let found = (0..<Int32(topic.partitionCount)).compactMap {
+                sizes[TopicPartition(topic: topic.name, partition: $0)]
+            }
+            plan.topics[index].bytes =
+                found.count == topic.partitionCount ? found.reduce(0, +) : nil
+        }
+        if plan.seconds == nil {
+            plan.warnings.append(
+                "some sizes are not known: they need Describe on the source's cluster")
+        }
+    }
+
+    private func findGroups(then completion: @escaping Completion<Void>) {
+        let reader = SourceGroups(source: source, layout: layout)
+        let names = Set(copiedNames)
         reader.list(matching: mirror.groups) { [self] groups, fault in
-            plan.note(fault)
-            noteUnmatched(mirror.groups, among: groups.map(\.id), kind: "group")
-            gather(groups) {
-                reader.offsets(of: $0, in: names, then: $1)
+            plan.record(fault)
+            warnOfUnmatched(mirror.groups, among: groups.map(\.id), kind: "group")
+            gather(groups) { group, done in
+                reader.offsets(of: group, in: names, then: done)
             } then: { [self] results in
                 for (group, result) in zip(groups, results) {
-                    plan.note(result.failure)
+                    plan.record(result.failure)
                     guard let count = result.value?.count, count > 0 else { continue }
                     plan.groups.append(MirrorPlan.Group(id: group.id, partitionCount: count))
                 }
-                resume()
+                completion(.success(()))
             }
         }
     }

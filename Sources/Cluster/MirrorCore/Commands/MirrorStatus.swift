@@ -22,13 +22,14 @@ package struct MirrorStatus: Sendable {
         package var leader: UInt32?
         package var state: State
         package var reason = ""
-        /// The log start offset and the high watermark here.
+        /// The log start offset of the local log.
         package var start: Int64 = 0
+        /// The high watermark of the local log.
         package var end: Int64 = 0
-        /// The source's high watermark at the leader's last contact; `nil` before the first.
+        /// The source's high watermark in the last fetch response; `nil` before the first fetch.
         package var sourceEnd: Int64?
         package var lagMilliseconds: Int64 = 0
-        /// The last offsets that the source deleted before they were copied.
+        /// The latest range of offsets that the source deleted before they were copied.
         package var missed: Range<Int64> = 0..<0
 
         package var lagOffsets: Int64? { sourceEnd.map { max(0, $0 - end) } }
@@ -41,19 +42,19 @@ package struct MirrorStatus: Sendable {
         package var partitions: [Partition] = []
         /// The source's settings that do not carry over, each with its reason.
         package var refusedSettings: [String]
-        /// The offsets that the topic has gained at the source since its promotion.
+        /// The number of offsets that the topic has gained at the source since its promotion.
         package var sourceSurplus: Int64
     }
 
     package var mirror: Mirror
     package var topics: [Topic]
-    /// The topics of the source that match a pattern and are not followed.
+    /// The topics of the source that match a pattern but are not copied.
     package var skipped: [(topic: String, reason: String)]
     /// The reasons why the controller cannot read topics or offsets.
     package var failures: [String]
     /// The milliseconds since the last complete import of offsets began; `nil` without groups.
     package var importAge: Int64?
-    /// The groups with offsets in that import.
+    /// The number of groups with offsets in the last complete import.
     package var groupCount: Int
 
     init(of mirror: Mirror, topics: [ClusterState.Topic], _ report: ClusterReport) {
@@ -89,32 +90,41 @@ extension MirrorStatus.Topic {
             }
         }
         guard topic.isMirror else { return }
-        partitions = (0..<topic.partitionCount).map { [phase] number in
-            let found = report.rows[GroupID(topic: topic.id, partition: number)]
-            var partition = MirrorStatus.Partition(
-                number: number, leader: found?.server, state: .unknown)
-            if let row = found?.row {
-                (partition.start, partition.end, partition.sourceEnd) = (
-                    row.start, row.end, row.sourceEnd
-                )
-                (partition.lagMilliseconds, partition.missed, partition.reason) = (
-                    row.lag, row.missed, row.failure
-                )
-                partition.state =
-                    phase != .copying
-                    ? .promoting : isPaused ? .paused : row.failure.isEmpty ? .copying : .retrying
-            }
-            guard phase == .copying, let stop = topic.mirror?.stop(of: number), stop.holds else {
-                return partition
-            }
-            partition.reason = stop.reason
-            partition.state =
-                switch stop.kind {
-                case .diverged: .diverged
-                case .stale: .stale
-                case .overtaken: .overtaken
-                }
-            return partition
+        partitions = (0..<topic.partitionCount).map {
+            MirrorStatus.Partition($0, of: topic, isPaused: isPaused, report)
         }
+    }
+}
+
+extension MirrorStatus.Partition {
+    fileprivate init(
+        _ number: Int, of topic: ClusterState.Topic, isPaused: Bool, _ report: ClusterReport
+    ) {
+        self.init(number: number, state: .unknown)
+        let isCopying = topic.mirror?.phase == .copying
+        if let (server, row) = report.rows[GroupID(topic: topic.id, partition: number)] {
+            leader = server
+            start = row.start
+            end = row.end
+            sourceEnd = row.sourceEnd
+            lagMilliseconds = row.lag
+            missed = row.missed
+            reason = row.failure
+            if !isCopying {
+                state = .promoting
+            } else if isPaused {
+                state = .paused
+            } else {
+                state = row.failure.isEmpty ? .copying : .retrying
+            }
+        }
+        guard isCopying, let stop = topic.mirror?.stop(of: number), stop.holds else { return }
+        reason = stop.reason
+        state =
+            switch stop.kind {
+            case .diverged: .diverged
+            case .stale: .stale
+            case .overtaken: .overtaken
+            }
     }
 }

@@ -2,147 +2,202 @@
 
 internal import ClusterCore
 internal import Completions
-internal import ControlCore
 internal import Faults
 internal import GroupCore
 internal import HostCore
 internal import Records
 internal import Replication
 
-/// Passes imported offsets to the coordinators on this server, until their topic is being promoted.
+/// Passes imported offsets to this server's group coordinators, until the topic's promotion begins.
 ///
-/// Invariant: once a coordinator has answered an ``EndImportsCall``, no import of the topic takes effect in
-/// its log. An import chooses its coordinator before it catches up with the cluster's state. So a later
-/// coordinator finds the promotion, an earlier one cannot commit, and the same one is waited for.
+/// Invariant: once a coordinator has answered an ``EndImportsCall``, no import of the topic takes effect
+/// in its log. This holds because an import chooses its coordinator before it catches up with the
+/// cluster's state:
+/// - an import to a later coordinator sees the promotion, and leaves the topic out;
+/// - an earlier coordinator can no longer commit;
+/// - the call waits for the imports in flight to the same coordinator.
 final class ImportGate {
     private static let noCoordinator = Fault(
         .notLeader, "some groups currently have no coordinator")
+    /// The milliseconds between two checks whether a topic's imports have completed.
+    private static let pollInterval: Int64 = 10
 
     private let context: MirrorContext
-    /// The number of imports without an answer, by topic.
-    private var underWay: [TopicID: Int] = [:]
+    /// The number of offsets whose import is in flight, for each topic that has any.
+    private var inFlightCounts: [TopicID: Int] = [:]
 
     init(_ context: MirrorContext) { self.context = context }
 
     func register(in handlers: inout PeerHandlers) {
         handlers.add(ImportCall.self) { [unowned self] call, _, completion throws(Fault) in
-            guard let coordinator = context.host.coordinator(ofPart: call.part) else {
-                throw Self.noCoordinator
-            }
-            context.catchUp(
-                then: step(of: completion) { [self] _ in
-                    pass(call, to: coordinator, then: completion)
-                })
+            try handle(call, then: completion)
         }
         handlers.add(EndImportsCall.self) { [unowned self] call, _, completion throws(Fault) in
-            guard let coordinator = context.host.coordinator(ofPart: call.part) else {
-                throw Self.noCoordinator
-            }
-            let confirmed = step(of: completion) { [self] (_: Void) in
-                findOffsets(in: call.topic, at: coordinator, then: completion)
-            }
-            let caughtUp = step(of: completion) { [context] (_: Void) in
-                guard context.hasPeers else { return confirmed(.success(())) }
-                context.host.confirmLeadership(
-                    of: GroupID(topic: GroupsTopic.id, partition: call.part), then: confirmed)
-            }
-            context.catchUp(then: caughtUp)
+            try handle(call, then: completion)
         }
     }
 
-    private func pass(
-        _ call: ImportCall, to coordinator: @escaping MirrorHost.Coordinator,
+    private func coordinator(ofPart part: Int) throws(Fault) -> MirrorHost.Coordinator {
+        guard let coordinator = context.host.coordinator(ofPart: part) else {
+            throw Self.noCoordinator
+        }
+        return coordinator
+    }
+
+    func checkInvariants() {
+        for (topic, count) in inFlightCounts {
+            precondition(count > 0, "\(count) imports of topic \(topic) are in flight")
+        }
+    }
+
+    // MARK: Importing
+
+    private func handle(
+        _ call: ImportCall, then completion: @escaping Completion<ImportCall.Response>
+    ) throws(Fault) {
+        let coordinator = try coordinator(ofPart: call.part)
+        Steps(context.catchUp)
+            .then { [self] _, next in commitOffsets(of: call, at: coordinator, then: next) }
+            .run(then: completion)
+    }
+
+    private func commitOffsets(
+        of call: ImportCall, at coordinator: @escaping MirrorHost.Coordinator,
         then completion: @escaping Completion<ImportCall.Response>
     ) {
-        let topics = Dictionary(
-            context.state.topics.filter { $0.mirror?.phase == .copying }.map { ($0.id, $0) }
-        ) {
-            first, _ in first
-        }
+        let copying = context.state.topics.filter { $0.mirror?.phase == .copying }
+        let topics = Dictionary(copying.map { ($0.id, $0) }) { first, _ in first }
         var groups = call.groups.filter { context.part(of: $0.group) == call.part }
-        var openCount = groups.count
-        guard openCount > 0 else { return completion(.success(.init(groups: []))) }
-        // All at once: the check above holds only in this turn.
-        for place in groups.indices {
-            groups[place].entries.removeAll { entry in
-                guard let topic = topics[entry.topic],
-                    (0..<topic.partitionCount).contains(Int(entry.partition))
-                else { return true }
-                return topic.mirror?.stop(of: Int(entry.partition))?.kind == .diverged
+        var pendingCount = groups.count
+        guard pendingCount > 0 else { return completion(.success(.init(groups: []))) }
+        // Send all commits now: a promotion may have begun by the next turn.
+        for index in groups.indices {
+            groups[index].entries.removeAll {
+                topics[$0.topic]?.importsOffsets(of: Int($0.partition)) != true
             }
-            // The source's leader epochs mean nothing here, and would make consumers stall or rewind.
-            var commit = OffsetCommit(
-                groupID: groups[place].group,
-                entries: groups[place].entries.map {
-                    .init(
-                        topic: topics[$0.topic]?.name ?? "", topicID: $0.topic.number,
-                        partition: $0.partition,
-                        offset: $0.offset, leaderEpoch: -1, metadata: $0.metadata)
-                })
-            commit.importRound = call.round
-            count(groups[place], by: 1)
+            let commit = Self.commit(of: groups[index], in: topics, round: call.round)
+            countInFlight(groups[index], change: 1)
             coordinator(.offsetCommit(commit)) { [self] response in
-                count(groups[place], by: -1)
+                countInFlight(groups[index], change: -1)
                 guard case .offsetCommit(let answer) = response else {
-                    preconditionFailure("another request's answer")
+                    preconditionFailure("the coordinator has answered another request")
                 }
-                for (number, error) in answer.errors.enumerated() {
-                    groups[place].entries[number].error = error
+                for (entry, error) in answer.errors.enumerated() {
+                    groups[index].entries[entry].error = error
                 }
-                openCount -= 1
-                if openCount == 0 { completion(.success(.init(groups: groups))) }
+                pendingCount -= 1
+                if pendingCount == 0 { completion(.success(.init(groups: groups))) }
             }
         }
     }
 
-    private func count(_ group: GroupOffsets, by change: Int) {
+    private static func commit(
+        of group: GroupOffsets, in topics: [TopicID: ClusterState.Topic], round: UInt64
+    ) -> OffsetCommit {
+        // Drop the source's leader epochs: in this cluster they would make consumers stall or rewind.
+        var commit = OffsetCommit(
+            groupID: group.group,
+            entries: group.entries.map {
+                .init(
+                    topic: topics[$0.topic]?.name ?? "", topicID: $0.topic.number,
+                    partition: $0.partition, offset: $0.offset, leaderEpoch: -1,
+                    metadata: $0.metadata)
+            })
+        commit.importRound = round
+        return commit
+    }
+
+    private func countInFlight(_ group: GroupOffsets, change: Int) {
         for entry in group.entries {
-            let count = underWay[entry.topic, default: 0] + change
-            underWay[entry.topic] = count == 0 ? nil : count
+            let count = inFlightCounts[entry.topic, default: 0] + change
+            precondition(count >= 0, "an import of topic \(entry.topic) has completed twice")
+            inFlightCounts[entry.topic] = count == 0 ? nil : count
         }
     }
 
-    /// Finds the highest offsets in a topic that is being promoted, once its imports are answered.
-    private func findOffsets(
-        in id: TopicID, at coordinator: @escaping MirrorHost.Coordinator,
-        then completion: @escaping Completion<EndImportsCall.Response>
+    // MARK: Ending imports
+
+    private func handle(
+        _ call: EndImportsCall, then completion: @escaping Completion<EndImportsCall.Response>
+    ) throws(Fault) {
+        let coordinator = try coordinator(ofPart: call.part)
+        Steps(context.catchUp)
+            .then { [self] _, next in confirmLeadership(ofPart: call.part, then: next) }
+            .then { [self] _, next in awaitImports(of: call.topic, then: next) }
+            .then { topic, next in Self.findHighestOffsets(in: topic, at: coordinator, then: next) }
+            .map { offsets in EndImportsCall.Response(offsets: offsets) }
+            .run(then: completion)
+    }
+
+    private func confirmLeadership(ofPart part: Int, then completion: @escaping Completion<Void>) {
+        guard context.hasPeers else { return completion(.success(())) }
+        let log = GroupID(topic: GroupsTopic.id, partition: part)
+        context.host.confirmLeadership(of: log, then: completion)
+    }
+
+    /// Continues with a topic that is being promoted, once none of its imports is in flight.
+    private func awaitImports(
+        of id: TopicID, then completion: @escaping Completion<ClusterState.Topic>
     ) {
-        guard let topic = context.state.topic(id: id), let promotion = topic.mirror?.promotion
-        else {
+        guard let topic = context.state.topic(id: id), topic.mirror?.promotion != nil else {
             return completion(.failure(Fault(.invalidArgument, "the topic is not being promoted")))
         }
-        guard underWay[id] == nil else {
-            return context.after(10) { [self] in
-                findOffsets(in: id, at: coordinator, then: completion)
-            }
-        }
-        let asked = [
-            OffsetFetch.Topic(name: topic.name, partitions: Array(0..<Int32(topic.partitionCount)))
-        ]
-        var highest = [Int64](repeating: 0, count: topic.partitionCount)
+        if inFlightCounts[id] == nil { return completion(.success(topic)) }
+        context.after(Self.pollInterval) { [self] in awaitImports(of: id, then: completion) }
+    }
+
+    /// Finds the highest imported offset in each partition of a topic, over all groups of a coordinator.
+    private static func findHighestOffsets(
+        in topic: ClusterState.Topic, at coordinator: @escaping MirrorHost.Coordinator,
+        then completion: @escaping Completion<[Int64]>
+    ) {
         coordinator(.listGroups(ListGroups())) { response in
             guard case .listGroups(let listed) = response, listed.error == nil else {
-                return completion(.failure(Self.noCoordinator))
+                return completion(.failure(noCoordinator))
             }
+            var highest = [Int64](repeating: 0, count: topic.partitionCount)
             gather(listed.groups) { (group, done: @escaping Completion<Void>) in
-                coordinator(.offsetFetch(OffsetFetch(groupID: group.groupID, topics: asked))) {
-                    response in
-                    guard case .offsetFetch(let answer) = response, answer.error == nil else {
-                        return done(.failure(Self.noCoordinator))
+                readImportedOffsets(of: group.groupID, in: topic, at: coordinator) { result in
+                    for (partition, offset) in result.value ?? [] {
+                        highest[partition] = max(highest[partition], offset)
                     }
-                    // A consumer that has moved while it was ahead commits an imported offset as its own.
-                    for row in answer.topics.flatMap(\.rows) {
-                        guard let committed = row.committed, committed.topicID == id.number,
-                            committed.importRound > 0 || promotion.isForced
-                        else { continue }
-                        let offset = min(committed.offset.rawValue, MirroredTopic.offsetMax)
-                        highest[Int(row.partition)] = max(highest[Int(row.partition)], offset)
-                    }
-                    done(.success(()))
+                    done(result.map { _ in })
                 }
-            } then: {
-                completion(values(of: $0).map { _ in .init(offsets: highest) })
+            } then: { results in
+                completion(values(of: results).map { _ in highest })
             }
         }
+    }
+
+    private static func readImportedOffsets(
+        of group: String, in topic: ClusterState.Topic, at coordinator: MirrorHost.Coordinator,
+        then completion: @escaping Completion<[(partition: Int, offset: Int64)]>
+    ) {
+        let partitions = Array(0..<Int32(topic.partitionCount))
+        let asked = OffsetFetch.Topic(name: topic.name, partitions: partitions)
+        coordinator(.offsetFetch(OffsetFetch(groupID: group, topics: [asked]))) { response in
+            guard case .offsetFetch(let answer) = response, answer.error == nil else {
+                return completion(.failure(noCoordinator))
+            }
+            // A forced promotion counts all offsets: a consumer that moved here while the mirror
+            // was behind may have committed an imported offset itself.
+            let isForced = topic.mirror?.promotion?.isForced == true
+            var offsets: [(partition: Int, offset: Int64)] = []
+            for row in answer.topics.flatMap(\.rows) {
+                guard let committed = row.committed, committed.topicID == topic.id.number,
+                    committed.importRound > 0 || isForced
+                else { continue }
+                let offset = min(committed.offset.rawValue, MirroredTopic.offsetMax)
+                offsets.append((Int(row.partition), offset))
+            }
+            completion(.success(offsets))
+        }
+    }
+}
+
+extension ClusterState.Topic {
+    /// Whether a partition exists and has not diverged, so that the source's offsets apply to it.
+    func importsOffsets(of partition: Int) -> Bool {
+        (0..<partitionCount).contains(partition) && mirror?.stop(of: partition)?.kind != .diverged
     }
 }

@@ -2,15 +2,16 @@
 
 internal import ClusterCore
 internal import Completions
-internal import ControlCore
 internal import Faults
 internal import Records
 
-/// The work on mirrors that one server does for all, during one term as the controller.
+/// The controller's work on all mirrors during one term: topics, committed offsets and promotions.
 final class MirrorController {
-    private struct Watches {
+    /// The periodic work for one mirror.
+    private struct Workers {
+        /// The mirror and the number of its topics at the last tick.
         var mirror: Mirror
-        var topicIDs: [TopicID] = []
+        var topicCount = 0
         let topics: TopicWatch
         let offsets: OffsetImporter
     }
@@ -18,48 +19,48 @@ final class MirrorController {
     let term: Term
     private let context: MirrorContext
     private let promotions: PromotionDriver
-    private var watches: [String: Watches] = [:]
-    private let began: Int64
+    private let startTime: Int64
+    /// Keyed by the name of the mirror.
+    private var workers: [String: Workers] = [:]
 
     init(in term: Term, _ context: MirrorContext) {
-        (self.term, self.context, began) = (term, context, context.now)
+        self.term = term
+        self.context = context
         promotions = PromotionDriver(context)
+        startTime = context.now
     }
 
-    private func watches(of mirror: Mirror) -> Watches {
-        if let known = watches[mirror.name], known.mirror.clusterID == mirror.clusterID {
+    /// Returns a mirror's workers; a mirror that was added again for another cluster gets new workers.
+    private func workers(of mirror: Mirror) -> Workers {
+        if let known = workers[mirror.name], known.mirror.clusterID == mirror.clusterID {
             return known
         }
-        // A later controller's rounds are all later.
-        let importer = OffsetImporter(of: mirror.name, context) { [context, term] in
-            context.roundCount += 1
-            return term.rawValue << 32 | UInt64(context.roundCount)
-        }
-        let new = Watches(
-            mirror: mirror, topics: TopicWatch(of: mirror.name, context), offsets: importer)
-        watches[mirror.name] = new
-        return new
+        let created = Workers(
+            mirror: mirror, topics: TopicWatch(of: mirror.name, context),
+            offsets: OffsetImporter(of: mirror.name, in: term, context))
+        workers[mirror.name] = created
+        return created
     }
 
-    /// Begins the rounds that are due.
-    func keepUp(_ mirrors: [(mirror: Mirror, topics: [ClusterState.Topic])]) {
-        watches = watches.filter { name, _ in mirrors.contains { $0.mirror.name == name } }
-        promotions.keepUp(mirrors.flatMap(\.topics))
+    /// Begins the periodic work that is due.
+    func tick(_ mirrors: [(mirror: Mirror, topics: [ClusterState.Topic])]) {
+        workers = workers.filter { name, _ in mirrors.contains { $0.mirror.name == name } }
+        promotions.tick(mirrors.flatMap(\.topics))
         for (mirror, topics) in mirrors where !mirror.isPaused {
-            let (watch, settings, ids) = (
-                watches(of: mirror), context.settings(of: mirror.name), topics.map(\.id)
-            )
-            // A topic that was deleted here is copied again at once.
-            if watch.mirror != mirror || ids.count < watch.topicIDs.count {
-                watch.topics.rounds.hasten()
+            let known = workers(of: mirror)
+            // Read the source at once if the mirror has changed, or a local topic was deleted.
+            if known.mirror != mirror || topics.count < known.topicCount {
+                known.topics.rounds.makeDue()
             }
-            watches[mirror.name]?.mirror = mirror
-            watches[mirror.name]?.topicIDs = ids
-            watch.topics.rounds.keepUp(at: context.now, every: settings.topicInterval) {
-                watch.topics.run(then: $0)
+            workers[mirror.name]?.mirror = mirror
+            workers[mirror.name]?.topicCount = topics.count
+            let settings = context.settings(of: mirror.name)
+            known.topics.rounds.tick(at: context.now, every: settings.topicInterval) { done in
+                known.topics.run(then: done)
             }
-            watch.offsets.rounds.keepUp(
-                at: context.now, every: settings.offsetInterval, watch.offsets.runPeriodic)
+            known.offsets.rounds.tick(at: context.now, every: settings.offsetInterval) { done in
+                known.offsets.importChanges(then: done)
+            }
         }
     }
 
@@ -67,17 +68,27 @@ final class MirrorController {
     func refresh(_ call: RefreshCall, then completion: @escaping Completion<RefreshCall.Response>)
         throws(Fault)
     {
-        let watch = watches(of: try context.state.mirror(call.mirror))
-        let surveyed = step(of: completion) { (_: Void) in
-            watch.offsets.rounds.run {
-                watch.offsets.run(groups: call.groups, topics: call.topics, then: $0)
-            } then: { result in
-                completion(result.map { .init(groups: call.topics.isEmpty ? $0 : []) })
-            }
-        }
-        guard call.readsTopics else { return surveyed(.success(())) }
-        watch.topics.rounds.run(
-            { watch.topics.run(requiring: call.topics, then: $0) }, then: surveyed)
+        let known = workers(of: try context.state.mirror(call.mirror))
+        Steps { next in Self.refreshTopics(for: call, with: known.topics, then: next) }
+            .then { _, next in Self.refreshOffsets(for: call, with: known.offsets, then: next) }
+            .map { groups in RefreshCall.Response(groups: call.topics.isEmpty ? groups : []) }
+            .run(then: completion)
+    }
+
+    private static func refreshTopics(
+        for call: RefreshCall, with watch: TopicWatch, then completion: @escaping Completion<Void>
+    ) {
+        guard call.readsTopics else { return completion(.success(())) }
+        watch.rounds.enqueue({ watch.run(requiring: call.topics, then: $0) }, then: completion)
+    }
+
+    private static func refreshOffsets(
+        for call: RefreshCall, with importer: OffsetImporter,
+        then completion: @escaping Completion<[GroupOffsets]>
+    ) {
+        importer.rounds.enqueue(
+            { importer.importAll(groups: call.groups, topics: call.topics, then: $0) },
+            then: completion)
     }
 
     /// The findings about all mirrors.
@@ -88,17 +99,17 @@ final class MirrorController {
     }
 
     private func findings(about mirror: Mirror) -> [MirrorReport.Finding] {
-        guard let watch = watches[mirror.name] else { return [] }
+        guard let known = workers[mirror.name] else { return [] }
         var findings: [MirrorReport.Finding] = []
         if !mirror.isPaused {
-            let faults = [watch.topics.rounds.failure, watch.offsets.rounds.failure]
+            let faults = [known.topics.rounds.failure, known.offsets.rounds.failure]
             for case let fault? in faults { findings.append(.failure(reason: fault.message)) }
         }
         if !mirror.groups.isEmpty {
-            let last = watch.offsets.last
-            findings.append(.importAge(milliseconds: context.now - (last?.time ?? began)))
+            let last = known.offsets.lastSuccess
+            findings.append(.importAge(milliseconds: context.now - (last?.startTime ?? startTime)))
             findings.append(.groupCount(last?.groupCount ?? 0))
         }
-        return findings + watch.topics.findings
+        return findings + known.topics.findings
     }
 }

@@ -2,168 +2,205 @@
 
 internal import ClusterCore
 internal import Completions
-internal import ControlCore
 internal import Faults
 internal import GroupCore
 internal import Records
 
-/// Has the controller read the committed offsets of a source's groups, and pass them to the coordinators.
+/// Reads the committed offsets of a source's consumer groups, and passes them to the local coordinators.
 ///
-/// ```
-/// list the groups ─▶ their offsets ─▶ those that have changed ─▶ limit to the source's ends ─▶ coordinators
-/// ```
+/// It runs on the controller.
 final class OffsetImporter {
-    let rounds = Rounds()
-    /// When the last periodic round without a failure began, and the number of its groups.
-    private(set) var last: (time: Int64, groupCount: Int)?
-
-    /// The milliseconds after which unchanged offsets are sent again, so that none expires here.
-    private static let memoryTime: Int64 = 3_600_000
-    /// The size from which a call is complete, in bytes.
-    private static let callSize = 256 << 10
-
     private struct Key: Hashable {
         var group: [UInt8]
         var topic: TopicID
         var partition: Int32
 
         init(_ entry: GroupOffsets.Entry, of group: String) {
-            (self.group, topic, partition) = (Array(group.utf8), entry.topic, entry.partition)
+            self.group = Array(group.utf8)
+            topic = entry.topic
+            partition = entry.partition
         }
     }
 
-    /// The state of one round.
+    /// The state of one import.
     private final class Round {
+        /// A coordinator rejects the offsets of a round once it has applied a higher round.
         let number: UInt64
+        /// The patterns of the groups to import.
+        let patterns: [String]
+        /// Whether unchanged offsets are imported too, and an unstable offset is a failure.
+        let isFull: Bool
         /// The topics whose offsets are imported, by name.
         var topics: [String: ClusterState.Topic] = [:]
+        /// The number of groups that have offsets in these topics.
         var groupCount = 0
-        /// The first failure; the round goes on without what it concerns.
-        var failure: Fault?
+        /// The first failure; the round continues with the unaffected groups and partitions.
+        private(set) var failure: Fault?
 
-        init(_ number: UInt64) { self.number = number }
+        init(_ number: UInt64, patterns: [String], isFull: Bool) {
+            self.number = number
+            self.patterns = patterns
+            self.isFull = isFull
+        }
 
-        func note(_ fault: Fault?) { failure = failure ?? fault }
+        func record(_ fault: Fault?) { failure = failure ?? fault }
+
+        func recordFailure<Value>(in results: [Result<Value, Fault>]) {
+            record(results.lazy.compactMap(\.failure).first)
+        }
     }
 
+    /// The milliseconds after which unchanged offsets are imported again, so that they do not expire.
+    private static let resendInterval: Int64 = 3_600_000
+    /// The size from which no further group is added to an ``ImportCall``, in bytes.
+    private static let callSize = 256 << 10
+    /// The approximate size of an offset in a call without its metadata, in bytes.
+    private static let entrySize = 32
+
+    let rounds = Rounds()
+    /// The last periodic round without a failure.
+    private(set) var lastSuccess: (startTime: Int64, groupCount: Int)?
+
     private let name: String
+    private let term: Term
     private let context: MirrorContext
-    private let nextRound: () -> UInt64
-    /// The offsets that coordinators have stored, and since when they are remembered.
+    /// The offsets that coordinators have acknowledged since `storedSince`.
     private var stored: [Key: GroupOffsets.Entry] = [:]
     private var storedSince: Int64
 
-    init(of name: String, _ context: MirrorContext, nextRound: @escaping () -> UInt64) {
-        (self.name, self.context, self.nextRound, storedSince) = (
-            name, context, nextRound, context.now
-        )
+    /// - Parameter term: The controller's term.
+    init(of name: String, in term: Term, _ context: MirrorContext) {
+        self.name = name
+        self.term = term
+        self.context = context
+        storedSince = context.now
     }
 
-    /// Imports the offsets that have changed.
-    func runPeriodic(then completion: @escaping Completion<Void>) {
-        let (began, round) = (context.now, Round(nextRound()))
-        if began - storedSince > Self.memoryTime { (stored, storedSince) = ([:], began) }
-        let patterns = (try? context.state.mirror(name))?.groups ?? []
-        run(round, groups: patterns, topics: [], isFull: false) { [self] result in
-            if result.failure == nil { last = (began, round.groupCount) }
-            completion(result.map { _ in })
+    /// Imports the offsets of the mirror's groups that have changed since their last import.
+    func importChanges(then completion: @escaping Completion<Void>) {
+        let startTime = context.now
+        if startTime - storedSince > Self.resendInterval {
+            stored = [:]
+            storedSince = startTime
         }
+        let patterns = context.mirror(name)?.groups ?? []
+        let round = Round(context.nextImportRound(in: term), patterns: patterns, isFull: false)
+        Steps { [self] next in run(round, topics: [], then: next) }
+            .map { [self] _ in lastSuccess = (startTime, round.groupCount) }
+            .run(then: completion)
     }
 
-    /// Imports all offsets of some groups, in some topics or in all.
-    func run(
+    /// Imports all offsets of the groups that match patterns.
+    ///
+    /// - Parameter topics: The topics whose offsets are imported; all copied topics if empty.
+    func importAll(
         groups: [String], topics: [TopicID], then completion: @escaping Completion<[GroupOffsets]>
     ) {
-        run(Round(nextRound()), groups: groups, topics: topics, isFull: true, then: completion)
+        let round = Round(context.nextImportRound(in: term), patterns: groups, isFull: true)
+        run(round, topics: topics, then: completion)
     }
 
     private func run(
-        _ round: Round, groups patterns: [String], topics ids: [TopicID], isFull: Bool,
-        then completion: @escaping Completion<[GroupOffsets]>
+        _ round: Round, topics ids: [TopicID], then completion: @escaping Completion<[GroupOffsets]>
     ) {
         let topics = context.topics(of: name).filter {
             $0.mirror?.phase == .copying && (ids.isEmpty || ids.contains($0.id))
         }
-        guard let mirror = try? context.state.mirror(name), !topics.isEmpty, !patterns.isEmpty
-        else {
+        guard let mirror = context.mirror(name), !topics.isEmpty, !round.patterns.isEmpty else {
             return completion(.success([]))
         }
         let source = context.source(name)
-        let located = step(of: completion) { [self] (layout: SourceLayout) in
-            for topic in topics {
-                do throws(Fault) {
-                    _ = try layout.original(of: topic)
-                    round.topics[topic.name] = topic
-                } catch {
-                    // A topic that is gone at the source has no more offsets there.
-                    if !ids.isEmpty || ![.topicNotFound, .dataLoss].contains(error.code) {
-                        round.note(error)
-                    }
-                }
+        let names = topics.map(\.name)
+        Steps { next in source.layout(of: names, clusterID: mirror.clusterID, then: next) }
+            .then { [self] (layout, next: @escaping Completion<[GroupOffsets]>) in
+                select(topics, in: layout, for: round, areRequired: !ids.isEmpty)
+                transfer(round, from: SourceGroups(source: source, layout: layout), then: next)
             }
-            read(
-                round, from: SourceGroups(source: source, layout: layout), patterns, isFull: isFull
-            ) { [self] groups in
-                limit(groups, in: round, layout) { [self] groups in
-                    deliver(groups, in: round) { results in
-                        completion(round.failure.map { .failure($0) } ?? .success(results))
-                    }
-                }
-            }
-        }
-        source.layout(of: topics.map(\.name), clusterID: mirror.clusterID, then: located)
+            .run(then: completion)
     }
 
-    private func read(
-        _ round: Round, from source: SourceGroups, _ patterns: [String], isFull: Bool,
-        then resume: @escaping ([GroupOffsets]) -> Void
+    /// Adds the topics that the source still has to the round.
+    private func select(
+        _ topics: [ClusterState.Topic], in layout: SourceLayout, for round: Round, areRequired: Bool
+    ) {
+        for topic in topics {
+            do throws(Fault) {
+                _ = try layout.original(of: topic)
+                round.topics[topic.name] = topic
+            } catch {
+                // A topic that the source has deleted or recreated has no offsets left to import.
+                let isGone = error.code == .topicNotFound || error.code == .dataLoss
+                if areRequired || !isGone { round.record(error) }
+            }
+        }
+    }
+
+    private func transfer(
+        _ round: Round, from source: SourceGroups,
+        then completion: @escaping Completion<[GroupOffsets]>
+    ) {
+        Steps { [self] next in readOffsets(for: round, from: source, then: next) }
+            .then { [self] groups, next in clamp(groups, in: round, source.layout, then: next) }
+            .then { [self] groups, next in deliver(groups, in: round, then: next) }
+            .map { groups throws(Fault) -> [GroupOffsets] in
+                if let fault = round.failure { throw fault }
+                return groups
+            }
+            .run(then: completion)
+    }
+
+    // MARK: Reading
+
+    private func readOffsets(
+        for round: Round, from source: SourceGroups,
+        then completion: @escaping Completion<[GroupOffsets]>
     ) {
         let names = Set(round.topics.keys)
-        source.list(matching: patterns) { [self] groups, fault in
-            round.note(fault)
-            gather(groups) { [self] group, completion in
+        source.list(matching: round.patterns) { [self] groups, fault in
+            round.record(fault)
+            gather(groups) { [self] (group, done: @escaping Completion<GroupOffsets>) in
                 source.offsets(of: group, in: names) { [self] result in
-                    completion(
-                        result.map { commits in
-                            if !commits.isEmpty { round.groupCount += 1 }
-                            let entries = commits.compactMap {
-                                entry(for: $0, in: round, isFull: isFull)
-                            }.filter {
-                                isFull || stored[Key($0, of: group.id)] != $0
-                            }
-                            return GroupOffsets(group: group.id, entries: entries)
-                        })
+                    done(result.map { offsetsToImport($0, of: group.id, in: round) })
                 }
             } then: { results in
-                round.note(results.lazy.compactMap(\.failure).first)
-                resume(results.compactMap(\.value).filter { !$0.entries.isEmpty })
+                round.recordFailure(in: results)
+                completion(.success(results.compactMap(\.value).filter { !$0.entries.isEmpty }))
             }
         }
     }
 
-    private func entry(for commit: SourceGroups.Commit, in round: Round, isFull: Bool)
-        -> GroupOffsets.Entry?
+    private func offsetsToImport(
+        _ commits: [SourceGroups.Commit], of group: String, in round: Round
+    )
+        -> GroupOffsets
     {
-        let number = Int(commit.partition.partition)
-        guard let topic = round.topics[commit.partition.topic],
-            (0..<topic.partitionCount).contains(number),
-            topic.mirror?.stop(of: number)?.kind != .diverged
-        else { return nil }
-        // A pipeline that runs has unstable offsets most of the time, which the next rounds read.
-        if isFull || commit.offset.failure?.code != .unreachable {
-            round.note(commit.offset.failure)
+        if !commits.isEmpty { round.groupCount += 1 }
+        var entries: [GroupOffsets.Entry] = []
+        for commit in commits {
+            let partition = commit.partition.partition
+            guard let topic = round.topics[commit.partition.topic],
+                topic.importsOffsets(of: Int(partition))
+            else { continue }
+            switch commit.offset {
+            case .success(let offset):
+                let entry = GroupOffsets.Entry(
+                    topic: topic.id, partition: partition, offset: offset, metadata: commit.metadata
+                )
+                if round.isFull || stored[Key(entry, of: group)] != entry { entries.append(entry) }
+            case .failure(let fault):
+                // A transactional application's offsets are often unstable; a later round reads them.
+                if round.isFull || fault.code != .unreachable { round.record(fault) }
+            }
         }
-        return commit.offset.value.map {
-            .init(
-                topic: topic.id, partition: commit.partition.partition, offset: $0,
-                metadata: commit.metadata)
-        }
+        return GroupOffsets(group: group, entries: entries)
     }
 
-    /// Limits offsets to the source's ends; the ends here would make consumers repeat records.
-    private func limit(
+    /// Clamps offsets to the source's end offsets.
+    ///
+    /// Clamping to the local end offsets would make consumers repeat records while the mirror lags.
+    private func clamp(
         _ groups: [GroupOffsets], in round: Round, _ layout: SourceLayout,
-        then resume: @escaping ([GroupOffsets]) -> Void
+        then completion: @escaping Completion<[GroupOffsets]>
     ) {
         let names = Dictionary(round.topics.map { ($1.id, $0) }) { first, _ in first }
         func key(_ entry: GroupOffsets.Entry) -> TopicPartition {
@@ -171,57 +208,69 @@ final class OffsetImporter {
         }
         let keys = Set(groups.flatMap(\.entries).map(key)).sorted()
         context.source(name).offsets(at: .latest, of: keys.map(layout.partition)) { results in
-            round.note(results.lazy.compactMap(\.failure).first)
+            round.recordFailure(in: results)
             let ends = Dictionary(uniqueKeysWithValues: zip(keys, results))
-            resume(
-                groups.map { group in
-                    let entries = group.entries.compactMap { entry -> GroupOffsets.Entry? in
-                        guard let end = ends[key(entry)]?.value else { return nil }
-                        var limited = entry
-                        limited.offset = min(entry.offset, end)
-                        return limited
-                    }
-                    return GroupOffsets(group: group.group, entries: entries)
-                })
+            let clamped = groups.map { group in
+                let entries = group.entries.compactMap { entry -> GroupOffsets.Entry? in
+                    guard let end = ends[key(entry)]?.value else { return nil }
+                    var entry = entry
+                    entry.offset = min(entry.offset, end)
+                    return entry
+                }
+                return GroupOffsets(group: group.group, entries: entries)
+            }
+            completion(.success(clamped))
         }
     }
+
+    // MARK: Delivering
 
     private func deliver(
-        _ groups: [GroupOffsets], in round: Round, then resume: @escaping ([GroupOffsets]) -> Void
+        _ groups: [GroupOffsets], in round: Round,
+        then completion: @escaping Completion<[GroupOffsets]>
     ) {
-        var calls: [ImportCall] = []
-        var open: [Int: (place: Int, size: Int)] = [:]
-        for group in groups where !group.entries.isEmpty {
-            // After a call without a response, the coordinator may have either offset.
+        // If a call gets no response, the coordinator may have the old or the new offset.
+        for group in groups {
             for entry in group.entries { stored[Key(entry, of: group.group)] = nil }
-            let part = context.part(of: group.group)
-            if open[part]?.size ?? .max >= Self.callSize {
-                open[part] = (calls.count, 0)
-                calls.append(ImportCall(part: part, round: round.number, groups: []))
-            }
-            calls[open[part]?.place ?? 0].groups.append(group)
-            open[part]?.size += group.entries.reduce(group.group.utf8.count) {
-                $0 + 32 + $1.metadata.utf8.count
-            }
         }
-        gather(calls) { [context] in
-            context.call(context.coordinator(ofPart: $0.part), $0, then: $1)
+        gather(calls(for: groups, in: round)) { [context] call, done in
+            context.call(context.coordinator(ofPart: call.part), call, then: done)
         } then: { [self] results in
-            round.note(results.lazy.compactMap(\.failure).first)
+            round.recordFailure(in: results)
             let answered = results.compactMap(\.value).flatMap(\.groups)
-            for group in answered { note(group, in: round) }
-            resume(answered)
+            for group in answered { processResponse(for: group, in: round) }
+            completion(.success(answered))
         }
     }
 
-    private func note(_ group: GroupOffsets, in round: Round) {
+    /// Batches groups by their partition of the groups topic.
+    private func calls(for groups: [GroupOffsets], in round: Round) -> [ImportCall] {
+        var calls: [ImportCall] = []
+        var unfilled: [Int: (index: Int, size: Int)] = [:]
+        for group in groups where !group.entries.isEmpty {
+            let part = context.part(of: group.group)
+            var batch = unfilled[part] ?? (index: calls.count, size: 0)
+            if batch.index == calls.count {
+                calls.append(ImportCall(part: part, round: round.number, groups: []))
+            }
+            calls[batch.index].groups.append(group)
+            batch.size += group.group.utf8.count
+            for entry in group.entries { batch.size += Self.entrySize + entry.metadata.utf8.count }
+            unfilled[part] = batch.size < Self.callSize ? batch : nil
+        }
+        return calls
+    }
+
+    private func processResponse(for group: GroupOffsets, in round: Round) {
         for entry in group.entries {
             switch entry.error {
             case nil: stored[Key(entry, of: group.group)] = entry
-            // The second is a share group here with the same name.
-            case .groupSubscribedToTopic, .groupIDNotFound: break
+            // The local group keeps its own position.
+            case .groupSubscribedToTopic: break
+            // A local share group has the same id.
+            case .groupIDNotFound: break
             case let error?:
-                round.note(
+                round.record(
                     Fault(
                         .unreachable,
                         "the coordinator here refuses the offsets of group \(TopicName.quoted(group.group)): \(error)",

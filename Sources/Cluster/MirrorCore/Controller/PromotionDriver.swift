@@ -2,52 +2,73 @@
 
 internal import ClusterCore
 internal import Completions
-internal import ControlCore
 internal import Faults
 
-/// Has the controller finish the promotions that the cluster's state shows, whoever has begun them.
+/// Finishes the promotions in the cluster's state; it runs on the controller.
 ///
-/// Each step only collects facts that stay true, so it can be repeated by any controller.
+/// Each step only collects facts that stay true, so a new controller can repeat it.
 final class PromotionDriver {
+    /// The number of busy topics from which no further topic begins to end its imports.
+    private static let busyMax = 16
+
     private let context: MirrorContext
-    /// The topics whose step is under way.
+    /// The topics with a step in flight.
     private var busy: Set<TopicID> = []
 
     init(_ context: MirrorContext) { self.context = context }
 
-    /// Begins the next step of each topic; a failed one is repeated by the next call.
-    func keepUp(_ topics: [ClusterState.Topic]) {
+    /// Begins the next step of each topic; the next tick repeats a step that has failed.
+    func tick(_ topics: [ClusterState.Topic]) {
         let idle = topics.filter { !busy.contains($0.id) }
-        for topic in idle.filter({ $0.mirror?.phase == .promoting }).prefix(max(0, 16 - busy.count))
-        {
-            busy.insert(topic.id)
-            endImports(of: topic) { [self] _ in busy.remove(topic.id) }
-        }
+        let promoting = idle.filter { $0.mirror?.phase == .promoting }
+        for topic in promoting.prefix(max(0, Self.busyMax - busy.count)) { beginSealing(topic) }
         let sealing = idle.filter { $0.mirror?.phase == .sealing }
-        guard !sealing.isEmpty else { return }
-        busy.formUnion(sealing.map(\.id))
-        ClusterReport.read(of: sealing.map(\.id), in: context) { [self] report in
-            let sealed = sealing.filter { report.rows(of: $0).allSatisfy { $0?.isSealed == true } }
-            context.commit(sealed.map { .finish($0.id) }) { [self] _ in
-                busy.subtract(sealing.map(\.id))
+        if !sealing.isEmpty { finishIfSealed(sealing) }
+    }
+
+    /// Ends the imports of a topic's offsets, and commits the offsets up to which its logs are padded.
+    private func beginSealing(_ topic: ClusterState.Topic) {
+        busy.insert(topic.id)
+        Steps { [self] next in endImports(of: topic.id, then: next) }
+            .map { responses in Self.floors(of: topic, responses) }
+            .then { [context] floors, next in
+                context.commit([.seal(topic.id, floors: floors)], then: next)
             }
-        }
+            .run { [self] _ in busy.remove(topic.id) }
     }
 
     private func endImports(
-        of topic: ClusterState.Topic, then completion: @escaping Completion<Void>
+        of topic: TopicID, then completion: @escaping Completion<[EndImportsCall.Response]>
     ) {
-        gather(Array(0..<context.partCount)) { [context] in
+        gather(Array(0..<context.partCount)) { [context] part, done in
             context.call(
-                context.coordinator(ofPart: $0), EndImportsCall(part: $0, topic: topic.id), then: $1
-            )
-        } then: { [context] results in
-            step(of: completion) { (responses: [EndImportsCall.Response]) in
-                let floors = responses.reduce(topic.mirror?.promotion?.sourceEnds ?? []) {
-                    zip($0, $1.offsets).map(max)
-                }
-                context.commit([.seal(topic.id, floors: floors)], then: completion)
-            }(values(of: results))
+                context.coordinator(ofPart: part), EndImportsCall(part: part, topic: topic),
+                then: done)
+        } then: { results in
+            completion(values(of: results))
         }
+    }
+
+    /// Returns, for each partition, the maximum of the source's end offset and all imported offsets.
+    private static func floors(of topic: ClusterState.Topic, _ responses: [EndImportsCall.Response])
+        -> [Int64]
+    {
+        var floors = topic.mirror?.promotion?.sourceEnds ?? []
+        for response in responses { floors = zip(floors, response.offsets).map(max) }
+        return floors
+    }
+
+    /// Commits the end of the promotion for each topic whose logs are all sealed.
+    private func finishIfSealed(_ topics: [ClusterState.Topic]) {
+        let ids = topics.map(\.id)
+        busy.formUnion(ids)
+        Steps { [context] next in ClusterReport.read(of: ids, in: context, then: next) }
+            .map { report in
+                topics.filter { report.rows(of: $0).allSatisfy { $0?.isSealed == true } }
+            }
+            .then { [context] sealed, next in
+                context.commit(sealed.map { .finish($0.id) }, then: next)
+            }
+            .run { [self] _ in busy.subtract(ids) }
     }
 }

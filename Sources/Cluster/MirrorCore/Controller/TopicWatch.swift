@@ -7,89 +7,126 @@ internal import Faults
 internal import GroupCore
 internal import Records
 
-/// Has the controller follow the topics of a source: new ones, new partitions and changed settings.
+/// Copies a source's new topics, new partitions and changed settings; it runs on the controller.
 final class TopicWatch {
+    /// The most findings that are kept.
+    private static let findingsMax = 2000
+
     let rounds = Rounds()
     /// The findings of the last survey.
     private(set) var findings: [MirrorReport.Finding] = []
 
-    /// The most findings that are kept.
-    private static let findingsMax = 2000
-
     private let name: String
     private let context: MirrorContext
 
-    init(of name: String, _ context: MirrorContext) { (self.name, self.context) = (name, context) }
-
-    /// Reads the source, and commits the differences.
-    ///
-    /// - Parameter required: The topics for which a failure is that of the whole run.
-    func run(requiring required: [TopicID] = [], then completion: @escaping Completion<Void>) {
-        guard let mirror = try? context.state.mirror(name) else { return completion(.success(())) }
-        var found: [MirrorReport.Finding] = []
-        let surveyed = step(of: completion) { [self] (survey: TopicSurvey) in
-            gather(survey.entries) { [self] entry, done in
-                found += (entry.settings.value?.refused ?? []).map {
-                    .refusedSetting(topic: entry.original.name, reason: $0)
-                }
-                follow(entry, in: survey.layout, isPaused: mirror.isPaused, then: done)
-            } then: { [self] results in
-                let failures = zip(survey.entries, results).compactMap { entry, result in
-                    result.failure.map { (topic: entry.original.name, fault: $0) }
-                }
-                found += failures.map { .skipped(topic: $0.topic, reason: $0.fault.message) }
-                findSurplus(in: survey.layout) { [self] surplus in
-                    findings = Array((surplus + found).prefix(Self.findingsMax))
-                    let names = required.compactMap { context.state.topic(id: $0)?.name }
-                    completion(
-                        failures.first { names.contains($0.topic) }.map { .failure($0.fault) }
-                            ?? .success(()))
-                }
-            }
-        }
-        TopicSurvey.read(for: mirror, in: context, then: surveyed)
+    init(of name: String, _ context: MirrorContext) {
+        self.name = name
+        self.context = context
     }
 
-    private func follow(
+    /// Surveys the source's topics, and commits the differences.
+    ///
+    /// - Parameter required: The topics whose failure fails the run; other failures become findings.
+    func run(requiring required: [TopicID] = [], then completion: @escaping Completion<Void>) {
+        guard let mirror = context.mirror(name) else { return completion(.success(())) }
+        Steps { [context] next in TopicSurvey.read(for: mirror, in: context, then: next) }
+            .then { [self] survey, next in apply(survey, isPaused: mirror.isPaused, then: next) }
+            .map { [context] failures throws(Fault) -> Void in
+                let names = required.compactMap { context.state.topic(id: $0)?.name }
+                for (topic, fault) in failures where names.contains(topic) { throw fault }
+            }
+            .run(then: completion)
+    }
+
+    /// Updates all topics and the findings, and continues with the topics that have failed.
+    private func apply(
+        _ survey: TopicSurvey, isPaused: Bool,
+        then completion: @escaping Completion<[(topic: String, fault: Fault)]>
+    ) {
+        gather(survey.entries) { [self] (entry, done: @escaping Completion<Void>) in
+            update(entry, in: survey.layout, isPaused: isPaused) { [context] result in
+                // Continue on a later turn, so that many unchanged topics cause no deep recursion.
+                context.after(0) { done(result) }
+            }
+        } then: { [self] results in
+            let failures = zip(survey.entries, results).compactMap { entry, result in
+                result.failure.map { (topic: entry.original.name, fault: $0) }
+            }
+            findSurplus(in: survey.layout) { [self] surplus in
+                var all = surplus + survey.entries.flatMap(Self.refusedSettings)
+                all += failures.map { .skipped(topic: $0.topic, reason: $0.fault.message) }
+                findings = Array(all.prefix(Self.findingsMax))
+                completion(.success(failures))
+            }
+        }
+    }
+
+    private static func refusedSettings(of entry: TopicSurvey.Entry) -> [MirrorReport.Finding] {
+        let reasons = entry.settings.value?.refused ?? []
+        return reasons.map { .refusedSetting(topic: entry.original.name, reason: $0) }
+    }
+
+    /// Creates, changes or stops the local topic for one topic of the source.
+    private func update(
         _ entry: TopicSurvey.Entry, in layout: SourceLayout, isPaused: Bool,
         then completion: @escaping Completion<Void>
     ) {
-        // On a turn of its own, so that many topics without changes make no deep recursion.
-        let finish: Completion<Void> = { [context] result in context.after(0) { completion(result) }
-        }
-        let (original, known) = (entry.original, context.state.topic(entry.original.name))
-        if let known, known.mirror?.source == name, layout.hasRecreated(known) {
-            guard known.mirror?.stops.first.map({ $0.partition == nil }) != true else {
-                return finish(.success(()))
-            }
-            return context.commit(
-                [.stop(known.id, MirrorStop(.diverged, of: nil, SourceLayout.recreatedReason))],
-                then: finish)
+        let local = context.state.topic(entry.original.name)
+        if let local, local.mirror?.source == name, layout.hasRecreated(local) {
+            return stopAllPartitions(of: local, then: completion)
         }
         guard let settings = entry.settings.value?.values else {
-            return finish(entry.settings.map { _ in })
+            return completion(entry.settings.map { _ in })
         }
-        let (topic, count) = (original.name, original.leaders.count)
-        guard let known else {
-            guard !isPaused else { return finish(.success(())) }
-            let mirrored = MirroredTopic(source: name, sourceID: original.id, settings: settings)
-            return context.host.control(
-                { node, done throws(Fault) in
-                    try node.topics.create(
-                        topic, partitionCount: count, settings: [], mirror: mirrored,
-                        then: finishing(done))
-                }, then: finish)
+        guard let local else {
+            guard !isPaused else { return completion(.success(())) }
+            return create(entry.original, settings: settings, then: completion)
         }
-        let grow = step(of: finish) { [context, id = known.id] (_: Void) in
-            guard count > known.partitionCount else { return finish(.success(())) }
-            context.host.control(
-                { node, done throws(Fault) in
-                    try node.topics.grow(topic, to: count, mirrored: id, then: finishing(done))
-                },
-                then: finish)
+        Steps { [self] next in copy(settings, to: local, then: next) }
+            .then { [self] _, next in grow(local, to: entry.original.leaders.count, then: next) }
+            .run(then: completion)
+    }
+
+    private func stopAllPartitions(
+        of topic: ClusterState.Topic, then completion: @escaping Completion<Void>
+    ) {
+        if let stop = topic.mirror?.stops.first, stop.partition == nil {
+            return completion(.success(()))
         }
-        guard known.mirror?.settings != settings else { return grow(.success(())) }
-        context.commit([.copy(known.id, settings: settings)], then: grow)
+        let stop = MirrorStop(.diverged, of: nil, SourceLayout.recreatedReason)
+        context.commit([.stop(topic.id, stop)], then: completion)
+    }
+
+    private func create(
+        _ original: SourceLayout.Topic, settings: [TopicOverride],
+        then completion: @escaping Completion<Void>
+    ) {
+        let mirrored = MirroredTopic(source: name, sourceID: original.id, settings: settings)
+        context.host.control(
+            { node, done throws(Fault) in
+                try node.topics.create(
+                    original.name, partitionCount: original.leaders.count, settings: [],
+                    mirror: mirrored, then: finishing(done))
+            }, then: completion)
+    }
+
+    private func copy(
+        _ settings: [TopicOverride], to topic: ClusterState.Topic,
+        then completion: @escaping Completion<Void>
+    ) {
+        guard topic.mirror?.settings != settings else { return completion(.success(())) }
+        context.commit([.copy(topic.id, settings: settings)], then: completion)
+    }
+
+    private func grow(
+        _ topic: ClusterState.Topic, to count: Int, then completion: @escaping Completion<Void>
+    ) {
+        guard count > topic.partitionCount else { return completion(.success(())) }
+        context.host.control(
+            { node, done throws(Fault) in
+                try node.topics.grow(
+                    topic.name, to: count, mirrored: topic.id, then: finishing(done))
+            }, then: completion)
     }
 
     /// Finds the promoted topics to which producers still write at the source.
@@ -97,22 +134,19 @@ final class TopicWatch {
         in layout: SourceLayout, then resume: @escaping ([MirrorReport.Finding]) -> Void
     ) {
         let promoted = context.topics(of: name).filter { $0.mirror?.promotion != nil }
-        let partitions = promoted.compactMap { try? layout.original(of: $0) }.flatMap(
-            layout.partitions)
+        // A topic that the source has deleted or recreated has no surplus.
+        let originals = promoted.compactMap { try? layout.original(of: $0) }
+        let partitions = originals.flatMap(layout.partitions)
         context.source(name).offsets(at: .latest, of: partitions) { [context] ends in
             var surplus: [String: Int64] = [:]
-            for (partition, end) in zip(partitions, ends) {
-                let known =
-                    context.state.topic(partition.key.topic)?.mirror?.promotion?.sourceEnds ?? []
-                let more =
-                    (end.value?.rawValue ?? 0)
-                    - (known.dropFirst(Int(partition.key.partition)).first ?? 0)
-                if more > 0 {
-                    surplus[partition.key.topic, default: 0] += min(more, MirroredTopic.gapMax)
-                }
+            for case (let partition, .success(let end)) in zip(partitions, ends) {
+                let key = partition.key
+                let promotion = context.state.topic(key.topic)?.mirror?.promotion
+                let promotedEnd = promotion?.sourceEnds.dropFirst(Int(key.partition)).first ?? 0
+                let growth = min(end.rawValue - promotedEnd, MirroredTopic.gapMax)
+                if growth > 0 { surplus[key.topic, default: 0] += growth }
             }
-            resume(
-                surplus.sorted { $0.key < $1.key }.map { .surplus(topic: $0, offsetCount: $1) })
+            resume(surplus.sorted { $0.key < $1.key }.map { .surplus(topic: $0, offsetCount: $1) })
         }
     }
 }

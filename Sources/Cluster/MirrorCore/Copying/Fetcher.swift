@@ -137,7 +137,7 @@ final class Fetcher {
         }
     }
 
-    /// Proposes a stop. Only a confirmed leader may: a new leader may have copied further.
+    /// Proposes a stop after confirming leadership, since a new leader may have copied further.
     private func propose(_ stop: MirrorStop, of copy: PartitionCopy) {
         Steps { [context] next in context.host.confirmLeadership(of: copy.group, then: next) }
             .map { [context] _ throws(Fault) -> Void in
@@ -275,7 +275,9 @@ final class Fetcher {
         func key(_ name: String, _ id: UInt128, _ partition: Int32) -> PartitionKey {
             raw.version >= 13 ? .id(id, partition: partition) : .name(name, partition: partition)
         }
-        let keys = copies.map { key($0.key.topic, $0.topic.mirror?.sourceID ?? 0, $0.key.partition) }
+        let keys = copies.map {
+            key($0.key.topic, $0.topic.mirror?.sourceID ?? 0, $0.key.partition)
+        }
         var unanswered = Dictionary(zip(keys, copies)) { first, _ in first }
         var batchesLeft = Self.batchesMax
         for topic in response.responses {

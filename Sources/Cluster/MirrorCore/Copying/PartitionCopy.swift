@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 internal import ClusterCore
 internal import CommitLog
-internal import Completions
 internal import Faults
 internal import GroupCore
 internal import HostCore
@@ -104,9 +104,9 @@ final class PartitionCopy {
     private(set) var failure: (reason: String, since: Int64)?
     /// The earliest time of the next write; `nil` if no write was delayed yet.
     private(set) var nextWriteTime: Int64?
-    private var backoff = Backoff(50...5000)
+    private var backoff = Backoff<Int64>(first: 50, limit: 5000)
 
-    /// The rank in a fetch request, ascending. A partition that received records moves to the end.
+    /// The rank in a fetch request; a partition that received records moves to the end.
     private(set) var fetchRank = 0
     /// Whether the partition is fetched alone, because a response that included it was too large.
     private(set) var needsOwnFetch = false

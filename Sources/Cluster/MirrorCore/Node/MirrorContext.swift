@@ -8,7 +8,7 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// The things that all parts of a ``MirrorNode`` share: the host, timers and the sources.
+/// The host, timers and sources that all components of a ``MirrorNode`` share.
 final class MirrorContext {
     unowned let host: any MirrorHost
     let settings: MirrorSettings
@@ -16,14 +16,16 @@ final class MirrorContext {
     let own: UInt32
     let hasPeers: Bool
 
-    /// The number of imports that this server has begun.
-    var roundCount: UInt32 = 0
-
+    /// The number of offset imports that this server has begun.
+    private var importCount: UInt32 = 0
     private var timers: [(time: Int64, action: () -> Void)] = []
     private var sources: [String: SourceCluster] = [:]
 
     init(_ host: any MirrorHost, _ settings: MirrorSettings, own: UInt32, hasPeers: Bool) {
-        (self.host, self.settings, self.own, self.hasPeers) = (host, settings, own, hasPeers)
+        self.host = host
+        self.settings = settings
+        self.own = own
+        self.hasPeers = hasPeers
     }
 
     /// The monotonic time, in milliseconds.
@@ -36,7 +38,7 @@ final class MirrorContext {
 
     func source(_ name: String) -> SourceCluster {
         let source = sources[name] ?? SourceCluster(name, self)
-        // Any name can come from a request.
+        // Cache only configured sources: requests can name any number of other sources.
         if settings.sources[name] != nil { sources[name] = source }
         return source
     }
@@ -45,26 +47,38 @@ final class MirrorContext {
         settings.sources[source] ?? .init()
     }
 
-    /// The topics of a mirror.
+    /// The mirror with a name; `nil` if it has been removed.
+    func mirror(_ name: String) -> Mirror? { state.mirrors.first { $0.name == name } }
+
+    /// The topics of a mirror, including the promoted topics.
     func topics(of mirror: String) -> [ClusterState.Topic] {
         state.topics.filter { $0.mirror?.source == mirror }
     }
 
-    /// The term in which this server leads a group, as far as it knows.
+    /// The term in which this server leads a Raft group; `nil` if its view shows another leader or none.
     func term(leading group: GroupID) -> Term? {
         host.leader(of: group).flatMap { $0.server == own ? $0.term : nil }
     }
 
-    // MARK: Groups
+    // MARK: Consumer groups
 
-    /// The number of logs with consumer groups.
+    /// The number of partitions of the groups topic; each has its own coordinator.
     var partCount: Int { hasPeers ? GroupsTopic.partitionCount : 1 }
 
+    /// The partition of the groups topic that stores a group.
     func part(of group: String) -> Int { hasPeers ? GroupsTopic.partition(of: group) : 0 }
 
-    /// The server that coordinates a log of groups; this one if none is known, which then refuses.
+    /// The leader of a partition of the groups topic.
+    ///
+    /// If no leader is known, the result is this server, which then rejects the call.
     func coordinator(ofPart part: Int) -> UInt32 {
         host.leader(of: GroupID(topic: GroupsTopic.id, partition: part))?.server ?? own
+    }
+
+    /// Returns the number of a new offset import; the term makes it higher than any earlier controller's.
+    func nextImportRound(in term: Term) -> UInt64 {
+        importCount += 1
+        return term.rawValue << 32 | UInt64(importCount)
     }
 
     // MARK: Timers
@@ -76,13 +90,17 @@ final class MirrorContext {
     var nextDeadline: Int64? { timers.lazy.map(\.time).min() }
 
     func runTimers() {
-        let (now, all) = (now, timers)
+        let now = now
+        let due = timers.filter { $0.time <= now }
         timers.removeAll { $0.time <= now }
-        for timer in all where timer.time <= now { timer.action() }
+        for timer in due { timer.action() }
     }
 
-    /// Drops the callbacks, which refer to the node.
-    func abandon() { (timers, sources) = ([], [:]) }
+    /// Drops the timers and sources, to break their reference cycles with the node.
+    func abandon() {
+        timers = []
+        sources = [:]
+    }
 
     // MARK: Calls
 
@@ -103,6 +121,11 @@ final class MirrorContext {
     /// Continues once this server has applied every change that was acknowledged before the call.
     func catchUp(then completion: @escaping Completion<Void>) {
         host.control({ $0.proposals.catchUp(then: $1) }, then: completion)
+    }
+
+    /// Continues once the servers have applied the changes that this server has committed.
+    func awaitEffect(then completion: @escaping Completion<Void>) {
+        host.control({ $0.proposals.awaitEffect(then: $1) }, then: completion)
     }
 
     func commit(_ actions: [MirrorChange.Action], then completion: @escaping Completion<Void>) {

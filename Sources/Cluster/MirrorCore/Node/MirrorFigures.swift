@@ -7,15 +7,15 @@ internal import Records
 
 /// The state of the mirrors on one server, for its metrics and its report.
 package struct MirrorFigures: Sendable {
-    /// The partitions of a topic that this server leads.
+    /// The totals over a topic's partitions that this server leads.
     package struct Topic: Sendable {
         package var mirror: String
         package var name: String
-        /// The sum of the offsets by which they were behind at the last contact.
+        /// The sum of the partitions' offset lags at their last fetch.
         package var lagOffsets: Int64 = 0
-        /// The longest time by which one is behind, which also grows without contact.
+        /// The highest time lag of a partition; it also grows while the source is unreachable.
         package var lagMilliseconds: Int64 = 0
-        /// Those that wait for an operator, or have failed for some seconds.
+        /// The number of partitions that wait for an operator, or have been failing for some seconds.
         package var stoppedCount = 0
     }
 
@@ -26,15 +26,16 @@ package struct MirrorFigures: Sendable {
 
     package init() {}
 
-    /// Counts a partition; those of a topic come together.
+    /// Adds a partition to its topic's totals; a topic's partitions must be added consecutively.
     mutating func add(_ copy: PartitionCopy, of mirror: String, isFailing: Bool, at now: Timestamp)
     {
         if topics.last?.name != copy.key.topic {
             topics.append(Topic(mirror: mirror, name: copy.key.topic))
         }
-        let (last, end) = (topics.count - 1, copy.position?.end ?? .zero)
-        topics[last].lagOffsets += min(
-            Int64(max(0, (copy.clock.sourceEnd ?? end).distance(from: end))), MirroredTopic.gapMax)
+        let last = topics.count - 1
+        let end = copy.position?.end ?? .zero
+        let lagOffsets = Int64(max(0, (copy.clock.sourceEnd ?? end).distance(from: end)))
+        topics[last].lagOffsets += min(lagOffsets, MirroredTopic.gapMax)
         topics[last].lagMilliseconds = max(topics[last].lagMilliseconds, copy.lag(at: now))
         if isFailing || copy.lastStop?.holds == true {
             topics[last].stoppedCount += 1

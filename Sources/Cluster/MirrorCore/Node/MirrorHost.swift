@@ -7,11 +7,11 @@ package import GroupCore
 package import HostCore
 package import Replication
 
-/// The server around a ``MirrorNode``.
+/// The I/O and the cluster state that a server provides to its ``MirrorNode``.
 ///
-/// It runs each completion once, on the node's thread and never within the call.
+/// The host runs each completion once, on the node's thread, and never before the method has returned.
 package protocol MirrorHost: AnyObject {
-    /// Passes a request to a coordinator, which refuses it once its term has ended.
+    /// Sends a request to a group coordinator, which rejects all requests after its term has ended.
     typealias Coordinator = (GroupRequest, @escaping (GroupResponse) -> Void) -> Void
 
     /// The time of the present turn.
@@ -20,20 +20,20 @@ package protocol MirrorHost: AnyObject {
     var state: ClusterState { get }
 
     func leader(of group: GroupID) -> ClusterView.Leader?
-    /// The present coordinator of a log of groups; `nil` unless it runs on this server.
+    /// The coordinator of a partition of the groups topic; `nil` unless it runs on this server.
     func coordinator(ofPart part: Int) -> Coordinator?
 
     /// Sends a request to a source that the settings define.
     func send(
         _ request: SourceRequest, to source: String,
         then completion: @escaping Completion<SourceResponse>)
-    /// Passes steps to this server's replicas, after all earlier ones.
+    /// Passes steps to this server's replicas, which perform them in the order of the calls.
     func perform(_ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>)
     func confirmLeadership(of group: GroupID, then completion: @escaping Completion<Void>)
     /// Runs an operation of the control plane.
     func control(
         _ operation: @escaping ControlNode.Operation, then completion: @escaping Completion<Void>)
-    /// Calls a server, which may be this one.
+    /// Calls a server, which may be this server.
     func call(
         _ server: UInt32, _ kind: PeerCallKind, _ payload: [UInt8], timeout: Duration,
         then completion: @escaping Completion<[UInt8]>)

@@ -19,30 +19,31 @@ package final class MirrorNode {
         .mirrorProbe, .mirrorReport, .mirrorRefresh, .importOffsets, .endImports,
     ]
 
-    /// The milliseconds between two looks at the cluster's state and the leaders.
+    /// The milliseconds between two reviews while the cluster's state does not change.
     private static let reviewInterval: Int64 = 200
-    /// The milliseconds for which a partition fails before that is reported: elections take less.
-    private static let patience: Int64 = 3000
+    /// The milliseconds for which a partition must fail to be reported, so that elections are not.
+    private static let failureReportDelay: Int64 = 3000
     /// The most failures that a server reports.
     private static let failuresMax = 20
 
-    /// The requests of operators.
+    /// The operators' commands.
     package let commands: MirrorCommands
-    /// The state at the last review.
+    /// The metrics and failures as of the last review.
     package private(set) var figures = MirrorFigures()
 
     private let context: MirrorContext
     private let gate: ImportGate
     private var handlers = PeerHandlers()
-    /// By the name of the mirror.
+    /// In the order of the mirrors in the cluster's state.
     private var fetchers: [(mirror: Mirror, fetcher: Fetcher)] = []
     private var controller: MirrorController?
-    private var reviewed: (time: Int64, revision: UInt64)?
+    private var lastReview: (time: Int64, revision: UInt64)?
 
     /// - Parameter own: This server's number.
     package init(_ host: any MirrorHost, settings: MirrorSettings, own: UInt32, hasPeers: Bool) {
         context = MirrorContext(host, settings, own: own, hasPeers: hasPeers)
-        (commands, gate) = (MirrorCommands(context), ImportGate(context))
+        commands = MirrorCommands(context)
+        gate = ImportGate(context)
         gate.register(in: &handlers)
         handlers.add(ProbeCall.self) { [context] call, _, completion in
             context.source(call.source).layout(of: [], clusterID: nil) {
@@ -53,54 +54,67 @@ package final class MirrorNode {
             report(on: call.topics, then: completion)
         }
         handlers.add(RefreshCall.self) { [unowned self] call, _, completion in
-            // No round of a later controller has begun before this request.
-            let confirmed = step(of: completion) { [self] (_: Void) throws(Fault) in
-                review()
-                guard let controller else { throw Proposals.noController }
-                try controller.refresh(call, then: completion)
-            }
-            context.catchUp(
-                then: step(of: completion) { [context] _ in
-                    context.host.confirmLeadership(of: .metadata, then: confirmed)
-                })
+            refresh(call, then: completion)
         }
     }
 
-    /// Answers a call of a server.
+    /// Answers a call from any server, including this server.
     package func answer(
         kind: UInt16, payload: [UInt8], then completion: @escaping Completion<[UInt8]>
     ) {
         handlers.answer(kind, payload, from: PeerCaller(), then: completion)
     }
 
-    /// The time of the next turn, if nothing happens before; `nil` while the cluster has no mirror.
+    /// The time at which the next turn is needed without any input; `nil` if none is needed.
     package var nextDeadline: Int64? {
-        let review = fetchers.isEmpty ? nil : reviewed.map { $0.time + Self.reviewInterval }
-        return ([context.nextDeadline, review] + fetchers.map(\.fetcher.wakeTime)).compactMap(
-            \.self
-        ).min()
+        var deadlines = fetchers.compactMap(\.fetcher.wakeTime)
+        if let timer = context.nextDeadline { deadlines.append(timer) }
+        if !fetchers.isEmpty, let lastReview {
+            deadlines.append(lastReview.time + Self.reviewInterval)
+        }
+        return deadlines.min()
     }
 
     /// Runs the timers, and begins all work that is due.
     package func endTurn() {
         context.runTimers()
-        if reviewed.map({
-            $0.time + Self.reviewInterval <= context.now || $0.revision != context.state.revision
-        }) ?? true {
-            review()
-        }
+        if needsReview { review() }
         for (_, fetcher) in fetchers { fetcher.advance() }
     }
 
-    /// Drops all callbacks; the host makes no further call.
+    /// Drops all callbacks; the host must not call the node afterwards.
     package func stop() {
         context.abandon()
-        (fetchers, controller) = ([], nil)
+        fetchers = []
+        controller = nil
     }
 
+    /// Checks the invariants that hold after ``endTurn()``; the simulator calls it after each turn.
+    package func checkInvariants() {
+        precondition(
+            fetchers.map(\.mirror) == context.state.mirrors,
+            "the fetchers do not match the mirrors in the cluster's state")
+        for (mirror, fetcher) in fetchers {
+            precondition(
+                !mirror.isPaused || fetcher.copies.allSatisfy { $0.state == .inactive },
+                "mirror \(mirror.name) is paused, and copies a partition")
+            fetcher.checkInvariants()
+        }
+        gate.checkInvariants()
+    }
+
+    // MARK: Following the cluster's state
+
+    private var needsReview: Bool {
+        guard let lastReview else { return true }
+        return lastReview.revision != context.state.revision
+            || lastReview.time + Self.reviewInterval <= context.now
+    }
+
+    /// Adapts the fetchers and the controller to the cluster's state and the present leaders.
     private func review() {
         let state = context.state
-        reviewed = (context.now, state.revision)
+        lastReview = (context.now, state.revision)
         let topics = Dictionary(grouping: state.topics.filter { $0.mirror != nil }) {
             $0.mirror?.source ?? ""
         }
@@ -114,8 +128,23 @@ package final class MirrorNode {
         }
         let term = context.term(leading: .metadata)
         if controller?.term != term { controller = term.map { MirrorController(in: $0, context) } }
-        controller?.keepUp(state.mirrors.map { ($0, topics[$0.name] ?? []) })
+        controller?.tick(state.mirrors.map { ($0, topics[$0.name] ?? []) })
         updateFigures()
+    }
+
+    private func refresh(
+        _ call: RefreshCall, then completion: @escaping Completion<RefreshCall.Response>
+    ) {
+        // Confirming leadership shows that no later controller had begun an import before the request.
+        Steps(context.catchUp)
+            .then { [context] _, next in context.host.confirmLeadership(of: .metadata, then: next) }
+            .map { [self] _ throws(Fault) -> MirrorController in
+                review()
+                guard let controller else { throw Proposals.noController }
+                return controller
+            }
+            .then { controller, next throws(Fault) in try controller.refresh(call, then: next) }
+            .run(then: completion)
     }
 
     // MARK: Reports
@@ -126,7 +155,7 @@ package final class MirrorNode {
         for (mirror, fetcher) in fetchers {
             for copy in fetcher.copies {
                 let failure = copy.failure.flatMap {
-                    context.now - $0.since >= Self.patience ? $0.reason : nil
+                    context.now - $0.since >= Self.failureReportDelay ? $0.reason : nil
                 }
                 next.add(copy, of: mirror.name, isFailing: failure != nil, at: context.wall)
                 if let failure {
@@ -164,24 +193,29 @@ package final class MirrorNode {
             wanted.isEmpty || wanted.contains($0.topic.id)
         }
         let notes = controller?.notes ?? []
-        context.host.perform(
-            copies.map { MirrorStep($0.group) },
-            then: step(of: completion) { [context] positions in
-                let positions = Dictionary(positions.map { ($0.group, $0) }) { first, _ in first }
-                let rows = copies.compactMap { copy in
-                    positions[copy.group].map { position in
-                        let missed = position.mark?.missed ?? Offset.zero..<Offset.zero
-                        return MirrorReport.Row(
-                            group: copy.group, term: position.term, start: position.start.rawValue,
-                            lastStableOffset: position.lastStableOffset.rawValue,
-                            end: position.highWatermark.rawValue,
-                            missed: missed.lowerBound.rawValue..<missed.upperBound.rawValue,
-                            sourceEnd: copy.clock.sourceEnd?.rawValue,
-                            lag: copy.lag(at: context.wall, mark: position.mark),
-                            isSealed: position.isSealed, failure: copy.failure?.reason ?? "")
-                    }
-                }
-                completion(.success(MirrorReport(rows: rows, notes: notes)))
-            })
+        let steps = copies.map { MirrorStep($0.group) }
+        Steps { [context] next in context.host.perform(steps, then: next) }
+            .map { [self] positions in
+                MirrorReport(rows: rows(for: copies, at: positions), notes: notes)
+            }
+            .run(then: completion)
+    }
+
+    private func rows(for copies: [PartitionCopy], at positions: [MirrorPosition])
+        -> [MirrorReport.Row]
+    {
+        let positions = Dictionary(positions.map { ($0.group, $0) }) { first, _ in first }
+        return copies.compactMap { copy in
+            guard let position = positions[copy.group] else { return nil }
+            let missed = position.mark?.missed ?? Offset.zero..<Offset.zero
+            return MirrorReport.Row(
+                group: copy.group, term: position.term, start: position.start.rawValue,
+                lastStableOffset: position.lastStableOffset.rawValue,
+                end: position.highWatermark.rawValue,
+                missed: missed.lowerBound.rawValue..<missed.upperBound.rawValue,
+                sourceEnd: copy.clock.sourceEnd?.rawValue,
+                lag: copy.lag(at: context.wall, mark: position.mark), isSealed: position.isSealed,
+                failure: copy.failure?.reason ?? "")
+        }
     }
 }

@@ -1,50 +1,54 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Completions
-internal import ControlCore
 internal import DequeModule
 internal import Faults
 
-/// A periodic task that callers can also ask for; one run is under way at a time.
+/// Runs the rounds of a task one at a time: periodically, and when a caller requests a round.
 final class Rounds {
-    /// The most runs that wait.
-    private static let waitingMax = 64
+    typealias Round<Value> = (@escaping Completion<Value>) -> Void
 
-    /// The fault of the last periodic run.
+    /// The most rounds in the queue.
+    private static let queuedMax = 64
+    /// The most milliseconds from the start of a failed periodic round to the next round.
+    private static let retryInterval: Int64 = 5000
+
+    /// The fault of the last periodic round; `nil` if it succeeded.
     private(set) var failure: Fault?
-    private var waiting: Deque<() -> Void> = []
-    private var due = Int64.min
+    /// The running round, followed by the waiting rounds.
+    private var queue: Deque<() -> Void> = []
+    /// The time of the next periodic round; `nil` if it is due at once.
+    private var nextTime: Int64?
 
-    /// Makes the next periodic run due.
-    func hasten() { due = .min }
+    /// Makes the next periodic round due at once.
+    func makeDue() { nextTime = nil }
 
-    /// Begins a periodic run if one is due, and none is under way.
-    func keepUp(
-        at now: Int64, every interval: Int64, _ run: @escaping (@escaping Completion<Void>) -> Void
-    ) {
-        guard waiting.isEmpty, now >= due else { return }
-        due = now + interval
-        self.run(run) { [self] result in
+    /// Begins a periodic round if one is due and no round is running.
+    func tick(at now: Int64, every interval: Int64, _ round: @escaping Round<Void>) {
+        guard queue.isEmpty, now >= nextTime ?? now else { return }
+        nextTime = now + interval
+        enqueue(round) { [self] result in
             failure = result.failure
-            if failure != nil { due = min(due, now + 5000) }
+            guard failure != nil, let scheduled = nextTime else { return }
+            nextTime = min(scheduled, now + Self.retryInterval)
         }
     }
 
-    /// Begins a run after those that were asked for earlier.
-    func run<Value>(
-        _ run: @escaping (@escaping Completion<Value>) -> Void,
-        then completion: @escaping Completion<Value>
+    /// Runs a round after all rounds that were requested earlier.
+    func enqueue<Value>(
+        _ round: @escaping Round<Value>, then completion: @escaping Completion<Value>
     ) {
-        guard waiting.count < Self.waitingMax else {
+        guard queue.count < Self.queuedMax else {
             return completion(.failure(Fault(.overloaded, "too many requests wait for the source")))
         }
-        waiting.append { [self] in
-            run { [self] result in
-                waiting.removeFirst()
-                waiting.first?()
+        queue.append { [self] in
+            round { [self] result in
+                precondition(!queue.isEmpty, "a round has completed twice")
+                queue.removeFirst()
+                queue.first?()
                 completion(result)
             }
         }
-        if waiting.count == 1 { waiting.first?() }
+        if queue.count == 1 { queue.first?() }
     }
 }

@@ -3,7 +3,6 @@
 internal import Bytes
 internal import ClusterCore
 internal import Completions
-internal import ControlCore
 internal import GroupCore
 internal import Records
 

@@ -2,66 +2,73 @@
 
 internal import ClusterCore
 internal import Completions
-internal import ControlCore
 internal import Faults
 internal import KafkaProtocol
 
 /// The settings that a mirror takes from a topic's effective configuration at the source.
 struct CopiedSettings {
-    /// The beginnings of the settings that belong to a cluster: replication, durability and tiers.
-    private static let local = [
+    typealias Config = DescribeConfigsResponse.DescribeConfigsResourceResult
+
+    /// The name prefixes of settings that each cluster chooses itself: replication, durability and tiering.
+    private static let localPrefixes = [
         "replicas", "min.insync.replicas", "unclean.leader.election.", "durability", "flush.",
         "remote.", "local.retention.", "leader.replication.", "follower.replication.",
     ]
     /// The most settings that are listed as refused.
     private static let refusedMax = 32
     /// The most topics in one request.
-    private static let batchCount = 100
-    /// Kafka's code for the origin of a value that is its built-in default.
-    private static let defaultSource: Int8 = 5
-    /// The code for a value that is set on the topic.
-    private static let topicSource: Int8 = 1
+    private static let topicsPerRequest = 100
+    /// Kafka's `config_source` for a built-in default.
+    private static let defaultConfigSource: Int8 = 5
+    /// Kafka's `config_source` for a value that is set on the topic.
+    private static let topicConfigSource: Int8 = 1
+    /// Kafka's `resource_type` for a topic.
+    private static let topicResourceType: Int8 = 2
 
     /// Sorted by name.
     private(set) var values: [TopicOverride] = []
     /// The settings that do not carry over, each with its reason.
     private(set) var refused: [String] = []
 
-    init(_ configs: [DescribeConfigsResponse.DescribeConfigsResourceResult], messageBytesLimit: Int)
-    {
-        var taken: [String: String] = [:]
+    init(_ configs: [Config], messageBytesLimit: Int) {
+        var copied: [String: String] = [:]
         for config in configs {
-            guard let value = config.value, !Self.local.contains(where: config.name.hasPrefix)
-            else { continue }
-            let definition = TopicSettingDefinition.named(config.name)
-            guard definition?.hasEffect == true || config.configSource != Self.defaultSource else {
-                continue
-            }
             do throws(Fault) {
-                var trial = TopicSettings()
-                try trial.set(config.name, to: value)
-                guard
-                    config.name != "max.message.bytes" || trial.messageBytesMax <= messageBytesLimit
-                else {
-                    throw Fault(
-                        .invalidSetting,
-                        "max.message.bytes exceeds this cluster's limit of \(messageBytesLimit)")
-                }
-                guard definition?.hasEffect != false || config.configSource != Self.topicSource
-                else {
-                    throw Fault(.invalidSetting, "\(config.name) has no effect in Cordwood")
-                }
-                // Only a configurable default can differ from the built-in one.
-                guard let definition, definition.hasEffect,
-                    let plain = trial.value(of: config.name),
-                    definition.role == .configurable || plain != definition.defaultValue
+                guard let value = try Self.value(of: config, messageBytesLimit: messageBytesLimit)
                 else { continue }
-                taken[config.name] = plain
+                copied[config.name] = value
             } catch {
                 if refused.count < Self.refusedMax { refused.append(error.message.shortened) }
             }
         }
-        values = taken.sorted { $0.key < $1.key }.map(TopicOverride.init)
+        values = copied.sorted { $0.key < $1.key }.map(TopicOverride.init)
+    }
+
+    /// Returns the normalized value to copy, or `nil` if the setting needs no override.
+    ///
+    /// - Throws: If this cluster cannot honor the value.
+    private static func value(of config: Config, messageBytesLimit: Int) throws(Fault) -> String? {
+        guard let value = config.value, !localPrefixes.contains(where: config.name.hasPrefix) else {
+            return nil
+        }
+        let definition = TopicSettingDefinition.named(config.name)
+        if definition?.hasEffect != true, config.configSource == defaultConfigSource { return nil }
+        var parsed = TopicSettings()
+        try parsed.set(config.name, to: value)
+        if config.name == "max.message.bytes", parsed.messageBytesMax > messageBytesLimit {
+            throw Fault(
+                .invalidSetting,
+                "max.message.bytes exceeds this cluster's limit of \(messageBytesLimit)")
+        }
+        if definition?.hasEffect == false, config.configSource == topicConfigSource {
+            throw Fault(.invalidSetting, "\(config.name) has no effect in Cordwood")
+        }
+        guard let definition, definition.hasEffect, let normalized = parsed.value(of: config.name)
+        else { return nil }
+        // A built-in default needs an override only if this cluster can configure another default.
+        let needsOverride =
+            definition.role == .configurable || normalized != definition.defaultValue
+        return needsOverride ? normalized : nil
     }
 
     /// Reads the settings of topics.
@@ -71,35 +78,46 @@ struct CopiedSettings {
         then completion: @escaping Completion<[Result<CopiedSettings, Fault>]>
     ) {
         var results: [Result<CopiedSettings, Fault>] = []
-        let starts = Array(stride(from: 0, to: topics.count, by: batchCount))
-        let finish: Completion<Void> = { completion($0.map { results }) }
-        forEach(starts[...], then: finish) { start, done in
-            let names = topics[start...].prefix(batchCount)
-            var request = DescribeConfigsRequest()
-            request.resources = names.map { name in
-                var resource = DescribeConfigsRequest.DescribeConfigsResource()
-                (resource.resourceType, resource.resourceName, resource.configurationKeys) = (
-                    2, name, nil
-                )
-                return resource
-            }
-            source.send(
-                SourceRequest(request, .describeConfigs, 1...4, to: broker),
-                then: step(of: done) { (response: DescribeConfigsResponse) in
-                    results += names.map { name in
-                        let row = response.results.first { $0.resourceName == name }
-                        guard let row, row.errorCode == .none else {
-                            let code = row?.errorCode ?? .unknownServerError
-                            return .failure(
-                                Fault(
-                                    source: code, about: "topic \(name)", needing: "DescribeConfigs"
-                                ))
+        let starts = stride(from: 0, to: topics.count, by: topicsPerRequest)
+        Steps<Void> { next in
+            forEach(starts, then: next) { start, done in
+                let names = Array(topics[start...].prefix(topicsPerRequest))
+                source.send(request(for: names, to: broker)) {
+                    (result: Result<DescribeConfigsResponse, Fault>) in
+                    if case .success(let response) = result {
+                        results += names.map {
+                            settings(of: $0, in: response, messageBytesLimit: messageBytesLimit)
                         }
-                        return .success(
-                            CopiedSettings(row.configs, messageBytesLimit: messageBytesLimit))
                     }
-                    done(.success(()))
-                })
+                    done(result.map { _ in })
+                }
+            }
         }
+        .map { _ in results }
+        .run(then: completion)
+    }
+
+    private static func request(for topics: [String], to broker: SourceAddress?) -> SourceRequest {
+        var request = DescribeConfigsRequest()
+        request.resources = topics.map { name in
+            var resource = DescribeConfigsRequest.DescribeConfigsResource()
+            resource.resourceType = topicResourceType
+            resource.resourceName = name
+            resource.configurationKeys = nil
+            return resource
+        }
+        return SourceRequest(request, .describeConfigs, 1...4, to: broker)
+    }
+
+    private static func settings(
+        of topic: String, in response: DescribeConfigsResponse, messageBytesLimit: Int
+    ) -> Result<CopiedSettings, Fault> {
+        let row = response.results.first { $0.resourceName == topic }
+        guard let row, row.errorCode == .none else {
+            let code = row?.errorCode ?? .unknownServerError
+            return .failure(
+                Fault(source: code, about: "topic \(topic)", needing: "DescribeConfigs"))
+        }
+        return .success(CopiedSettings(row.configs, messageBytesLimit: messageBytesLimit))
     }
 }

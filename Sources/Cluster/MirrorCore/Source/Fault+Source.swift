@@ -4,7 +4,7 @@ internal import Faults
 internal import KafkaProtocol
 
 extension Fault {
-    /// The fault for an error code of a source.
+    /// Creates the fault for a Kafka error code in a response of the source.
     init(source code: KafkaErrorCode, about subject: String, needing right: String = "Read") {
         switch code {
         case .topicAuthorizationFailed, .groupAuthorizationFailed, .clusterAuthorizationFailed:

@@ -2,15 +2,14 @@
 
 internal import ClusterCore
 internal import Completions
-internal import ControlCore
 internal import Faults
 internal import GroupCore
 internal import KafkaProtocol
 internal import Records
 
-/// The requests to one source about its topics; the lowest versions are those of Kafka 2.1.
+/// Sends the requests about a source's topics; every request has a version that Kafka 2.1 supports.
 final class SourceCluster {
-    /// The timestamps with which ListOffsets asks for the ends of a partition.
+    /// The timestamps with which ListOffsets asks for a partition's earliest and latest offsets.
     enum End: Int64 {
         case earliest = -2
         case latest = -1
@@ -22,13 +21,27 @@ final class SourceCluster {
         var end: Int64
     }
 
+    /// One partition's entry in a leader's response.
+    private struct PartitionResult<Value> {
+        var key: TopicPartition
+        var code: KafkaErrorCode
+        var value: Value
+    }
+
+    /// The replica id with which a request identifies itself as a consumer's.
+    private static let consumerReplicaID: Int32 = -1
+
     let name: String
     private unowned let context: MirrorContext
-    /// The brokers of the last layout, which are asked in turn: one may be cut off from the others.
+    /// The brokers in the last Metadata response.
     private var brokers: [SourceAddress] = []
-    private var turn = 0
+    /// Rotates Metadata requests over the brokers, since an isolated broker has stale metadata.
+    private var rotation = 0
 
-    init(_ name: String, _ context: MirrorContext) { (self.name, self.context) = (name, context) }
+    init(_ name: String, _ context: MirrorContext) {
+        self.name = name
+        self.context = context
+    }
 
     // MARK: Sending
 
@@ -42,11 +55,11 @@ final class SourceCluster {
                 hint: "Set mirror.sources.NAME.bootstrap on all servers.")
             return context.after(0) { completion(.failure(fault)) }
         }
-        context.host.send(
-            request, to: name,
-            then: step(of: completion) { response throws(Fault) in
-                completion(.success((try Self.decode(response, of: request.key), response)))
-            })
+        Steps { [context, name] next in context.host.send(request, to: name, then: next) }
+            .map { raw throws(Fault) -> (Response, SourceResponse) in
+                (try Self.decode(raw, of: request.key), raw)
+            }
+            .run(then: completion)
     }
 
     func send<Response: KafkaMessage>(
@@ -72,9 +85,11 @@ final class SourceCluster {
 
     // MARK: Metadata
 
-    /// Reads the brokers, and some topics or all.
+    /// Reads the source's brokers and topics.
     ///
-    /// - Parameter clusterID: The id that the source must have; `nil` for any, at its bootstrap servers.
+    /// - Parameters:
+    ///   - topics: The topics to read; `nil` for all topics.
+    ///   - clusterID: The id that the source must have. If `nil`, only the bootstrap servers are asked.
     func layout(
         of topics: [String]?, clusterID: String?,
         then completion: @escaping Completion<SourceLayout>
@@ -85,160 +100,163 @@ final class SourceCluster {
             topic.name = name
             return topic
         }
-        (request.allowAutoTopicCreation, request.includeTopicAuthorizedOperations) = (
-            false, topics == nil
-        )
-        turn += 1
-        let known: [SourceAddress?] =
-            clusterID == nil
-            ? [] : brokers.indices.prefix(2).map { brokers[(turn + $0) % brokers.count] }
-        ask(
-            request, Array(known.prefix(1)) + [nil] + Array(known.dropFirst()), clusterID,
-            then: completion)
+        request.allowAutoTopicCreation = false
+        request.includeTopicAuthorizedOperations = topics == nil
+        rotation += 1
+        let known = clusterID == nil ? [] : brokers
+        // Try a known broker, then the bootstrap servers (`nil`), then another known broker.
+        var candidates: [SourceAddress?] = [nil]
+        if known.count > 0 { candidates.insert(known[rotation % known.count], at: 0) }
+        if known.count > 1 { candidates.append(known[(rotation + 1) % known.count]) }
+        send(request, toFirstOf: candidates, clusterID: clusterID, then: completion)
     }
 
-    private func ask(
-        _ request: MetadataRequest, _ candidates: [SourceAddress?], _ clusterID: String?,
+    /// Sends a Metadata request to one candidate after another, until a response is valid.
+    private func send(
+        _ request: MetadataRequest, toFirstOf candidates: [SourceAddress?], clusterID: String?,
         then completion: @escaping Completion<SourceLayout>
     ) {
-        send(SourceRequest(request, .metadata, 7...12, to: candidates[0])) {
+        let address = candidates[0]
+        send(SourceRequest(request, .metadata, 7...12, to: address)) {
             [self] (result: Result<MetadataResponse, Fault>) in
             do throws(Fault) {
-                let layout = SourceLayout(try result.get(), from: candidates[0])
-                guard layout.clusterID == clusterID ?? layout.clusterID else {
-                    throw Fault(
-                        .dataLoss,
-                        "diverged: the source is now cluster \(TopicName.quoted(layout.clusterID)), not "
-                            + TopicName.quoted(clusterID ?? ""))
-                }
-                guard !layout.brokers.isEmpty else {
-                    throw Fault(.unreachable, "the source names no broker")
-                }
+                let layout = SourceLayout(try result.get(), from: address)
+                try Self.check(layout, clusterID: clusterID)
                 brokers = layout.brokers
                 completion(.success(layout))
             } catch {
-                guard candidates.count > 1 else { return completion(.failure(error)) }
-                ask(request, Array(candidates.dropFirst()), clusterID) { later in
-                    // The bootstrap servers tell the same on every attempt, so the status is steady.
-                    completion(later.mapError { candidates[0] == nil ? error : $0 })
+                let rest = Array(candidates.dropFirst())
+                guard !rest.isEmpty else { return completion(.failure(error)) }
+                send(request, toFirstOf: rest, clusterID: clusterID) { later in
+                    // Report the bootstrap servers' error, which does not change with the rotation.
+                    completion(later.mapError { address == nil ? error : $0 })
                 }
             }
         }
     }
 
+    private static func check(_ layout: SourceLayout, clusterID: String?) throws(Fault) {
+        if let clusterID, layout.clusterID != clusterID {
+            throw Fault(
+                .dataLoss,
+                "diverged: the source is now cluster \(TopicName.quoted(layout.clusterID)), not "
+                    + TopicName.quoted(clusterID))
+        }
+        if layout.brokers.isEmpty { throw Fault(.unreachable, "the source names no broker") }
+    }
+
     // MARK: Requests to leaders
 
-    /// Finds an end of partitions.
+    /// Reads the earliest or the latest offset of each partition.
     func offsets(
         at end: End, of partitions: [SourcePartition],
         then resume: @escaping ([Result<Offset, Fault>]) -> Void
     ) {
-        askLeaders(of: partitions, then: resume) { [self] address, places, completion in
+        askLeaders(of: partitions, then: resume) { [self] address, indices, completion in
             var request = ListOffsetsRequest()
-            request.replicaId = -1
-            request.topics = Self.groupByTopic(places.map { partitions[$0] }, topic: \.key.topic).map {
-                name, run in
+            request.replicaId = Self.consumerReplicaID
+            let led = indices.map { partitions[$0] }
+            request.topics = Self.groupByTopic(led, topic: \.key.topic).map { name, partitions in
                 var topic = ListOffsetsRequest.ListOffsetsTopic()
                 topic.name = name
-                topic.partitions = run.map { partition in
+                topic.partitions = partitions.map { partition in
                     var item = ListOffsetsRequest.ListOffsetsPartition()
-                    (item.partitionIndex, item.timestamp) = (partition.key.partition, end.rawValue)
+                    item.partitionIndex = partition.key.partition
+                    item.timestamp = end.rawValue
                     item.currentLeaderEpoch = partition.leader?.epoch ?? -1
                     return item
                 }
                 return topic
             }
-            send(SourceRequest(request, .listOffsets, 4...7, to: address)) {
-                (result: Result<ListOffsetsResponse, Fault>) in
-                completion(
-                    result.map { response in
-                        response.topics.flatMap { topic in
-                            topic.partitions.map { row in
-                                let isValid = (0...MirroredTopic.offsetMax).contains(row.offset)
-                                let code =
-                                    row.errorCode == .none && !isValid
-                                    ? .offsetNotAvailable : row.errorCode
-                                return (topic.name, row.partitionIndex, code, Offset(row.offset))
-                            }
-                        }
-                    })
+            send(SourceRequest(request, .listOffsets, 4...7, to: address)) { result in
+                completion(result.map(Self.offsets(in:)))
             }
         }
     }
 
-    /// Finds the highest epoch up to a given one in each partition, and where it ends (KIP-320).
+    private static func offsets(in response: ListOffsetsResponse) -> [PartitionResult<Offset>] {
+        response.topics.flatMap { topic in
+            topic.partitions.map { row in
+                let isValid = (0...MirroredTopic.offsetMax).contains(row.offset)
+                let code = row.errorCode == .none && !isValid ? .offsetNotAvailable : row.errorCode
+                return PartitionResult(
+                    key: TopicPartition(topic: topic.name, partition: row.partitionIndex),
+                    code: code, value: Offset(row.offset))
+            }
+        }
+    }
+
+    /// Reads, for each partition, the highest epoch up to the given epoch and its end offset (KIP-320).
     func ends(
         ofEpochs epochs: [Int32], in partitions: [SourcePartition],
         then resume: @escaping ([Result<EpochEnd, Fault>]) -> Void
     ) {
-        askLeaders(of: partitions, then: resume) { [self] address, places, completion in
+        precondition(epochs.count == partitions.count, "each partition needs one epoch")
+        askLeaders(of: partitions, then: resume) { [self] address, indices, completion in
             var request = OffsetForLeaderEpochRequest()
-            request.replicaId = -1
-            request.topics = Self.groupByTopic(places) { partitions[$0].key.topic }.map { name, run in
+            request.replicaId = Self.consumerReplicaID
+            let byTopic = Self.groupByTopic(indices) { partitions[$0].key.topic }
+            request.topics = byTopic.map { name, indices in
                 var topic = OffsetForLeaderEpochRequest.OffsetForLeaderTopic()
                 topic.topic = name
-                topic.partitions = run.map { place in
+                topic.partitions = indices.map { index in
                     var item = OffsetForLeaderEpochRequest.OffsetForLeaderPartition()
-                    (item.partition, item.leaderEpoch) = (
-                        partitions[place].key.partition, epochs[place]
-                    )
-                    item.currentLeaderEpoch = partitions[place].leader?.epoch ?? -1
+                    item.partition = partitions[index].key.partition
+                    item.leaderEpoch = epochs[index]
+                    item.currentLeaderEpoch = partitions[index].leader?.epoch ?? -1
                     return item
                 }
                 return topic
             }
-            send(SourceRequest(request, .offsetForLeaderEpoch, 2...4, to: address)) {
-                (result: Result<OffsetForLeaderEpochResponse, Fault>) in
-                completion(
-                    result.map { response in
-                        response.topics.flatMap { topic in
-                            topic.partitions.map {
-                                (
-                                    topic.topic, $0.partition, $0.errorCode,
-                                    EpochEnd(epoch: $0.leaderEpoch, end: $0.endOffset)
-                                )
-                            }
-                        }
-                    })
+            send(SourceRequest(request, .offsetForLeaderEpoch, 2...4, to: address)) { result in
+                completion(result.map(Self.epochEnds(in:)))
             }
         }
     }
 
-    private typealias Row<Value> = (
-        topic: String, partition: Int32, code: KafkaErrorCode, value: Value
-    )
-
-    /// Asks each leader about the places of its partitions, and continues with a result for each partition.
-    private func askLeaders<Value>(
-        of partitions: [SourcePartition], then resume: @escaping ([Result<Value, Fault>]) -> Void,
-        _ ask: @escaping (SourceAddress, [Int], @escaping Completion<[Row<Value>]>) -> Void
-    ) {
-        var places: [SourceAddress: [Int]] = [:]
-        for (place, partition) in partitions.enumerated() {
-            if let address = partition.leader?.address {
-                places[address, default: []].append(place)
+    private static func epochEnds(in response: OffsetForLeaderEpochResponse)
+        -> [PartitionResult<EpochEnd>]
+    {
+        response.topics.flatMap { topic in
+            topic.partitions.map { row in
+                PartitionResult(
+                    key: TopicPartition(topic: topic.topic, partition: row.partition),
+                    code: row.errorCode, value: EpochEnd(epoch: row.leaderEpoch, end: row.endOffset)
+                )
             }
         }
-        let asked = places.sorted { $0.key < $1.key }
-        gather(asked) {
-            ask($0.key, $0.value, $1)
+    }
+
+    /// Sends one request to each leader, and continues with a result for each partition.
+    ///
+    /// - Parameter ask: Sends the request, given a leader and the indices of the partitions that it leads.
+    private func askLeaders<Value>(
+        of partitions: [SourcePartition], then resume: @escaping ([Result<Value, Fault>]) -> Void,
+        _ ask:
+            @escaping (SourceAddress, [Int], @escaping Completion<[PartitionResult<Value>]>) -> Void
+    ) {
+        var indices: [SourceAddress: [Int]] = [:]
+        for (index, partition) in partitions.enumerated() {
+            guard let address = partition.leader?.address else { continue }
+            indices[address, default: []].append(index)
+        }
+        let leaders = indices.sorted { $0.key < $1.key }
+        gather(leaders) { leader, done in
+            ask(leader.key, leader.value, done)
         } then: { responses in
             var results: [Result<Value, Fault>] = partitions.map {
                 .failure(Fault(source: .leaderNotAvailable, about: $0.name))
             }
-            for (broker, response) in zip(asked, responses) {
-                let rows = Dictionary(
-                    (response.value ?? []).map {
-                        (TopicPartition(topic: $0.topic, partition: $0.partition), $0)
-                    }
-                ) { first, _ in first }
-                for place in broker.value {
-                    if let fault = response.failure { results[place] = .failure(fault) }
-                    guard let row = rows[partitions[place].key] else { continue }
-                    results[place] =
+            for (leader, response) in zip(leaders, responses) {
+                let found = response.value ?? []
+                let rows = Dictionary(found.map { ($0.key, $0) }) { first, _ in first }
+                for index in leader.value {
+                    if let fault = response.failure { results[index] = .failure(fault) }
+                    guard let row = rows[partitions[index].key] else { continue }
+                    results[index] =
                         row.code == .none
                         ? .success(row.value)
-                        : .failure(Fault(source: row.code, about: partitions[place].name))
+                        : .failure(Fault(source: row.code, about: partitions[index].name))
                 }
             }
             resume(results)

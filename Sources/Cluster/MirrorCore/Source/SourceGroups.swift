@@ -2,19 +2,18 @@
 
 internal import ClusterCore
 internal import Completions
-internal import ControlCore
 internal import Faults
 internal import GroupCore
 internal import KafkaProtocol
 internal import Records
 
-/// The requests to a source about its consumer groups.
+/// Sends the requests about a source's consumer groups.
 struct SourceGroups {
     struct Group {
         var id: String
         var coordinator: SourceAddress
 
-        /// The group in messages.
+        /// The words that name the group in an error message.
         var subject: String { "group \(TopicName.quoted(id))" }
     }
 
@@ -30,29 +29,15 @@ struct SourceGroups {
     let source: SourceCluster
     let layout: SourceLayout
 
-    /// Lists the consumer groups that match patterns, by id.
+    /// Lists the consumer groups that match patterns, sorted by id.
     ///
-    /// - Parameter resume: Also gets the fault of a broker whose groups are missing.
+    /// - Parameter resume: Gets the groups, and the fault of the first broker that could not list its groups.
     func list(matching patterns: [String], then resume: @escaping ([Group], Fault?) -> Void) {
         guard !patterns.isEmpty else { return resume([], nil) }
-        gather(layout.brokers) { (address, completion: @escaping Completion<[Group]>) in
-            source.send(
-                SourceRequest(ListGroupsRequest(), .listGroups, 0...5, to: address),
-                then: step(of: completion) { (response: ListGroupsResponse) throws(Fault) in
-                    guard response.errorCode == .none else {
-                        throw Fault(
-                            source: response.errorCode, about: "the groups of \(address)",
-                            needing: "Describe")
-                    }
-                    let rows = response.groups.filter {
-                        ["", "consumer"].contains($0.protocolType)
-                            && $0.groupId.utf8.count <= Mirror.textSizeMax
-                            && Mirror.matches($0.groupId, anyOf: patterns)
-                    }
-                    completion(.success(rows.map { Group(id: $0.groupId, coordinator: address) }))
-                })
+        gather(layout.brokers) { address, done in
+            list(at: address, matching: patterns, then: done)
         } then: { results in
-            // Ids are compared by their bytes.
+            // Compare ids by their bytes: `String` treats some different ids as equal.
             var seen: Set<[UInt8]> = []
             let groups = results.compactMap(\.value).joined().filter {
                 seen.insert(Array($0.id.utf8)).inserted
@@ -61,25 +46,49 @@ struct SourceGroups {
         }
     }
 
-    /// Reads the committed offsets of a group in some topics; one that a transaction may replace is a fault.
+    private func list(
+        at address: SourceAddress, matching patterns: [String],
+        then completion: @escaping Completion<[Group]>
+    ) {
+        let request = SourceRequest(ListGroupsRequest(), .listGroups, 0...5, to: address)
+        Steps<ListGroupsResponse> { next in source.send(request, then: next) }
+            .map { response throws(Fault) -> [Group] in
+                try Self.check(response.errorCode, about: "the groups of \(address)")
+                let rows = response.groups.filter {
+                    ["", "consumer"].contains($0.protocolType)
+                        && $0.groupId.utf8.count <= Mirror.textSizeMax
+                        && Mirror.matches($0.groupId, anyOf: patterns)
+                }
+                return rows.map { Group(id: $0.groupId, coordinator: address) }
+            }
+            .run(then: completion)
+    }
+
+    private static func check(_ code: KafkaErrorCode, about subject: String) throws(Fault) {
+        guard code == .none else { throw Fault(source: code, about: subject, needing: "Describe") }
+    }
+
+    // MARK: Committed offsets
+
+    /// Reads a group's committed offsets in some topics; an unstable offset is returned as a fault.
     func offsets(
         of group: Group, in topics: Set<String>, then completion: @escaping Completion<[Commit]>
     ) {
-        var request = OffsetFetchRequest()
-        (request.groupId, request.topics, request.requireStable) = (group.id, nil, true)
-        source.send(
-            SourceRequest(request, .offsetFetch, 2...7, to: group.coordinator),
-            then: step(of: completion) { (response: OffsetFetchResponse) throws(Fault) in
-                guard response.errorCode == .none else {
-                    throw Fault(
-                        source: response.errorCode, about: group.subject, needing: "Describe")
-                }
-                var seen: Set<TopicPartition> = []
+        var fetch = OffsetFetchRequest()
+        fetch.groupId = group.id
+        fetch.topics = nil
+        fetch.requireStable = true
+        let request = SourceRequest(fetch, .offsetFetch, 2...7, to: group.coordinator)
+        Steps<OffsetFetchResponse> { next in source.send(request, then: next) }
+            .map { response throws(Fault) -> [Commit] in
+                try Self.check(response.errorCode, about: group.subject)
                 let commits = response.topics.filter { topics.contains($0.name) }.flatMap { topic in
                     topic.partitions.compactMap { Self.commit($0, in: topic.name, of: group) }
                 }
-                completion(.success(commits.filter { seen.insert($0.partition).inserted }))
-            })
+                var seen: Set<TopicPartition> = []
+                return commits.filter { seen.insert($0.partition).inserted }
+            }
+            .run(then: completion)
     }
 
     private static func commit(
@@ -99,8 +108,29 @@ struct SourceGroups {
         return commit
     }
 
+    // MARK: Members
+
+    /// Finds the groups that match patterns and have a member that consumes any of the topics.
+    func consumers(
+        of topics: Set<String>, matching patterns: [String],
+        then completion: @escaping Completion<[(group: Group, topic: String)]>
+    ) {
+        list(matching: patterns) { groups, fault in
+            if let fault { return completion(.failure(fault)) }
+            gather(groups, run: self.topics(consumedBy:then:)) { results in
+                completion(
+                    values(of: results).map { consumed in
+                        zip(groups, consumed).compactMap { group, names in
+                            names.intersection(topics).min().map { (group, $0) }
+                        }
+                    })
+            }
+        }
+    }
+
     /// Finds the topics that the members of a group are subscribed or assigned to.
-    func topics(consumedBy group: Group, then completion: @escaping Completion<Set<String>>) {
+    private func topics(consumedBy group: Group, then completion: @escaping Completion<Set<String>>)
+    {
         var request = ConsumerGroupDescribeRequest()
         request.groupIds = [group.id]
         source.send(SourceRequest(request, .consumerGroupDescribe, 0...1, to: group.coordinator)) {
@@ -130,42 +160,30 @@ struct SourceGroups {
     ) {
         var request = DescribeGroupsRequest()
         request.groups = [group.id]
-        source.send(
-            SourceRequest(request, .describeGroups, 0...5, to: group.coordinator),
-            then: step(of: completion) { (response: DescribeGroupsResponse) throws(Fault) in
-                let code = response.groups.first?.errorCode ?? .unknownServerError
-                guard code == .none else {
-                    throw Fault(source: code, about: group.subject, needing: "Describe")
-                }
-                var names: Set<String> = []
-                for member in response.groups[0].members {
-                    // During a rebalance Kafka shows no subscriptions.
-                    guard let subscription = ConsumerSubscription(member.memberMetadata) else {
-                        return offsets(of: group, in: Set(layout.topics.map(\.name))) { result in
-                            completion(result.map { Set($0.map(\.partition.topic)) })
-                        }
-                    }
-                    names.formUnion(subscription.topics)
-                }
-                completion(.success(names))
-            })
+        let describe = SourceRequest(request, .describeGroups, 0...5, to: group.coordinator)
+        Steps<DescribeGroupsResponse> { next in source.send(describe, then: next) }
+            .then { response, next throws(Fault) in
+                try topics(consumedBy: group, in: response, then: next)
+            }
+            .run(then: completion)
     }
 
-    /// Finds the matching groups whose members consume one of some topics.
-    func consumers(
-        of topics: Set<String>, matching patterns: [String],
-        then completion: @escaping Completion<[(group: Group, topic: String)]>
-    ) {
-        list(matching: patterns) { groups, fault in
-            if let fault { return completion(.failure(fault)) }
-            gather(groups, run: self.topics(consumedBy:then:)) { results in
-                completion(
-                    values(of: results).map { consumed in
-                        zip(groups, consumed).compactMap { group, names in
-                            names.intersection(topics).min().map { (group, $0) }
-                        }
-                    })
+    private func topics(
+        consumedBy group: Group, in response: DescribeGroupsResponse,
+        then completion: @escaping Completion<Set<String>>
+    ) throws(Fault) {
+        try Self.check(
+            response.groups.first?.errorCode ?? .unknownServerError, about: group.subject)
+        var names: Set<String> = []
+        for member in response.groups[0].members {
+            // During a rebalance Kafka shows no subscriptions, so use the topics with committed offsets.
+            guard let subscription = ConsumerSubscription(member.memberMetadata) else {
+                return offsets(of: group, in: Set(layout.topics.map(\.name))) { result in
+                    completion(result.map { Set($0.map(\.partition.topic)) })
+                }
             }
+            names.formUnion(subscription.topics)
         }
+        completion(.success(names))
     }
 }

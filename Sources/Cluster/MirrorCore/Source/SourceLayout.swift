@@ -15,24 +15,24 @@ struct SourceLayout {
 
     struct Topic {
         var name: String
-        /// 0 before Kafka 2.8.
+        /// Kafka's zero id if the source is older than Kafka 2.8.
         var id: UInt128
         var error: KafkaErrorCode
-        /// By partition; `nil` for one without a leader.
+        /// The leader of each partition; `nil` if the partition has no leader.
         var leaders: [Leader?]
-        /// Whether the source says that the mirror's principal must not read the topic.
+        /// Whether the topic's authorized operations show that the mirror's principal may not read it.
         var isUnreadable: Bool
     }
 
-    /// The most brokers that are used, which bounds the connections.
+    /// The most brokers that are used; this limits the number of connections.
     private static let brokersMax = 1024
 
     let clusterID: String
-    /// The broker that has sent the layout; `nil` for one of the bootstrap servers.
+    /// The broker that sent the response; `nil` for a bootstrap server.
     let responder: SourceAddress?
-    /// Ascending.
+    /// Sorted by address.
     let brokers: [SourceAddress]
-    /// Those with a valid name, ascending.
+    /// The topics with valid names, sorted by name.
     let topics: [Topic]
 
     init(_ response: MetadataResponse, from responder: SourceAddress?) {
@@ -59,7 +59,7 @@ struct SourceLayout {
                     Leader(address: $0, epoch: max(-1, partition.leaderEpoch))
                 }
             }
-            // Bit 3 is Read; the lowest value says that the operations are not known.
+            // Bit 3 is the Read operation. Kafka sends `Int32.min` if it omits the operations.
             let operations = row.topicAuthorizedOperations
             return Topic(
                 name: name, id: UInt128(row.topicId), error: row.errorCode, leaders: leaders,
@@ -68,13 +68,13 @@ struct SourceLayout {
     }
 
     subscript(name: String) -> Topic? {
-        let place = topics.partitionPoint { $0.name < name }
-        return place < topics.count && topics[place].name == name ? topics[place] : nil
+        let index = topics.partitionPoint { $0.name < name }
+        return index < topics.count && topics[index].name == name ? topics[index] : nil
     }
 
-    /// The source's topic for a mirrored one.
+    /// Returns the source's topic that a local topic copies.
     ///
-    /// - Throws: If the source lacks it, or has another one under its name.
+    /// - Throws: If the source lacks the topic, or has deleted and recreated it.
     func original(of topic: ClusterState.Topic) throws(Fault) -> Topic {
         let found = self[topic.name]
         guard let found, found.error == .none else {
@@ -91,7 +91,7 @@ struct SourceLayout {
 
     static let recreatedReason = "the topic was deleted and created again at the source"
 
-    /// Whether the source has another topic under the name of a mirrored one.
+    /// Whether the source's topic has another id than the topic that was copied.
     func hasRecreated(_ topic: ClusterState.Topic) -> Bool {
         guard let id = self[topic.name]?.id, let known = topic.mirror?.sourceID else {
             return false
@@ -99,7 +99,7 @@ struct SourceLayout {
         return id != 0 && known != 0 && id != known
     }
 
-    /// A partition with its leader.
+    /// Returns a partition with its leader, if it has one.
     func partition(_ key: TopicPartition) -> SourcePartition {
         let leaders = self[key.topic]?.leaders ?? []
         let number = Int(key.partition)
@@ -107,7 +107,7 @@ struct SourceLayout {
             key: key, leader: leaders.indices.contains(number) ? leaders[number] : nil)
     }
 
-    /// All partitions of a topic.
+    /// Returns all partitions of a topic with their leaders.
     func partitions(of topic: Topic) -> [SourcePartition] {
         topic.leaders.enumerated().map {
             SourcePartition(

@@ -8,7 +8,10 @@ package struct SourceAddress: Sendable, Hashable, Comparable, CustomStringConver
     package var host: String
     package var port: Int
 
-    package init(host: String, port: Int) { (self.host, self.port) = (host, port) }
+    package init(host: String, port: Int) {
+        self.host = host
+        self.port = port
+    }
 
     package var description: String { HostPort.text(host, port) }
 
@@ -17,12 +20,12 @@ package struct SourceAddress: Sendable, Hashable, Comparable, CustomStringConver
     }
 }
 
-/// A request to a source; none changes anything there.
+/// A read-only Kafka request to a source.
 package struct SourceRequest: Sendable {
     /// `nil` for any of the bootstrap servers.
     package var address: SourceAddress?
     package var key: ApiKey
-    /// The request is sent in the highest of these that the broker supports.
+    /// The request is sent in the highest of these versions that the broker supports.
     package var versions: ClosedRange<Int16>
     package var message: any KafkaMessage
 
@@ -30,7 +33,10 @@ package struct SourceRequest: Sendable {
         _ message: any KafkaMessage, _ key: ApiKey, _ versions: ClosedRange<Int16>,
         to address: SourceAddress?
     ) {
-        (self.message, self.key, self.versions, self.address) = (message, key, versions, address)
+        self.message = message
+        self.key = key
+        self.versions = versions
+        self.address = address
     }
 
     /// The largest batch that a mirror copies, in bytes.
@@ -45,10 +51,12 @@ package struct SourceResponse: Sendable {
     package var version: Int16
     /// The message, without its header.
     package var bytes: [UInt8]
-    /// Counts twice the bytes in the server's memory as long as it lives: batches are copied out of them.
+    /// Reserves twice the response's size in the memory budget, since batches are copied out of it.
     package var claim: (any Sendable)?
 
     package init(version: Int16, bytes: [UInt8], claim: (any Sendable)? = nil) {
-        (self.version, self.bytes, self.claim) = (version, bytes, claim)
+        self.version = version
+        self.bytes = bytes
+        self.claim = claim
     }
 }

@@ -2,11 +2,10 @@
 
 internal import ClusterCore
 internal import Completions
-internal import ControlCore
 internal import Faults
 internal import KafkaProtocol
 
-/// The topics of a source that a mirror covers, and which of them this cluster can take.
+/// The source's topics that a mirror covers, each with its settings or the reason why it is not copied.
 struct TopicSurvey {
     struct Entry {
         var original: SourceLayout.Topic
@@ -15,40 +14,44 @@ struct TopicSurvey {
     }
 
     var layout: SourceLayout
-    /// By name; without the topics that are promoted, or about to be.
+    /// Sorted by name, without the topics whose promotion has begun.
     var entries: [Entry]
 
-    /// Reads the topics that match the patterns, and those that are being copied.
+    /// Reads the topics that match the mirror's patterns or are already being copied.
     static func read(
         for mirror: Mirror, in context: MirrorContext,
         then completion: @escaping Completion<TopicSurvey>
     ) {
         let source = context.source(mirror.name)
-        let surveyed = step(of: completion) { (layout: SourceLayout) in
-            let state = context.state
-            let wanted = layout.topics.filter { original in
-                guard let mirrored = state.topic(original.name)?.mirror,
-                    mirrored.source == mirror.name
-                else { return mirror.covers(topic: original.name) }
-                return mirrored.phase == .copying
-            }
-            CopiedSettings.read(
-                of: wanted.map(\.name), from: source, at: layout.responder,
-                messageBytesLimit: context.settings.messageBytesLimit
-            ) { result in
-                completion(
-                    result.map { settings in
-                        let entries = zip(wanted, settings).map { original, settings in
-                            let obstacle = obstacle(to: original, of: mirror, in: state, layout)
-                            return Entry(
-                                original: original,
-                                settings: obstacle.map { .failure($0) } ?? settings)
-                        }
-                        return TopicSurvey(layout: layout, entries: entries)
-                    })
-            }
+        Steps { next in source.layout(of: nil, clusterID: mirror.clusterID, then: next) }
+            .then { layout, next in readSettings(for: mirror, layout, in: context, then: next) }
+            .run(then: completion)
+    }
+
+    private static func readSettings(
+        for mirror: Mirror, _ layout: SourceLayout, in context: MirrorContext,
+        then completion: @escaping Completion<TopicSurvey>
+    ) {
+        let state = context.state
+        let wanted = layout.topics.filter { original in
+            guard let mirrored = state.topic(original.name)?.mirror, mirrored.source == mirror.name
+            else { return mirror.covers(topic: original.name) }
+            return mirrored.phase == .copying
         }
-        source.layout(of: nil, clusterID: mirror.clusterID, then: surveyed)
+        Steps { next in
+            CopiedSettings.read(
+                of: wanted.map(\.name), from: context.source(mirror.name), at: layout.responder,
+                messageBytesLimit: context.settings.messageBytesLimit, then: next)
+        }
+        .map { settings -> TopicSurvey in
+            let entries = zip(wanted, settings).map { original, settings in
+                let obstacle = obstacle(to: original, of: mirror, in: state, layout)
+                return Entry(
+                    original: original, settings: obstacle.map { .failure($0) } ?? settings)
+            }
+            return TopicSurvey(layout: layout, entries: entries)
+        }
+        .run(then: completion)
     }
 
     private static func obstacle(

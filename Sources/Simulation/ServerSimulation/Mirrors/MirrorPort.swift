@@ -65,7 +65,10 @@ final class MirrorPort: MirrorHost, SimulatedNodeHost {
         return true
     }
 
-    func endTurn() { node?.endTurn() }
+    func endTurn() {
+        node?.endTurn()
+        node?.checkInvariants()
+    }
 
     // MARK: The host
 

@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import Completions
+internal import Faults
+internal import GroupCore
+internal import Records
+
+/// Checks that topics of one mirror can be promoted without losing records or committed offsets.
+///
+/// The source's end offsets must not change during the check, the local logs must have reached them,
+/// and no mirrored group may consume the topics at the source.
+struct PromotionCheck {
+    /// The source's end offset of each partition, by topic.
+    typealias Ends = [TopicID: [Int64]]
+
+    private struct Reading {
+        var layout: SourceLayout
+        var ends: Ends
+    }
+
+    private static let hint =
+        "Stop the topic's producers and consumers at the source, and try again."
+
+    private let topics: [ClusterState.Topic]
+    private let mirror: Mirror
+    private let context: MirrorContext
+    private let source: SourceCluster
+
+    init(of topics: [ClusterState.Topic], in mirror: Mirror, _ context: MirrorContext) {
+        self.topics = topics
+        self.mirror = mirror
+        self.context = context
+        source = context.source(mirror.name)
+    }
+
+    /// Runs the check, imports the committed offsets a last time, and continues with the end offsets.
+    func run(then completion: @escaping Completion<Ends>) {
+        Steps { next in readSource(expecting: [:], then: next) }
+            .then { first, next in confirm(first, then: next) }
+            .run(then: completion)
+    }
+
+    private func confirm(_ first: Reading, then completion: @escaping Completion<Ends>) {
+        let lastImport = RefreshCall(
+            mirror: mirror.name, readsTopics: true, groups: mirror.groups, topics: topics.map(\.id))
+        Steps<Void> { next in context.after(context.settings.quietTime) { next(.success(())) } }
+            .then { _, next in checkLogs(reach: first.ends, then: next) }
+            .then { _, next in checkNoConsumers(in: first.layout, then: next) }
+            .then { _, next in context.callController(lastImport, then: next) }
+            .then { _, next in readSource(expecting: first.ends, then: next) }
+            .map { last in last.ends }
+            .run(then: completion)
+    }
+
+    // MARK: The source
+
+    /// Reads the source's end offsets, and fails if they differ from the expected offsets.
+    private func readSource(
+        expecting expected: Ends, then completion: @escaping Completion<Reading>
+    ) {
+        let names = topics.map(\.name)
+        Steps { next in source.layout(of: names, clusterID: mirror.clusterID, then: next) }
+            .then { layout, next throws(Fault) in
+                try readEnds(in: layout, expecting: expected, then: next)
+            }
+            .run(then: completion)
+    }
+
+    private func readEnds(
+        in layout: SourceLayout, expecting expected: Ends,
+        then completion: @escaping Completion<Reading>
+    ) throws(Fault) {
+        let partitions = try topics.map { topic throws(Fault) in
+            layout.partitions(of: try layout.original(of: topic))
+        }
+        source.offsets(at: .latest, of: Array(partitions.joined())) { results in
+            do throws(Fault) {
+                var rest = try values(of: results).get().map(\.rawValue)[...]
+                var ends: Ends = [:]
+                for (topic, partitions) in zip(topics, partitions) {
+                    let found = Array(rest.prefix(partitions.count))
+                    rest = rest.dropFirst(found.count)
+                    try Self.checkEnds(found, of: topic, expecting: expected[topic.id])
+                    ends[topic.id] = found
+                }
+                completion(.success(Reading(layout: layout, ends: ends)))
+            } catch {
+                completion(.failure(error))
+            }
+        }
+    }
+
+    private static func checkEnds(
+        _ found: [Int64], of topic: ClusterState.Topic, expecting expected: [Int64]?
+    ) throws(Fault) {
+        guard found.count == topic.partitionCount else {
+            throw Fault(
+                .invalidArgument,
+                "\(topic.name) has \(found.count) partitions at the source, and \(topic.partitionCount) here",
+                hint: "The mirror adds partitions within mirror.sources.NAME.topic_interval.")
+        }
+        guard let expected,
+            let partition = found.indices.first(where: { found[$0] != expected[$0] })
+        else { return }
+        throw Fault(
+            .invalidArgument,
+            "\(topic.name)-\(partition) still grows at the source, from offset \(expected[partition]) to \(found[partition])",
+            hint: hint)
+    }
+
+    private func checkNoConsumers(
+        in layout: SourceLayout, then completion: @escaping Completion<Void>
+    ) {
+        let groups = SourceGroups(source: source, layout: layout)
+        let names = Set(topics.map(\.name))
+        Steps { next in groups.consumers(of: names, matching: mirror.groups, then: next) }
+            .map { consumers throws(Fault) -> Void in
+                guard let (group, topic) = consumers.first else { return }
+                throw Fault(
+                    .invalidArgument, "\(group.subject) still consumes \(topic) at the source",
+                    hint: Self.hint)
+            }
+            .run(then: completion)
+    }
+
+    // MARK: The local logs
+
+    private func checkLogs(reach ends: Ends, then completion: @escaping Completion<Void>) {
+        Steps { next in ClusterReport.read(of: topics.map(\.id), in: context, then: next) }
+            .map { report throws(Fault) -> Void in
+                for topic in topics {
+                    let pairs = zip(report.rows(of: topic), ends[topic.id] ?? [])
+                    for (partition, (row, end)) in pairs.enumerated() {
+                        try checkLog(partition, of: topic, row, sourceEnd: end)
+                    }
+                }
+            }
+            .run(then: completion)
+    }
+
+    private func checkLog(
+        _ partition: Int, of topic: ClusterState.Topic, _ row: MirrorReport.Row?, sourceEnd: Int64
+    ) throws(Fault) {
+        let name = "\(topic.name)-\(partition)"
+        if let stop = context.state.topic(id: topic.id)?.mirror?.stop(of: partition), stop.holds {
+            throw Fault(
+                .invalidArgument, "\(name) is \(stop.kind): \(stop.reason)",
+                hint: "With --force the topic is promoted as it is.")
+        }
+        guard let row else { throw Fault(.unreachable, "\(name) currently has no leader") }
+        guard row.end <= sourceEnd else {
+            throw Fault(
+                .invalidArgument,
+                "\(name) still grows at the source, from offset \(sourceEnd) to \(row.end)",
+                hint: Self.hint)
+        }
+        guard row.end == sourceEnd else {
+            throw Fault(
+                .invalidArgument,
+                "\(name) ends at offset \(row.end), and at \(sourceEnd) at the source",
+                hint: "Wait until cordwood mirror status shows no lag.")
+        }
+        guard row.lastStableOffset >= row.end else {
+            throw Fault(
+                .invalidArgument,
+                "\(name) has an open transaction from offset \(row.lastStableOffset)",
+                hint: "Wait until the source commits or aborts it.")
+        }
+    }
+}
