@@ -5,7 +5,7 @@ import Testing
 
 @testable import MirrorCore
 
-@Suite("The time at which a log has caught up")
+@Suite("The catch-up clock of a mirrored partition")
 struct CatchUpClockTests {
     private var clock = CatchUpClock()
 
@@ -15,7 +15,8 @@ struct CatchUpClockTests {
         return clock.time.rawValue
     }
 
-    @Test("advances under load, although the log never has the source's end") mutating func load() {
+    @Test("the clock advances when the log reaches an earlier end of the source")
+    mutating func load() {
         #expect(time(sourceEnd: 10, end: 5, at: 100) == Timestamp.none.rawValue)
         #expect(time(sourceEnd: 20, end: 10, at: 200) == 100)
         #expect(time(sourceEnd: 30, end: 19, at: 300) == 100)
@@ -23,7 +24,8 @@ struct CatchUpClockTests {
         #expect(time(sourceEnd: 40, end: 40, at: 500) == 500)
     }
 
-    @Test("is the last contact with an idle source, whatever a mark says") mutating func idle() {
+    @Test("with an idle source the clock follows each fetch, and an older mark does not lower it")
+    mutating func idle() {
         #expect(time(sourceEnd: 0, end: 0, at: 100) == 100)
         #expect(time(sourceEnd: 0, end: 0, at: 200) == 200)
         clock.raise(to: Timestamp(milliseconds: 150))

@@ -6,15 +6,18 @@ import Testing
 
 @testable import MirrorCore
 
-@Suite("The fetched batches for a log that ends at offset 10")
+@Suite("Validating fetched batches for a log that ends at offset 10")
 struct FetchedRecordsTests {
     private let first = TestBatch(base: 10).bytes
 
     private func read(_ bytes: [UInt8], allowsCompaction: Bool = true) -> FetchedRecords {
-        bytes.withUnsafeBytes { FetchedRecords($0, after: Offset(10), allowsCompaction: allowsCompaction) }
+        bytes.withUnsafeBytes {
+            FetchedRecords($0, after: Offset(10), allowsCompaction: allowsCompaction)
+        }
     }
 
-    @Test("keep their bytes and epochs, without those that the log has") func whole() {
+    @Test("new batches keep their bytes and epochs, and batches below the log's end are skipped")
+    func whole() {
         let found = read(TestBatch(base: 8).bytes + first + TestBatch(base: 20, epoch: -7).bytes)
         #expect(found.batches.map(\.offsets.lowerBound.rawValue) == [10, 20])
         #expect(found.batches.map(\.epoch) == [5, -1])
@@ -22,7 +25,7 @@ struct FetchedRecordsTests {
         #expect(found.end == Offset(22) && found.flaw == nil)
     }
 
-    @Test("end without a flaw before a batch that is cut off") func cut() {
+    @Test("a partial batch at the end of a response is ignored") func cut() {
         let second = TestBatch(base: 12).bytes
         for count in second.indices {
             let found = read(first + second[..<count])
@@ -30,11 +33,11 @@ struct FetchedRecordsTests {
         }
     }
 
-    @Test("have another history if records lie across the end") func straddling() {
+    @Test("a batch that straddles the log's end is a flaw") func straddling() {
         #expect(read(TestBatch(base: 9).bytes).flaw == .straddles(Offset(9)..<Offset(11)))
     }
 
-    @Test("become gaps if they are empty, or control batches of an unknown kind") func gaps() {
+    @Test("empty batches and unknown control batches become gaps") func gaps() {
         let batches = [
             TestBatch(base: 9, count: 0),
             TestBatch(base: 11, lastDelta: 0, count: 0, attributes: 0x30, producer: 1),
@@ -48,14 +51,15 @@ struct FetchedRecordsTests {
         #expect(found.end == Offset(14))
     }
 
-    @Test("of a stale partition end where compaction has removed records") func removed() {
+    @Test("a stale partition rejects compacted batches and gaps") func compacted() {
         for batch in [TestBatch(base: 13), TestBatch(base: 12, count: 1)] {
-            #expect(read(first + batch.bytes, allowsCompaction: false).flaw == .compacted(Offset(12)))
+            #expect(
+                read(first + batch.bytes, allowsCompaction: false).flaw == .compacted(Offset(12)))
             #expect(read(first + batch.bytes).batches.count == 2)
         }
     }
 
-    @Test("end at an old format, a wrong checksum or an impossible header, and name the offset")
+    @Test("an old format, a wrong checksum or an invalid header is rejected with its offset")
     func invalid() {
         let batches = [
             TestBatch(base: 12, magic: 0), TestBatch(base: 12, magic: 1), TestBatch(base: -1),

@@ -18,7 +18,7 @@ import Testing
 /// The mirror `m` copies `t1` and the compacted `t2`, has promoted `t3`, and lacks `t4`.
 final class FakeServer: MirrorHost {
     let source: FuzzedSource
-    /// Whether the logs take any batches; they often take only the first ones.
+    /// Whether the logs accept batches; if so, each append takes a random prefix of its batches.
     var takesBatches = true
     private(set) var state = ClusterState()
     private(set) var time = NodeTime(wall: Timestamp(milliseconds: 1000), milliseconds: 0)
@@ -61,6 +61,7 @@ final class FakeServer: MirrorHost {
         pending = []
         for completion in due { completion() }
         node.endTurn()
+        node.checkInvariants()
     }
 
     func stop() {
@@ -125,7 +126,8 @@ final class FakeServer: MirrorHost {
     }
 
     private func append(_ append: MirrorStep.Append, to group: GroupID) -> Int {
-        var (end, mark) = (append.end, logs[group]?.mark ?? MirrorMark(caughtUp: append.caughtUp))
+        var end = append.end
+        var mark = logs[group]?.mark ?? MirrorMark(caughtUp: append.caughtUp)
         #expect(end == logs[group]?.end ?? .zero)
         mark.padEnd = max(mark.padEnd, append.padEnd)
         end = max(end, mark.padEnd)

@@ -8,7 +8,9 @@ import Testing
 
 /// A source with one broker, whose responses have extreme numbers and damaged bytes at some rate.
 final class FuzzedSource {
-    static let (topics, start) = (["t1", "t2", "t3", "t4"], Int64(3))
+    static let topics = ["t1", "t2", "t3", "t4"]
+    static let start = Int64(3)
+    private static let partitions: [Int32] = [0, 1]
 
     var random: SplitMix64
     /// The high watermark of all partitions.
@@ -19,7 +21,8 @@ final class FuzzedSource {
     private let oddPercent: Int
 
     init(random: SplitMix64, oddPercent: Int) {
-        (self.random, self.oddPercent) = (random, oddPercent)
+        self.random = random
+        self.oddPercent = oddPercent
     }
 
     func respond(to request: SourceRequest) -> Result<SourceResponse, Fault> {
@@ -89,12 +92,19 @@ extension FuzzedSource {
         #expect(!request.allowAutoTopicCreation)
         return make { response in
             response.clusterId = "c"
-            response.brokers = rows([1]) { ($0.nodeId, $0.host, $0.port) = (odd($1), "b", odd(9)) }
+            response.brokers = rows([1] as [Int32]) {
+                $0.nodeId = odd($1)
+                $0.host = "b"
+                $0.port = odd(9)
+            }
             response.topics = rows(Array(Self.topics.enumerated())) { row, topic in
-                (row.name, row.errorCode) = (topic.element, code)
+                row.name = topic.element
+                row.errorCode = code
                 row.topicId = KafkaUUID(high: 0, low: odd(UInt64(topic.offset + 1)))
-                row.partitions = rows([0, 1]) {
-                    ($0.partitionIndex, $0.leaderId, $0.leaderEpoch) = (odd($1), odd(1), odd(5))
+                row.partitions = rows(Self.partitions) {
+                    $0.partitionIndex = odd($1)
+                    $0.leaderId = odd(1)
+                    $0.leaderEpoch = odd(5)
                 }
             }
         }
@@ -102,12 +112,16 @@ extension FuzzedSource {
 
     private func fetch(_ request: FetchRequest) -> FetchResponse {
         make { response in
-            (response.errorCode, response.throttleTimeMs) = (code, odd(0))
+            response.errorCode = code
+            response.throttleTimeMs = odd(0)
             response.responses = rows(request.topics) { topic, asked in
-                (topic.topic, topic.topicId) = (asked.topic, asked.topicId)
+                topic.topic = asked.topic
+                topic.topicId = asked.topicId
                 topic.partitions = rows(asked.partitions) { row, asked in
-                    (row.partitionIndex, row.errorCode) = (odd(asked.partition), code)
-                    (row.logStartOffset, row.highWatermark) = (odd(Self.start), odd(end))
+                    row.partitionIndex = odd(asked.partition)
+                    row.errorCode = code
+                    row.logStartOffset = odd(Self.start)
+                    row.highWatermark = odd(end)
                     let bases = stride(from: asked.fetchOffset, to: end, by: 2).prefix(3)
                     row.records = .bytes((nextBatches.take() ?? bases.map(batch)).flatMap(\.bytes))
                 }
@@ -127,7 +141,8 @@ extension FuzzedSource {
             response.topics = rows(request.topics) { topic, asked in
                 topic.name = asked.name
                 topic.partitions = rows(asked.partitions) { row, asked in
-                    (row.partitionIndex, row.errorCode) = (odd(asked.partitionIndex), code)
+                    row.partitionIndex = odd(asked.partitionIndex)
+                    row.errorCode = code
                     row.offset = odd(asked.timestamp == -2 ? Self.start : end)
                 }
             }
@@ -138,8 +153,10 @@ extension FuzzedSource {
         make { response in
             response.topics = rows(Self.topics) { topic, name in
                 topic.topic = name
-                topic.partitions = rows([0, 1]) {
-                    ($0.partition, $0.leaderEpoch, $0.endOffset) = (odd($1), odd(5), odd(end))
+                topic.partitions = rows(Self.partitions) {
+                    $0.partition = odd($1)
+                    $0.leaderEpoch = odd(5)
+                    $0.endOffset = odd(end)
                 }
             }
         }
@@ -148,9 +165,11 @@ extension FuzzedSource {
     private func configs() -> DescribeConfigsResponse {
         make { response in
             response.results = rows(Self.topics) { result, name in
-                (result.resourceName, result.errorCode) = (name, code)
+                result.resourceName = name
+                result.errorCode = code
                 result.configs = rows(["retention.ms", "segment.bytes", "max.message.bytes"]) {
-                    ($0.name, $0.value) = ($1, "\(odd(1 << 20 as Int64))")
+                    $0.name = $1
+                    $0.value = "\(odd(1 << 20 as Int64))"
                 }
             }
         }
@@ -161,8 +180,9 @@ extension FuzzedSource {
             response.results = rows([Self.topics]) { result, names in
                 result.topics = rows(names) { topic, name in
                     topic.name = name
-                    topic.partitions = rows([0, 1]) {
-                        ($0.partitionIndex, $0.partitionSize) = (odd($1), odd(9))
+                    topic.partitions = rows(Self.partitions) {
+                        $0.partitionIndex = odd($1)
+                        $0.partitionSize = odd(9)
                     }
                 }
             }
@@ -172,27 +192,34 @@ extension FuzzedSource {
     private func rules() -> DescribeAclsResponse {
         make { response in
             response.resources = rows(Self.topics) { row, name in
-                (row.resourceType, row.resourceName, row.patternType) = (odd(2), name, odd(3))
+                row.resourceType = odd(2)
+                row.resourceName = name
+                row.patternType = odd(3)
                 row.acls = rows(["User:a", "a"]) {
-                    ($0.principal, $0.host) = ($1, "*")
-                    ($0.operation, $0.permissionType) = (odd(3), odd(3))
+                    $0.principal = $1
+                    $0.host = "*"
+                    $0.operation = odd(3)
+                    $0.permissionType = odd(3)
                 }
             }
         }
     }
 
     private func groups() -> ListGroupsResponse {
-        make { ($0.errorCode, $0.groups) = (code, rows(["g", "h"]) { $0.groupId = $1 }) }
+        make {
+            $0.errorCode = code
+            $0.groups = rows(["g", "h"]) { $0.groupId = $1 }
+        }
     }
 
     private func commits() -> OffsetFetchResponse {
         make { response in
             response.topics = rows(Self.topics) { topic, name in
                 topic.name = name
-                topic.partitions = rows([0, 1]) {
-                    ($0.partitionIndex, $0.committedOffset, $0.errorCode) = (
-                        odd($1), odd(end), code
-                    )
+                topic.partitions = rows(Self.partitions) {
+                    $0.partitionIndex = odd($1)
+                    $0.committedOffset = odd(end)
+                    $0.errorCode = code
                 }
             }
         }

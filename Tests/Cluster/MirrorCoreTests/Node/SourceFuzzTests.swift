@@ -38,7 +38,7 @@ struct SourceFuzzTests {
         return faults
     }
 
-    @Test("copies all records and offsets while the source is sound") func sound() {
+    @Test("the node copies all records and committed offsets of a correct source") func sound() {
         let server = FakeServer(FuzzedSource(random: TestSeed.generator(), oddPercent: 0))
         // The fake server commits nothing, so a promotion that has passed its checks never ends.
         #expect(run(server).compactMap(\.?.code) == [.deadlineExceeded])
@@ -48,18 +48,19 @@ struct SourceFuzzTests {
     }
 
     @Test(
-        "never traps, appends only valid batches in order, and completes every command",
+        "with corrupt responses the node appends only valid batches, and completes every command",
         arguments: 0..<40 as Range<UInt64>)
     func mutated(number: UInt64) {
         let percent = [1, 2, 4, 10][Int(number % 4)]
         _ = run(FakeServer(FuzzedSource(random: TestSeed.generator(number), oddPercent: percent)))
     }
 
-    @Test("appends no batch that ends before the source's start after padding to that start")
+    @Test("a batch below the source's log start offset causes no second padding")
     func batchBeforeStart() {
         let server = FakeServer(FuzzedSource(random: TestSeed.generator(), oddPercent: 0))
         server.source.nextBatches = [TestBatch(base: 1, lastDelta: 0, count: 1)]
-        (server.source.end, server.takesBatches) = (5, false)
+        server.source.end = 5
+        server.takesBatches = false
         for _ in 0..<15 { server.turn(after: 20) }
         server.takesBatches = true
         _ = run(server)

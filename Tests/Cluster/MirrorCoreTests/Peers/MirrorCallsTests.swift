@@ -72,12 +72,16 @@ struct MirrorCallsTests {
         arguments: [
             (MirrorReport.Finding.failure(reason: "r"), "00 0001 6d 0000 0001 72 0000000000000000"),
             (.skipped(topic: "t", reason: "r"), "01 0001 6d 0001 74 0001 72 0000000000000000"),
-            (.refusedSetting(topic: "t", reason: "r"), "02 0001 6d 0001 74 0001 72 0000000000000000"),
+            (
+                .refusedSetting(topic: "t", reason: "r"),
+                "02 0001 6d 0001 74 0001 72 0000000000000000"
+            ),
             (.importAge(milliseconds: 7), "04 0001 6d 0000 0000 0000000000000007"),
             (.groupCount(8), "05 0001 6d 0000 0000 0000000000000008"),
         ])
     func note(finding: MirrorReport.Finding, hex: String) {
-        check(MirrorReport(notes: [.init(mirror: "m", finding: finding)]), "00000000 00000001 \(hex)")
+        check(
+            MirrorReport(notes: [.init(mirror: "m", finding: finding)]), "00000000 00000001 \(hex)")
     }
 
     @Test("a note of an unknown kind is skipped") func unknownNote() {

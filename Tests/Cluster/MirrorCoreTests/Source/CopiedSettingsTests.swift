@@ -8,17 +8,19 @@ import Testing
 
 @Suite("The settings that a mirror copies")
 struct CopiedSettingsTests {
-    /// - Parameter source: Kafka's code for the origin of the values: 1 the topic, 5 its default.
+    /// - Parameter source: Kafka's `config_source`: 1 for a topic's override, 5 for a built-in default.
     private func copy(_ values: KeyValuePairs<String, String?>, source: Int8) -> CopiedSettings {
         let configs = values.map { name, value in
             var config = DescribeConfigsResponse.DescribeConfigsResourceResult()
-            (config.name, config.value, config.configSource) = (name, value, source)
+            config.name = name
+            config.value = value
+            config.configSource = source
             return config
         }
         return CopiedSettings(configs, messageBytesLimit: 1 << 20)
     }
 
-    @Test("include inherited values, but not defaults that have no effect here") func inherited() {
+    @Test("Kafka's defaults are copied only if they have an effect in Cordwood") func inherited() {
         let copied = copy(
             [
                 "retention.ms": "604800000", "cleanup.policy": "delete", "preallocate": "false",
@@ -28,7 +30,7 @@ struct CopiedSettingsTests {
         #expect(copied.values.map(\.value) == ["delete", "604800000"] && copied.refused.isEmpty)
     }
 
-    @Test("leave out replication, durability and tiers without a report") func local() {
+    @Test("settings of replication, durability and tiering are silently left out") func local() {
         let copied = copy(
             [
                 "min.insync.replicas": "2", "unclean.leader.election.enable": "true",
@@ -38,7 +40,7 @@ struct CopiedSettingsTests {
         #expect(copied.values.isEmpty && copied.refused.isEmpty)
     }
 
-    @Test("list the values that this cluster refuses") func refused() {
+    @Test("invalid and unknown settings are listed as refused") func refused() {
         let copied = copy(
             ["segment.bytes": "14", "max.message.bytes": "2000000", "unknown": "1"], source: 1)
         #expect(copied.values.isEmpty && copied.refused.count == 3)

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import CommitLog
+import Records
+import Replication
+
+@testable import HostCore
+@testable import MirrorCore
+
+/// A ``PartitionCopy`` whose local log and source are played by the test.
+final class CopyFixture {
+    /// An input of the state machine.
+    enum Input {
+        case resume, pause, fail
+        /// Begins a write, and completes its step with a log that has these offsets.
+        case step(end: Int64, committed: Int64? = nil, taken: Int? = nil, obstacle: String? = nil)
+        /// Begins a write, and completes it after the local replica has lost its leadership.
+        case loseLeadership
+        case beginCheck, diverge
+        case endCheck(sourceStart: Int64)
+        case beginFetch, endFetch, outOfRange
+        /// A whole fetch that returns these batches.
+        case fetch([TestBatch], sourceStart: Int64 = 0)
+        case wait(milliseconds: Int64)
+    }
+
+    static let leader = SourceLayout.Leader(address: .init(host: "b", port: 9), epoch: 5)
+
+    let copy: PartitionCopy
+    private(set) var now: Int64 = 0
+    private let topic: ClusterState.Topic
+
+    /// Creates the copy for a topic with a local `cleanup.policy=compact`, which needs all offsets.
+    init(_ inputs: [Input] = []) {
+        let mirror = Mirror(name: "m", clusterID: "c", topics: ["*"], groups: [])
+        let creation = TopicChange.create(
+            id: TopicID(high: 1, low: 1), name: "t", partitions: [ReplicaSet(voters: [1])],
+            settings: [TopicOverride(name: "cleanup.policy", value: "compact")])
+        let mirrored = MirroredTopic(source: "m", sourceID: 1, settings: [])
+        var cluster = ClusterState()
+        cluster.apply(ClusterEvent(mirror: .add(mirror, producerIDGap: 1)))
+        cluster.apply(ClusterEvent(mirror: .create(mirrored, creation)))
+        topic = cluster.topics[0]
+        copy = PartitionCopy(0, of: topic, term: Term(1), at: Timestamp(milliseconds: 0))
+        apply(inputs)
+    }
+
+    /// The state in words, such as "fetchable at 10".
+    var state: String {
+        switch copy.state {
+        case .fetchable(let cursor): "fetchable at \(cursor.fetchOffset)"
+        case .fetching(let cursor): "fetching at \(cursor.fetchOffset)"
+        case .stopping(let stop): "stopping at \(stop.offset), \(stop.kind)"
+        default: "\(copy.state)"
+        }
+    }
+
+    /// Begins the next write and describes it, such as "append 10..<12".
+    func nextWrite() -> String {
+        switch copy.beginWrite() {
+        case nil: return "none"
+        case .proposal(let stop): return "propose \(stop.kind) at \(stop.offset)"
+        case .step(let step):
+            guard let append = step.append else { return "read position" }
+            let padding = append.padEnd > .zero ? ["padding to \(append.padEnd)"] : []
+            return (["append"] + padding + append.batches.map { "\($0.offsets)" })
+                .joined(separator: " ")
+        }
+    }
+
+    /// Applies inputs, and checks the invariants after each.
+    func apply(_ inputs: [Input]) {
+        for input in inputs {
+            apply(input)
+            copy.checkInvariants()
+        }
+    }
+
+    /// The position of a log that has a mark, unless it is empty.
+    func position(end: Int64, committed: Int64? = nil, taken: Int? = nil, obstacle: String? = nil)
+        -> MirrorPosition
+    {
+        MirrorPosition(
+            group: copy.group, term: Term(1), start: .zero, lastStableOffset: .zero,
+            highWatermark: Offset(committed ?? end), end: Offset(end),
+            mark: end == 0 ? nil : MirrorMark(caughtUp: Timestamp(milliseconds: 0)),
+            isSealed: false, hasOpenTransaction: false, obstacle: obstacle, takenCount: taken)
+    }
+
+    private func apply(_ input: Input) {
+        switch input {
+        case .resume: copy.update(topic: topic, tombstoneRetention: 60_000, isPaused: false)
+        case .pause: copy.update(topic: topic, tombstoneRetention: 60_000, isPaused: true)
+        case .fail: copy.fail("failed", at: now)
+        case .step(let end, let committed, let taken, let obstacle):
+            _ = copy.beginWrite()
+            let found = position(end: end, committed: committed, taken: taken, obstacle: obstacle)
+            copy.endStep(with: found, at: now)
+        case .loseLeadership:
+            _ = copy.beginWrite()
+            copy.endStep(with: nil, at: now)
+        case .beginCheck: copy.beginHistoryCheck()
+        case .diverge: copy.stopAsDiverged("diverged")
+        case .endCheck(let start):
+            copy.endHistoryCheck(leader: Self.leader, sourceStart: Offset(start))
+        case .beginFetch: _ = copy.beginFetch()
+        case .endFetch: copy.endFetch()
+        case .outOfRange: copy.handleOffsetOutOfRange(at: now)
+        case .fetch(let batches, let start): fetch(batches, sourceStart: start)
+        case .wait(let milliseconds): now += milliseconds
+        }
+    }
+
+    private func fetch(_ batches: [TestBatch], sourceStart: Int64) {
+        _ = copy.beginFetch()
+        copy.endFetch()
+        let time = NodeTime(wall: Timestamp(milliseconds: now), milliseconds: now)
+        _ = batches.flatMap(\.bytes).withUnsafeBytes {
+            copy.enqueue(
+                $0, bounds: Offset(sourceStart)..<Offset(100), claim: nil, countMax: .max,
+                sendTime: time.wall, at: time)
+        }
+    }
+}

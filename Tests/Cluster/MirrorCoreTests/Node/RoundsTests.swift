@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Completions
+import Faults
+import Testing
+
+@testable import MirrorCore
+
+@Suite("The rounds of a periodic task")
+final class RoundsTests {
+    private let rounds = Rounds()
+    /// The completion of each round that has begun.
+    private var begun: [Completion<Void>] = []
+
+    /// Ticks with an interval of 30 s, and returns whether a round has begun.
+    private func begins(at now: Int64) -> Bool {
+        let count = begun.count
+        rounds.tick(at: now, every: 30_000) { [unowned self] in begun.append($0) }
+        return begun.count > count
+    }
+
+    @Test("a periodic round begins one interval after the start of the previous round")
+    func interval() {
+        #expect(begins(at: 0))
+        begun.removeFirst()(.success(()))
+        #expect([29_999, 30_000].map(begins) == [false, true])
+    }
+
+    @Test("a failed periodic round is repeated after five seconds") func retry() {
+        #expect(begins(at: 0))
+        begun.removeFirst()(.failure(Fault(.unreachable, "failed")))
+        #expect(rounds.failure?.code == .unreachable)
+        #expect([4999, 5000].map(begins) == [false, true])
+    }
+
+    @Test("a round that is made due waits for the running round") func due() {
+        #expect(begins(at: 0))
+        rounds.makeDue()
+        #expect(!begins(at: 1))
+        begun.removeFirst()(.success(()))
+        #expect(begins(at: 2))
+    }
+
+    @Test("requested rounds run one at a time, and a full queue rejects a request") func queue() {
+        var codes: [ErrorCode?] = []
+        for _ in 0..<65 {
+            rounds.enqueue(
+                { [unowned self] in begun.append($0) }, then: { codes.append($0.failure?.code) })
+        }
+        #expect(begun.count == 1 && codes == [.overloaded])
+        while !begun.isEmpty { begun.removeFirst()(.success(())) }
+        #expect(codes.count == 65)
+    }
+}
