@@ -3,7 +3,7 @@
 // Mirrors copy the topics of another cluster, the source, at the same offsets until they are promoted.
 //
 //                        ┌─ leaders:      Fetcher ─────────▶ HostCore's ReplicaMirrors ─▶ logs
-//     SourceCluster ─────┼─ controller:   TopicWatch ──────▶ events of the metadata log
+//     SourceCluster ─────┼─ controller:   TopicWatcher ────▶ events of the metadata log
 //     Kafka's protocol   │                OffsetImporter ──▶ ImportGate ─▶ coordinators
 //                        └─ any server:   MirrorCommands ──▶ Promotion ─▶ PromotionDriver
 //

@@ -258,8 +258,8 @@ package final class MirrorCommands {
         let topics = context.topics(of: mirror.name).filter(\.isMirror)
         let names = topics.map(\.name)
         let refresh = RefreshCall(mirror: mirror.name, readsTopics: false, groups: patterns)
-        Steps { next in source.layout(of: names, clusterID: mirror.clusterID, then: next) }
-            .map { layout in SourceGroups(source: source, layout: layout) }
+        Steps { next in source.metadata(of: names, clusterID: mirror.clusterID, then: next) }
+            .map { metadata in SourceGroups(source: source, metadata: metadata) }
             .then { groups, next in groups.consumers(of: Set(names), matching: patterns, then: next)
             }
             .then { [context] (consumers, next: @escaping Completion<Synced>) in

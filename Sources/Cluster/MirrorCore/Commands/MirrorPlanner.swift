@@ -14,7 +14,7 @@ final class MirrorPlanner {
 
     private let mirror: Mirror
     private let source: SourceCluster
-    private let layout: SourceLayout
+    private let metadata: SourceMetadata
     private var plan: MirrorPlan
 
     static func plan(
@@ -29,10 +29,10 @@ final class MirrorPlanner {
     private init(_ mirror: Mirror, _ survey: TopicSurvey, _ context: MirrorContext) {
         self.mirror = mirror
         source = context.source(mirror.name)
-        layout = survey.layout
+        metadata = survey.metadata
         let topics = survey.entries.map { entry in
             MirrorPlan.Topic(
-                name: entry.original.name, partitionCount: entry.original.leaders.count,
+                name: entry.sourceTopic.name, partitionCount: entry.sourceTopic.leaders.count,
                 obstacle: entry.settings.failure?.message,
                 refusedSettings: entry.settings.value?.refused ?? [])
         }
@@ -42,14 +42,16 @@ final class MirrorPlanner {
         let rate = Int64(context.settings(of: mirror.name).bytesPerSecond) * Int64(serverCount)
         plan = MirrorPlan(clusterID: mirror.clusterID, topics: topics, bytesPerSecond: rate)
         for entry in survey.entries {
-            if entry.original.isUnreadable {
+            if entry.sourceTopic.isUnreadable {
                 plan.record(
-                    Fault(source: .topicAuthorizationFailed, about: "topic \(entry.original.name)"))
+                    Fault(
+                        source: .topicAuthorizationFailed, about: "topic \(entry.sourceTopic.name)")
+                )
             }
             if entry.settings.failure?.code == .accessDenied { plan.record(entry.settings.failure) }
         }
         warnOfUnmatched(
-            mirror.topics, among: layout.topics.map(\.name).filter(mirror.covers), kind: "topic")
+            mirror.topics, among: metadata.topics.map(\.name).filter(mirror.covers), kind: "topic")
     }
 
     private func run(then completion: @escaping Completion<MirrorPlan>) {
@@ -77,7 +79,7 @@ final class MirrorPlanner {
     }
 
     private func countOffsets(then completion: @escaping Completion<Void>) {
-        let partitions = copiedNames.compactMap { layout[$0] }.flatMap(layout.partitions)
+        let partitions = copiedNames.compactMap { metadata[$0] }.flatMap(metadata.partitions)
         source.offsets(at: .earliest, of: partitions) { [self] starts in
             source.offsets(at: .latest, of: partitions) { [self] ends in
                 var rest = zip(starts, ends).map(Self.offsetCount)[...]
@@ -111,7 +113,7 @@ final class MirrorPlanner {
             topic.partitions = Array(0..<Int32(plan.topics[index].partitionCount))
             return topic
         }
-        gather(copiedIndices.isEmpty ? [] : layout.brokers) {
+        gather(copiedIndices.isEmpty ? [] : metadata.brokers) {
             [source] (address, done: @escaping Completion<DescribeLogDirsResponse>) in
             source.send(SourceRequest(request, .describeLogDirs, 1...4, to: address), then: done)
         } then: { [self] results in
@@ -144,7 +146,7 @@ final class MirrorPlanner {
     }
 
     private func findGroups(then completion: @escaping Completion<Void>) {
-        let reader = SourceGroups(source: source, layout: layout)
+        let reader = SourceGroups(source: source, metadata: metadata)
         let names = Set(copiedNames)
         reader.list(matching: mirror.groups) { [self] groups, fault in
             plan.record(fault)

@@ -15,7 +15,7 @@ struct PromotionCheck {
     typealias Ends = [TopicID: [Int64]]
 
     private struct Reading {
-        var layout: SourceLayout
+        var metadata: SourceMetadata
         var ends: Ends
     }
 
@@ -46,7 +46,7 @@ struct PromotionCheck {
             mirror: mirror.name, readsTopics: true, groups: mirror.groups, topics: topics.map(\.id))
         Steps<Void> { next in context.after(context.settings.quietTime) { next(.success(())) } }
             .then { _, next in checkLogs(reach: first.ends, then: next) }
-            .then { _, next in checkNoConsumers(in: first.layout, then: next) }
+            .then { _, next in checkNoConsumers(in: first.metadata, then: next) }
             .then { _, next in context.callController(lastImport, then: next) }
             .then { _, next in readSource(expecting: first.ends, then: next) }
             .map { last in last.ends }
@@ -60,19 +60,19 @@ struct PromotionCheck {
         expecting expected: Ends, then completion: @escaping Completion<Reading>
     ) {
         let names = topics.map(\.name)
-        Steps { next in source.layout(of: names, clusterID: mirror.clusterID, then: next) }
-            .then { layout, next throws(Fault) in
-                try readEnds(in: layout, expecting: expected, then: next)
+        Steps { next in source.metadata(of: names, clusterID: mirror.clusterID, then: next) }
+            .then { metadata, next throws(Fault) in
+                try readEnds(in: metadata, expecting: expected, then: next)
             }
             .run(then: completion)
     }
 
     private func readEnds(
-        in layout: SourceLayout, expecting expected: Ends,
+        in metadata: SourceMetadata, expecting expected: Ends,
         then completion: @escaping Completion<Reading>
     ) throws(Fault) {
         let partitions = try topics.map { topic throws(Fault) in
-            layout.partitions(of: try layout.original(of: topic))
+            metadata.partitions(of: try metadata.sourceTopic(of: topic))
         }
         source.offsets(at: .latest, of: Array(partitions.joined())) { results in
             do throws(Fault) {
@@ -84,7 +84,7 @@ struct PromotionCheck {
                     try Self.checkEnds(found, of: topic, expecting: expected[topic.id])
                     ends[topic.id] = found
                 }
-                completion(.success(Reading(layout: layout, ends: ends)))
+                completion(.success(Reading(metadata: metadata, ends: ends)))
             } catch {
                 completion(.failure(error))
             }
@@ -110,9 +110,9 @@ struct PromotionCheck {
     }
 
     private func checkNoConsumers(
-        in layout: SourceLayout, then completion: @escaping Completion<Void>
+        in metadata: SourceMetadata, then completion: @escaping Completion<Void>
     ) {
-        let groups = SourceGroups(source: source, layout: layout)
+        let groups = SourceGroups(source: source, metadata: metadata)
         let names = Set(topics.map(\.name))
         Steps { next in groups.consumers(of: names, matching: mirror.groups, then: next) }
             .map { consumers throws(Fault) -> Void in

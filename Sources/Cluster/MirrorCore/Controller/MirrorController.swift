@@ -12,7 +12,7 @@ final class MirrorController {
         /// The mirror and the number of its topics at the last tick.
         var mirror: Mirror
         var topicCount = 0
-        let topics: TopicWatch
+        let topics: TopicWatcher
         let offsets: OffsetImporter
     }
 
@@ -36,7 +36,7 @@ final class MirrorController {
             return known
         }
         let created = Workers(
-            mirror: mirror, topics: TopicWatch(of: mirror.name, context),
+            mirror: mirror, topics: TopicWatcher(of: mirror.name, context),
             offsets: OffsetImporter(of: mirror.name, in: term, context))
         workers[mirror.name] = created
         return created
@@ -76,10 +76,11 @@ final class MirrorController {
     }
 
     private static func refreshTopics(
-        for call: RefreshCall, with watch: TopicWatch, then completion: @escaping Completion<Void>
+        for call: RefreshCall, with watcher: TopicWatcher,
+        then completion: @escaping Completion<Void>
     ) {
         guard call.readsTopics else { return completion(.success(())) }
-        watch.rounds.enqueue({ watch.run(requiring: call.topics, then: $0) }, then: completion)
+        watcher.rounds.enqueue({ watcher.run(requiring: call.topics, then: $0) }, then: completion)
     }
 
     private static func refreshOffsets(

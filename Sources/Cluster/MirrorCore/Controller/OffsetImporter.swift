@@ -111,21 +111,22 @@ final class OffsetImporter {
         }
         let source = context.source(name)
         let names = topics.map(\.name)
-        Steps { next in source.layout(of: names, clusterID: mirror.clusterID, then: next) }
-            .then { [self] (layout, next: @escaping Completion<[GroupOffsets]>) in
-                select(topics, in: layout, for: round, areRequired: !ids.isEmpty)
-                transfer(round, from: SourceGroups(source: source, layout: layout), then: next)
+        Steps { next in source.metadata(of: names, clusterID: mirror.clusterID, then: next) }
+            .then { [self] (metadata, next: @escaping Completion<[GroupOffsets]>) in
+                select(topics, in: metadata, for: round, areRequired: !ids.isEmpty)
+                transfer(round, from: SourceGroups(source: source, metadata: metadata), then: next)
             }
             .run(then: completion)
     }
 
     /// Adds the topics that the source still has to the round.
     private func select(
-        _ topics: [ClusterState.Topic], in layout: SourceLayout, for round: Round, areRequired: Bool
+        _ topics: [ClusterState.Topic], in metadata: SourceMetadata, for round: Round,
+        areRequired: Bool
     ) {
         for topic in topics {
             do throws(Fault) {
-                _ = try layout.original(of: topic)
+                _ = try metadata.sourceTopic(of: topic)
                 round.topics[topic.name] = topic
             } catch {
                 // A topic that the source has deleted or recreated has no offsets left to import.
@@ -140,7 +141,7 @@ final class OffsetImporter {
         then completion: @escaping Completion<[GroupOffsets]>
     ) {
         Steps { [self] next in readOffsets(for: round, from: source, then: next) }
-            .then { [self] groups, next in clamp(groups, in: round, source.layout, then: next) }
+            .then { [self] groups, next in clamp(groups, in: round, source.metadata, then: next) }
             .then { [self] groups, next in deliver(groups, in: round, then: next) }
             .map { groups throws(Fault) -> [GroupOffsets] in
                 if let fault = round.failure { throw fault }
@@ -199,7 +200,7 @@ final class OffsetImporter {
     ///
     /// Clamping to the local end offsets would make consumers repeat records while the mirror lags.
     private func clamp(
-        _ groups: [GroupOffsets], in round: Round, _ layout: SourceLayout,
+        _ groups: [GroupOffsets], in round: Round, _ metadata: SourceMetadata,
         then completion: @escaping Completion<[GroupOffsets]>
     ) {
         let names = Dictionary(round.topics.map { ($1.id, $0) }) { first, _ in first }
@@ -207,7 +208,7 @@ final class OffsetImporter {
             TopicPartition(topic: names[entry.topic] ?? "", partition: entry.partition)
         }
         let keys = Set(groups.flatMap(\.entries).map(key)).sorted()
-        context.source(name).offsets(at: .latest, of: keys.map(layout.partition)) { results in
+        context.source(name).offsets(at: .latest, of: keys.map(metadata.partition)) { results in
             round.recordFailure(in: results)
             let ends = Dictionary(uniqueKeysWithValues: zip(keys, results))
             let clamped = groups.map { group in

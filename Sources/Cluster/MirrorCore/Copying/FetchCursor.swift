@@ -5,7 +5,7 @@ internal import Records
 /// The leader at the source from which a partition is fetched, and the offset to fetch next.
 struct FetchCursor: Equatable {
     /// The leader that passed the ``HistoryCheck``.
-    let leader: SourceLayout.Leader
+    let leader: SourceMetadata.Leader
     /// The leader's log start offset at the history check, until the copy has skipped to it.
     var sourceStart: Offset
     /// The offset after the last fetched batch.

@@ -36,7 +36,7 @@ final class Fetcher {
     /// The most batches that are queued from one response; each needs memory beyond its bytes.
     private static let batchesMax = 32_768
     /// The least milliseconds between two Metadata requests.
-    private static let layoutPause: Int64 = 100
+    private static let metadataPause: Int64 = 100
     /// The longest throttle time of a source that is obeyed, in milliseconds.
     private static let throttleTimeMax: Int32 = 60_000
     /// The milliseconds of unused rate that carry over, to make up for late timers.
@@ -51,8 +51,8 @@ final class Fetcher {
     private let source: SourceCluster
     private let settings: MirrorSettings.Source
     private let clusterID: String
-    private var isReadingLayout = false
-    private var nextLayoutTime: Int64?
+    private var isReadingMetadata = false
+    private var nextMetadataTime: Int64?
     private var brokers: [SourceAddress: BrokerState] = [:]
     /// The time from which the rate limit allows the next fetch, in milliseconds.
     private var rateLimitEnd = 0.0
@@ -153,23 +153,23 @@ final class Fetcher {
 
     /// Sends a Metadata request for new runs, unless another request is in flight or too recent.
     private func maybeFindLeaders(for runs: [PartitionCopy.Run]) {
-        guard !runs.isEmpty, !isReadingLayout, isDueOrWake(at: nextLayoutTime) else { return }
-        isReadingLayout = true
-        nextLayoutTime = context.now + Self.layoutPause
+        guard !runs.isEmpty, !isReadingMetadata, isDueOrWake(at: nextMetadataTime) else { return }
+        isReadingMetadata = true
+        nextMetadataTime = context.now + Self.metadataPause
         let topics = SourceCluster.groupByTopic(runs, topic: \.copy.key.topic).map(\.topic)
-        source.layout(of: topics, clusterID: clusterID) { [self] result in
-            isReadingLayout = false
+        source.metadata(of: topics, clusterID: clusterID) { [self] result in
+            isReadingMetadata = false
             checkHistories(of: runs.filter(\.isCurrent), in: result)
         }
     }
 
     private func checkHistories(
-        of runs: [PartitionCopy.Run], in layout: Result<SourceLayout, Fault>
+        of runs: [PartitionCopy.Run], in metadata: Result<SourceMetadata, Fault>
     ) {
         var checks: [SourceAddress: [HistoryCheck]] = [:]
         for run in runs {
             do throws(Fault) {
-                guard let check = try HistoryCheck.begin(for: run, in: layout.get()) else {
+                guard let check = try HistoryCheck.begin(for: run, in: metadata.get()) else {
                     continue
                 }
                 checks[check.leader.address, default: []].append(check)

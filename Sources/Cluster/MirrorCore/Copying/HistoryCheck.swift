@@ -11,7 +11,7 @@ internal import Records
 ///
 /// Later fetches name the checked leader's epoch, so any other leader rejects them.
 struct HistoryCheck {
-    let leader: SourceLayout.Leader
+    let leader: SourceMetadata.Leader
     private let run: PartitionCopy.Run
     /// The end offset of the local log.
     private let logEnd: Offset
@@ -22,15 +22,17 @@ struct HistoryCheck {
     private var partition: SourcePartition { SourcePartition(key: copy.key, leader: leader) }
     private var isUndecided: Bool { run.isCurrent && copy.state == .checkingHistory }
 
-    /// Begins the check of a run; stops the copy and returns `nil` if the layout shows a divergence.
-    static func begin(for run: PartitionCopy.Run, in layout: SourceLayout) throws(Fault) -> Self? {
+    /// Begins the check of a run; stops the copy and returns `nil` if the metadata shows a divergence.
+    static func begin(for run: PartitionCopy.Run, in metadata: SourceMetadata) throws(Fault)
+        -> Self?
+    {
         let copy = run.copy
-        guard !layout.hasRecreated(copy.topic) else {
-            copy.stopAsDiverged(SourceLayout.recreatedReason)
+        guard !metadata.hasRecreated(copy.topic) else {
+            copy.stopAsDiverged(SourceMetadata.recreatedReason)
             return nil
         }
-        let original = try layout.original(of: copy.topic)
-        let partition = layout.partition(copy.key)
+        let sourceTopic = try metadata.sourceTopic(of: copy.topic)
+        let partition = metadata.partition(copy.key)
         guard let leader = partition.leader else {
             throw Fault(.unreachable, "the source has no available leader of \(partition.name)")
         }
@@ -39,7 +41,7 @@ struct HistoryCheck {
             let reason =
                 "the source's leader epoch is \(leader.epoch), and records of epoch \(epoch) were copied"
             // Equal topic ids rule out a recreated topic, so the broker's metadata is stale.
-            if original.id != 0, copy.topic.mirror?.sourceID != 0 {
+            if sourceTopic.id != 0, copy.topic.mirror?.sourceID != 0 {
                 throw Fault(.unreachable, reason)
             }
             copy.stopAsDiverged(reason)

@@ -308,7 +308,7 @@ final class PartitionCopy {
     }
 
     /// Ends a history check that has found no divergence in the leader epochs.
-    func endHistoryCheck(leader: SourceLayout.Leader, sourceStart: Offset) {
+    func endHistoryCheck(leader: SourceMetadata.Leader, sourceStart: Offset) {
         precondition(state == .checkingHistory, "\(key) checks no history in \(state)")
         let nextOffset = runPosition.nextSourceOffset
         // Without leader epochs, only a rejected fetch shows that the source ends before the log.

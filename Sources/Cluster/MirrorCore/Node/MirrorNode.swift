@@ -46,7 +46,7 @@ package final class MirrorNode {
         gate = ImportGate(context)
         gate.register(in: &handlers)
         handlers.add(ProbeCall.self) { [context] call, _, completion in
-            context.source(call.source).layout(of: [], clusterID: nil) {
+            context.source(call.source).metadata(of: [], clusterID: nil) {
                 completion($0.map { .init(clusterID: $0.clusterID) })
             }
         }

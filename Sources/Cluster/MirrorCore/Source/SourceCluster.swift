@@ -90,9 +90,9 @@ final class SourceCluster {
     /// - Parameters:
     ///   - topics: The topics to read; `nil` for all topics.
     ///   - clusterID: The id that the source must have. If `nil`, only the bootstrap servers are asked.
-    func layout(
+    func metadata(
         of topics: [String]?, clusterID: String?,
-        then completion: @escaping Completion<SourceLayout>
+        then completion: @escaping Completion<SourceMetadata>
     ) {
         var request = MetadataRequest()
         request.topics = topics?.map { name in
@@ -114,16 +114,16 @@ final class SourceCluster {
     /// Sends a Metadata request to one candidate after another, until a response is valid.
     private func send(
         _ request: MetadataRequest, toFirstOf candidates: [SourceAddress?], clusterID: String?,
-        then completion: @escaping Completion<SourceLayout>
+        then completion: @escaping Completion<SourceMetadata>
     ) {
         let address = candidates[0]
         send(SourceRequest(request, .metadata, 7...12, to: address)) {
             [self] (result: Result<MetadataResponse, Fault>) in
             do throws(Fault) {
-                let layout = SourceLayout(try result.get(), from: address)
-                try Self.check(layout, clusterID: clusterID)
-                brokers = layout.brokers
-                completion(.success(layout))
+                let metadata = SourceMetadata(try result.get(), from: address)
+                try Self.check(metadata, clusterID: clusterID)
+                brokers = metadata.brokers
+                completion(.success(metadata))
             } catch {
                 let rest = Array(candidates.dropFirst())
                 guard !rest.isEmpty else { return completion(.failure(error)) }
@@ -135,14 +135,14 @@ final class SourceCluster {
         }
     }
 
-    private static func check(_ layout: SourceLayout, clusterID: String?) throws(Fault) {
-        if let clusterID, layout.clusterID != clusterID {
+    private static func check(_ metadata: SourceMetadata, clusterID: String?) throws(Fault) {
+        if let clusterID, metadata.clusterID != clusterID {
             throw Fault(
                 .dataLoss,
-                "diverged: the source is now cluster \(TopicName.quoted(layout.clusterID)), not "
+                "diverged: the source is now cluster \(TopicName.quoted(metadata.clusterID)), not "
                     + TopicName.quoted(clusterID))
         }
-        if layout.brokers.isEmpty { throw Fault(.unreachable, "the source names no broker") }
+        if metadata.brokers.isEmpty { throw Fault(.unreachable, "the source names no broker") }
     }
 
     // MARK: Requests to leaders

@@ -27,14 +27,14 @@ struct SourceGroups {
     private static let metadataSizeMax = 32_767
 
     let source: SourceCluster
-    let layout: SourceLayout
+    let metadata: SourceMetadata
 
     /// Lists the consumer groups that match patterns, sorted by id.
     ///
     /// - Parameter resume: Gets the groups, and the fault of the first broker that could not list its groups.
     func list(matching patterns: [String], then resume: @escaping ([Group], Fault?) -> Void) {
         guard !patterns.isEmpty else { return resume([], nil) }
-        gather(layout.brokers) { address, done in
+        gather(metadata.brokers) { address, done in
             list(at: address, matching: patterns, then: done)
         } then: { results in
             // Compare ids by their bytes: `String` treats some different ids as equal.
@@ -178,7 +178,7 @@ struct SourceGroups {
         for member in response.groups[0].members {
             // During a rebalance Kafka shows no subscriptions, so use the topics with committed offsets.
             guard let subscription = ConsumerSubscription(member.memberMetadata) else {
-                return offsets(of: group, in: Set(layout.topics.map(\.name))) { result in
+                return offsets(of: group, in: Set(metadata.topics.map(\.name))) { result in
                     completion(result.map { Set($0.map(\.partition.topic)) })
                 }
             }

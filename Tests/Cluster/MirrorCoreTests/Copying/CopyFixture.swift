@@ -25,7 +25,7 @@ final class CopyFixture {
         case wait(milliseconds: Int64)
     }
 
-    static let leader = SourceLayout.Leader(address: .init(host: "b", port: 9), epoch: 5)
+    static let leader = SourceMetadata.Leader(address: .init(host: "b", port: 9), epoch: 5)
 
     let copy: PartitionCopy
     private(set) var now: Int64 = 0

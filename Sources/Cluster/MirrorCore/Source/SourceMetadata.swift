@@ -7,7 +7,7 @@ internal import GroupCore
 internal import KafkaProtocol
 
 /// The brokers and topics of a source, from a Metadata response.
-struct SourceLayout {
+struct SourceMetadata {
     struct Leader: Equatable {
         var address: SourceAddress
         var epoch: Int32
@@ -75,7 +75,7 @@ struct SourceLayout {
     /// Returns the source's topic that a local topic copies.
     ///
     /// - Throws: If the source lacks the topic, or has deleted and recreated it.
-    func original(of topic: ClusterState.Topic) throws(Fault) -> Topic {
+    func sourceTopic(of topic: ClusterState.Topic) throws(Fault) -> Topic {
         let found = self[topic.name]
         guard let found, found.error == .none else {
             throw Fault(
@@ -119,7 +119,7 @@ struct SourceLayout {
 /// A partition of a source.
 struct SourcePartition {
     var key: TopicPartition
-    var leader: SourceLayout.Leader?
+    var leader: SourceMetadata.Leader?
 
     var name: String { "\(key.topic)-\(key.partition)" }
 }

@@ -8,7 +8,7 @@ internal import GroupCore
 internal import Records
 
 /// Copies a source's new topics, new partitions and changed settings; it runs on the controller.
-final class TopicWatch {
+final class TopicWatcher {
     /// The most findings that are kept.
     private static let findingsMax = 2000
 
@@ -44,15 +44,15 @@ final class TopicWatch {
         then completion: @escaping Completion<[(topic: String, fault: Fault)]>
     ) {
         gather(survey.entries) { [self] (entry, done: @escaping Completion<Void>) in
-            update(entry, in: survey.layout, isPaused: isPaused) { [context] result in
+            update(entry, in: survey.metadata, isPaused: isPaused) { [context] result in
                 // Continue on a later turn, so that many unchanged topics cause no deep recursion.
                 context.after(0) { done(result) }
             }
         } then: { [self] results in
             let failures = zip(survey.entries, results).compactMap { entry, result in
-                result.failure.map { (topic: entry.original.name, fault: $0) }
+                result.failure.map { (topic: entry.sourceTopic.name, fault: $0) }
             }
-            findSurplus(in: survey.layout) { [self] surplus in
+            findSurplus(in: survey.metadata) { [self] surplus in
                 var all = surplus + survey.entries.flatMap(Self.refusedSettings)
                 all += failures.map { .skipped(topic: $0.topic, reason: $0.fault.message) }
                 findings = Array(all.prefix(Self.findingsMax))
@@ -63,16 +63,16 @@ final class TopicWatch {
 
     private static func refusedSettings(of entry: TopicSurvey.Entry) -> [MirrorReport.Finding] {
         let reasons = entry.settings.value?.refused ?? []
-        return reasons.map { .refusedSetting(topic: entry.original.name, reason: $0) }
+        return reasons.map { .refusedSetting(topic: entry.sourceTopic.name, reason: $0) }
     }
 
     /// Creates, changes or stops the local topic for one topic of the source.
     private func update(
-        _ entry: TopicSurvey.Entry, in layout: SourceLayout, isPaused: Bool,
+        _ entry: TopicSurvey.Entry, in metadata: SourceMetadata, isPaused: Bool,
         then completion: @escaping Completion<Void>
     ) {
-        let local = context.state.topic(entry.original.name)
-        if let local, local.mirror?.source == name, layout.hasRecreated(local) {
+        let local = context.state.topic(entry.sourceTopic.name)
+        if let local, local.mirror?.source == name, metadata.hasRecreated(local) {
             return stopAllPartitions(of: local, then: completion)
         }
         guard let settings = entry.settings.value?.values else {
@@ -80,10 +80,10 @@ final class TopicWatch {
         }
         guard let local else {
             guard !isPaused else { return completion(.success(())) }
-            return create(entry.original, settings: settings, then: completion)
+            return create(entry.sourceTopic, settings: settings, then: completion)
         }
         Steps { [self] next in copy(settings, to: local, then: next) }
-            .then { [self] _, next in grow(local, to: entry.original.leaders.count, then: next) }
+            .then { [self] _, next in grow(local, to: entry.sourceTopic.leaders.count, then: next) }
             .run(then: completion)
     }
 
@@ -93,19 +93,19 @@ final class TopicWatch {
         if let stop = topic.mirror?.stops.first, stop.partition == nil {
             return completion(.success(()))
         }
-        let stop = MirrorStop(.diverged, of: nil, SourceLayout.recreatedReason)
+        let stop = MirrorStop(.diverged, of: nil, SourceMetadata.recreatedReason)
         context.commit([.stop(topic.id, stop)], then: completion)
     }
 
     private func create(
-        _ original: SourceLayout.Topic, settings: [TopicOverride],
+        _ sourceTopic: SourceMetadata.Topic, settings: [TopicOverride],
         then completion: @escaping Completion<Void>
     ) {
-        let mirrored = MirroredTopic(source: name, sourceID: original.id, settings: settings)
+        let mirrored = MirroredTopic(source: name, sourceID: sourceTopic.id, settings: settings)
         context.host.control(
             { node, done throws(Fault) in
                 try node.topics.create(
-                    original.name, partitionCount: original.leaders.count, settings: [],
+                    sourceTopic.name, partitionCount: sourceTopic.leaders.count, settings: [],
                     mirror: mirrored, then: finishing(done))
             }, then: completion)
     }
@@ -131,12 +131,12 @@ final class TopicWatch {
 
     /// Finds the promoted topics to which producers still write at the source.
     private func findSurplus(
-        in layout: SourceLayout, then resume: @escaping ([MirrorReport.Finding]) -> Void
+        in metadata: SourceMetadata, then resume: @escaping ([MirrorReport.Finding]) -> Void
     ) {
         let promoted = context.topics(of: name).filter { $0.mirror?.promotion != nil }
         // A topic that the source has deleted or recreated has no surplus.
-        let originals = promoted.compactMap { try? layout.original(of: $0) }
-        let partitions = originals.flatMap(layout.partitions)
+        let sourceTopics = promoted.compactMap { try? metadata.sourceTopic(of: $0) }
+        let partitions = sourceTopics.flatMap(metadata.partitions)
         context.source(name).offsets(at: .latest, of: partitions) { [context] ends in
             var surplus: [String: Int64] = [:]
             for case (let partition, .success(let end)) in zip(partitions, ends) {
