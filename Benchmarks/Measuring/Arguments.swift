@@ -10,8 +10,8 @@ public struct Arguments: Sendable {
 
     /// The value after the name of an option.
     public subscript(name: String) -> String? {
-        guard let place = all.firstIndex(of: name) else { return nil }
-        return all.indices.contains(place + 1) ? all[place + 1] : nil
+        guard let index = all.firstIndex(of: name) else { return nil }
+        return all.indices.contains(index + 1) ? all[index + 1] : nil
     }
 
     /// The value of an option that is a number.

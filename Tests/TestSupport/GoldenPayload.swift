@@ -40,9 +40,9 @@ public struct GoldenPayload: Sendable {
     /// The bytes with each one at an edge of its range, with random tails, and random bytes.
     public var corruptions: [[UInt8]] {
         var all: [[UInt8]] = []
-        for place in bytes.indices {
+        for index in bytes.indices {
             for value: UInt8 in [0, 0x7f, 0x80, 0xff] {
-                all.append(bytes[..<place] + [value] + bytes[(place + 1)...])
+                all.append(bytes[..<index] + [value] + bytes[(index + 1)...])
             }
         }
         var random = SplitMix64(seed: UInt64(bytes.count))

@@ -14,8 +14,8 @@ public func fuzzStoredNumbers(_ start: UnsafePointer<UInt8>?, _ count: Int) -> C
     let bytes = UnsafeRawBufferPointer(start: start, count: count)
     do {
         var story = try Story()
-        for place in stride(from: 0, through: min(count, 640) - 10, by: 10) {
-            try story.step(bytes[place], bytes[place + 1], bytes.bigEndian(at: place + 2))
+        for index in stride(from: 0, through: min(count, 640) - 10, by: 10) {
+            try story.step(bytes[index], bytes[index + 1], bytes.bigEndian(at: index + 2))
         }
         story.log.checkInvariants()
     } catch {

@@ -85,9 +85,9 @@ package final class MemoryBudget: Sendable {
             }
             state.ticketCount += 1
             let ticket = earlier ?? Ticket(number: state.ticketCount)
-            let place = state.queues[size].lastIndex { $0.ticket.number < ticket.number }
+            let index = state.queues[size].lastIndex { $0.ticket.number < ticket.number }
             state.queues[size].insert(
-                Request(ticket: ticket, bytes: bytes, grant: grant), at: (place ?? -1) + 1)
+                Request(ticket: ticket, bytes: bytes, grant: grant), at: (index ?? -1) + 1)
             state.waitingCount += 1
             return ticket
         }
@@ -98,10 +98,10 @@ package final class MemoryBudget: Sendable {
         // The callback is released outside of the lock.
         _ = state.withLock { state -> Request? in
             for size in state.queues.indices {
-                guard let place = state.queues[size].firstIndex(where: { $0.ticket == ticket })
+                guard let index = state.queues[size].firstIndex(where: { $0.ticket == ticket })
                 else { continue }
                 state.waitingCount -= 1
-                return state.queues[size].remove(at: place)
+                return state.queues[size].remove(at: index)
             }
             return nil
         }

@@ -51,11 +51,11 @@ final class TLSDetector: ChannelDuplexHandler, RemovableChannelHandler {
                 try pipeline.addHandlers(
                     [HandshakeGate(limits), tls, KeyCheck(keys)], position: .after(self))
                 // The writes came from the handlers behind TLS, so TLS has to see them.
-                let place = try pipeline.context(handler: tls)
+                let tlsContext = try pipeline.context(handler: tls)
                 for (bytes, promise) in held {
-                    tls.write(context: place, data: wrapOutboundOut(bytes), promise: promise)
+                    tls.write(context: tlsContext, data: wrapOutboundOut(bytes), promise: promise)
                 }
-                if hasHeldFlush { tls.flush(context: place) }
+                if hasHeldFlush { tls.flush(context: tlsContext) }
             } else {
                 for (bytes, promise) in held {
                     context.write(wrapOutboundOut(bytes), promise: promise)

@@ -132,7 +132,7 @@ private struct Search {
             guard work > 0 else { throw .tooMuchWork }
             switch states[state] {
             case .found: if !isAnchored || after == nil { return true }
-            case .jump(let place): pending.append(place)
+            case .jump(let index): pending.append(index)
             case .split(let first, let second):
                 pending.append(second)
                 pending.append(first)

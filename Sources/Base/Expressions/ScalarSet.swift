@@ -81,8 +81,8 @@ struct ScalarSet: Sendable {
     }
 
     private func holds(_ value: UInt32) -> Bool {
-        let place = ranges.partitionPoint { $0.upperBound < value }
-        return place < ranges.count && ranges[place].lowerBound <= value
+        let index = ranges.partitionPoint { $0.upperBound < value }
+        return index < ranges.count && ranges[index].lowerBound <= value
     }
 
     private static func otherCases(of scalar: Unicode.Scalar) -> [Unicode.Scalar] {

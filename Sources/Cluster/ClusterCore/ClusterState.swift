@@ -53,8 +53,8 @@ public struct ClusterState: Sendable, Equatable {
 
     /// The topic with a name.
     public func topic(_ name: String) -> Topic? {
-        let place = position(of: name)
-        return place < topics.count && topics[place].name == name ? topics[place] : nil
+        let index = position(of: name)
+        return index < topics.count && topics[index].name == name ? topics[index] : nil
     }
 
     /// The topic with an id; takes time in proportion to the number of topics.
@@ -62,8 +62,8 @@ public struct ClusterState: Sendable, Equatable {
 
     /// The server with a number.
     public func server(_ number: UInt32) -> Server? {
-        let place = servers.partitionPoint { $0.number < number }
-        return place < servers.count && servers[place].number == number ? servers[place] : nil
+        let index = servers.partitionPoint { $0.number < number }
+        return index < servers.count && servers[index].number == number ? servers[index] : nil
     }
 
     /// The ids of deleted topics, ascending.
@@ -71,8 +71,8 @@ public struct ClusterState: Sendable, Equatable {
 
     /// Whether a topic was deleted, so that files that are left of it may be removed.
     public func isDeleted(_ id: TopicID) -> Bool {
-        let place = deletions.partitionPoint { $0.id < id }
-        return place < deletions.count && deletions[place].id == id
+        let index = deletions.partitionPoint { $0.id < id }
+        return index < deletions.count && deletions[index].id == id
     }
 
     /// The index of a name, or the index at which to insert it.

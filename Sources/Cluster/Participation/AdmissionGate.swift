@@ -50,17 +50,17 @@ package struct AdmissionGate<Write> {
 
     /// Holds a write behind the others of its claim, and asks the coordinator if it is the first.
     package mutating func park(_ write: Write, of claim: Claim, sequence: Int32 = 0) {
-        if let place = place(of: claim) {
-            parked[claim.producer.id]?[place].writes.append(write)
+        if let index = index(of: claim) {
+            parked[claim.producer.id]?[index].writes.append(write)
         } else {
             ask(Parked(claim: claim, writes: [write], sequence: sequence))
         }
     }
 
     /// Whether writes of a claim are held.
-    package func holds(_ claim: Claim) -> Bool { place(of: claim) != nil }
+    package func holds(_ claim: Claim) -> Bool { index(of: claim) != nil }
 
-    private func place(of claim: Claim) -> Int? {
+    private func index(of claim: Claim) -> Int? {
         parked[claim.producer.id]?.firstIndex { $0.claim == claim }
     }
 
@@ -74,8 +74,8 @@ package struct AdmissionGate<Write> {
     }
 
     private mutating func remove(_ claim: Claim) -> Parked? {
-        guard let place = place(of: claim) else { return nil }
-        let entry = parked[claim.producer.id]?.remove(at: place)
+        guard let index = index(of: claim) else { return nil }
+        let entry = parked[claim.producer.id]?.remove(at: index)
         if parked[claim.producer.id]?.isEmpty == true { parked[claim.producer.id] = nil }
         return entry
     }
@@ -90,13 +90,13 @@ package struct AdmissionGate<Write> {
     ///
     /// A grant refuses writes that may be those of an earlier transaction; a live client repeats them.
     package mutating func note(_ reply: TransactionReply, to call: TransactionCall) -> [Write] {
-        guard case .admit(let claim, let question) = call, let place = place(of: claim),
-            parked[claim.producer.id]?[place].question == question
+        guard case .admit(let claim, let question) = call, let index = index(of: claim),
+            parked[claim.producer.id]?[index].question == question
         else { return [] }
         if case .granted(let ticket) = reply,
-            parked[claim.producer.id]?[place].mayBeOfEarlierTransaction(than: ticket) == false
+            parked[claim.producer.id]?[index].mayBeOfEarlierTransaction(than: ticket) == false
         {
-            parked[claim.producer.id]?[place].ticket = ticket
+            parked[claim.producer.id]?[index].ticket = ticket
             granted.append(claim)
             return []
         }
@@ -111,9 +111,9 @@ package struct AdmissionGate<Write> {
     /// Notes that the participant was told to end a transaction.
     package mutating func noteEnd(of transaction: TransactionIdentity) {
         let id = transaction.producer.id
-        for place in (parked[id] ?? []).indices
-        where parked[id]?[place].ended.contains(transaction.ticket) == false {
-            parked[id]?[place].ended.append(transaction.ticket)
+        for index in (parked[id] ?? []).indices
+        where parked[id]?[index].ended.contains(transaction.ticket) == false {
+            parked[id]?[index].ended.append(transaction.ticket)
         }
     }
 
@@ -123,8 +123,8 @@ package struct AdmissionGate<Write> {
     package mutating func takeGranted() -> [(write: Write, grant: TransactionGrant)] {
         var ready: [(write: Write, grant: TransactionGrant)] = []
         for claim in granted {
-            guard let place = place(of: claim),
-                let ticket = parked[claim.producer.id]?[place].ticket,
+            guard let index = index(of: claim),
+                let ticket = parked[claim.producer.id]?[index].ticket,
                 let entry = remove(claim)
             else { continue }
             guard !entry.ended.contains(ticket) else {

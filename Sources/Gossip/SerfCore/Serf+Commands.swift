@@ -79,25 +79,25 @@ extension Serf {
     /// Assigns the outcomes of push/pulls to their joins.
     mutating func settleJoins() {
         for outcome in memberlist.takePushPullOutcomes() {
-            let place = underWay.joins.firstIndex { $0.streams.contains(outcome.stream) }
+            let index = underWay.joins.firstIndex { $0.streams.contains(outcome.stream) }
             // A push/pull without a join retries a failed member; no command waits for it.
-            guard let place else { continue }
-            settle(outcome, of: place)
+            guard let index else { continue }
+            settle(outcome, of: index)
         }
     }
 
-    private mutating func settle(_ outcome: PushPullOutcome, of place: Int) {
-        underWay.joins[place].streams.removeAll { $0 == outcome.stream }
+    private mutating func settle(_ outcome: PushPullOutcome, of index: Int) {
+        underWay.joins[index].streams.removeAll { $0 == outcome.stream }
         if let failure = outcome.failure {
-            underWay.joins[place].failures.append(failure)
+            underWay.joins[index].failures.append(failure)
         } else {
-            underWay.joins[place].count += 1
+            underWay.joins[index].count += 1
             // Announce after each push/pull, not once at the end: the next address may take seconds
             // to fail, or may belong to members with a newer clock.
             if layer.phase == .running { layer.announceJoin() }
         }
-        guard underWay.joins[place].streams.isEmpty else { return }
-        let join = underWay.joins.remove(at: place)
+        guard underWay.joins[index].streams.isEmpty else { return }
+        let join = underWay.joins.remove(at: index)
         layer.effects.append(
             .ended(
                 join.command,

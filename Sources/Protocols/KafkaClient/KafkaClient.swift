@@ -160,9 +160,9 @@ package final class KafkaClient: @unchecked Sendable {
         case .success(let session):
             sessions[route] = session
             if route.address == nil,
-                let place = bootstrap.firstIndex(of: session.connection.address)
+                let index = bootstrap.firstIndex(of: session.connection.address)
             {
-                turn = (place + 1) % bootstrap.count
+                turn = (index + 1) % bootstrap.count
             }
             for call in attempt.calls { session.send(call.request, then: call.completion) }
         case .failure(let fault):

@@ -74,23 +74,23 @@ package struct RegistryReader: Sendable {
             throw RegistryError(.schemaNotFound, "Schema \(tag) not found")
         }
         guard
-            entry.places.contains(where: { mayDescribe($0.subject) })
+            entry.usages.contains(where: { mayDescribe($0.subject) })
                 || isReferenced({ $0.id == entry.id })
         else { throw .denied("a subject of the schema \(tag)", subject: "") }
         return entry
     }
 
     /// The versions that have a schema.
-    package func places(of entry: RegistryState.Entry, includingDeleted: Bool) -> [RegistryState
-        .Place]
+    package func usages(of entry: RegistryState.Entry, includingDeleted: Bool) -> [RegistryState
+        .Usage]
     {
-        entry.places.filter { (includingDeleted || state.isLive($0)) && mayDescribe($0.subject) }
+        entry.usages.filter { (includingDeleted || state.isLive($0)) && mayDescribe($0.subject) }
     }
 
     /// Whether a readable schema has a certain reference, directly or indirectly.
     private func isReferenced(_ isWanted: (StoredSchema.Reference) -> Bool) -> Bool {
         var pending = state.entries.filter { entry in
-            !entry.schema.references.isEmpty && entry.places.contains { mayDescribe($0.subject) }
+            !entry.schema.references.isEmpty && entry.usages.contains { mayDescribe($0.subject) }
         }
         var seen = Set(pending.map(\.id))
         while let entry = pending.popLast() {

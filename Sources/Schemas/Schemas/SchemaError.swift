@@ -45,8 +45,10 @@ package struct SchemaError: Error, Sendable, Equatable, CustomStringConvertible 
 
     package var description: String {
         let steps = path.isEmpty ? nil : "at /" + path.map(\.shortened).joined(separator: "/")
-        let places = [source.map { "in the reference \($0.quoted)" }, position?.description, steps]
-        return (places.compactMap { $0 } + [reason]).joined(separator: ": ")
+        let locations = [
+            source.map { "in the reference \($0.quoted)" }, position?.description, steps,
+        ]
+        return (locations.compactMap { $0 } + [reason]).joined(separator: ": ")
     }
 }
 

@@ -71,7 +71,7 @@ public struct SettingsFile {
         for (key, value) in mapping {
             guard let word = key.string else {
                 throw Fault(
-                    .configurationUnreadable, "\(place(key.mark)): a key must be a string")
+                    .configurationUnreadable, "\(location(key.mark)): a key must be a string")
             }
             let name = prefix.isEmpty ? word : "\(prefix).\(word)"
             switch value {
@@ -87,7 +87,7 @@ public struct SettingsFile {
                 guard texts.count == items.count else {
                     throw Fault(
                         .configurationUnreadable,
-                        "\(place(key.mark)): each item of \(name) must be a single value")
+                        "\(location(key.mark)): each item of \(name) must be a single value")
                 }
                 try add(Key(name: name, line: key.mark?.line, isList: true, texts: texts))
             }
@@ -115,7 +115,7 @@ public struct SettingsFile {
         scalar.style == .plain && ["", "~", "null", "Null", "NULL"].contains(scalar.string)
     }
 
-    private func place(_ mark: Mark?) -> String {
+    private func location(_ mark: Mark?) -> String {
         mark.map { "\(path):\($0.line)" } ?? path
     }
 
@@ -139,9 +139,9 @@ public struct SettingsFile {
         do {
             return try FileText.decode([UInt8](data))
         } catch {
-            let place = error.line.map { "\(path):\($0)" } ?? path
+            let location = error.line.map { "\(path):\($0)" } ?? path
             throw Fault(
-                .configurationUnreadable, "\(place): neither UTF-8 nor UTF-16",
+                .configurationUnreadable, "\(location): neither UTF-8 nor UTF-16",
                 hint: "Save the file as UTF-8.")
         }
     }

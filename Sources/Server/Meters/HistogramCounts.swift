@@ -29,12 +29,12 @@ public struct HistogramCounts: Sendable {
         if buckets.isEmpty { buckets = Array(repeating: 0, count: Self.bucketCount) }
         count += 1
         sum += value
-        let place = Self.place(of: value)
-        if place < Self.bucketCount { buckets[place] += 1 } else { beyond += 1 }
+        let index = Self.index(of: value)
+        if index < Self.bucketCount { buckets[index] += 1 } else { beyond += 1 }
     }
 
     /// The bucket of a value: the first one whose bound is not below it.
-    private static func place(of value: Double) -> Int {
+    private static func index(of value: Double) -> Int {
         guard value > 0 else { return 0 }
         let exponent = Int(value.exponent)
         let fraction = value.significand
@@ -46,8 +46,8 @@ public struct HistogramCounts: Sendable {
     }
 
     /// The upper bound of a bucket.
-    private static func bound(_ place: Int) -> Double {
-        let (exponent, step) = (place + 1).quotientAndRemainder(dividingBy: steps)
+    private static func bound(_ index: Int) -> Double {
+        let (exponent, step) = (index + 1).quotientAndRemainder(dividingBy: steps)
         let root = [1, roots.0, roots.1, roots.2][step]
         return Double(sign: .plus, exponent: exponent + exponents.lowerBound, significand: root)
     }

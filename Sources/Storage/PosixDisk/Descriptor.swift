@@ -9,11 +9,11 @@ internal import Synchronization
 ///
 /// An idle descriptor can be closed, with two exceptions: after a write and before the next sync,
 /// since a new descriptor could miss the error of a failed writeback; and when its file has lost
-/// its name. The mutex guards the state; `place` changes only under the budget's lock, which is
+/// its name. The mutex guards the state; `list` changes only under the budget's lock, which is
 /// taken first.
 final class Descriptor: Sendable {
     /// The descriptor's position in the budget's tables.
-    enum Place: Sendable, Equatable {
+    enum List: Sendable, Equatable {
         case nowhere
         /// In the ring of closable descriptors, in this slot.
         case ring(Int)
@@ -40,7 +40,7 @@ final class Descriptor: Sendable {
         var identity: FileFacts.Identity?
         /// The path for reopening the file; updated by renames.
         var location: String
-        var place = Place.nowhere
+        var list = List.nowhere
 
         var isDirty: Bool { writes != writesSynced || failure != nil }
         var isIdle: Bool { uses == 0 && !isDirty && !isPinned && number >= 0 }

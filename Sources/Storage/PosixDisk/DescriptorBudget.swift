@@ -66,10 +66,10 @@ final class DescriptorBudget: Sendable {
     }
 
     private static func place(_ descriptor: Descriptor, _ state: inout State) {
-        let (isOpen, isPinned, place) = descriptor.state.withLock {
-            ($0.number >= 0, $0.isPinned || $0.isDirty, $0.place)
+        let (isOpen, isPinned, list) = descriptor.state.withLock {
+            ($0.number >= 0, $0.isPinned || $0.isDirty, $0.list)
         }
-        switch place {
+        switch list {
         case .nowhere where !isOpen: return
         case .pinned where isOpen && isPinned: return
         case .ring where isOpen && !isPinned: return
@@ -77,7 +77,7 @@ final class DescriptorBudget: Sendable {
         }
         unplace(descriptor, &state)
         guard isOpen else { return }
-        let next: Descriptor.Place
+        let next: Descriptor.List
         if isPinned {
             state.pinned[ObjectIdentifier(descriptor)] = descriptor
             next = .pinned
@@ -85,22 +85,22 @@ final class DescriptorBudget: Sendable {
             state.ring.append(descriptor)
             next = .ring(state.ring.count - 1)
         }
-        descriptor.state.withLock { $0.place = next }
+        descriptor.state.withLock { $0.list = next }
     }
 
     private static func unplace(_ descriptor: Descriptor, _ state: inout State) {
-        let place = descriptor.state.withLock { descriptor in
-            defer { descriptor.place = .nowhere }
-            return descriptor.place
+        let list = descriptor.state.withLock { descriptor in
+            defer { descriptor.list = .nowhere }
+            return descriptor.list
         }
-        switch place {
+        switch list {
         case .nowhere: return
         case .pinned: state.pinned[ObjectIdentifier(descriptor)] = nil
         case .ring(let slot):
             let last = state.ring.removeLast()
             guard last !== descriptor else { return }
             state.ring[slot] = last
-            last.state.withLock { $0.place = .ring(slot) }
+            last.state.withLock { $0.list = .ring(slot) }
         }
     }
 

@@ -111,7 +111,7 @@ extension Inode {
     private func losePoisoned(of bytes: inout [UInt8]) {
         for number in poisoned.sorted() where number * Self.sector < bytes.count {
             let end = min(bytes.count, (number + 1) * Self.sector)
-            for place in (number * Self.sector)..<end { bytes[place] = 0 }
+            for index in (number * Self.sector)..<end { bytes[index] = 0 }
         }
     }
 }
@@ -202,7 +202,7 @@ extension Inode {
         for (step, change) in changes.enumerated() {
             switch change {
             case .truncate(let size):
-                for place in min(size, longest)..<longest { bytes[place] = 0 }
+                for index in min(size, longest)..<longest { bytes[index] = 0 }
             case .write(let position, let piece):
                 var start = position
                 while start < position + piece.count {

@@ -81,8 +81,8 @@ struct Owner<Core: CoordinatorCore> {
     }
 
     /// Refuses a batch in flight.
-    mutating func refuse(_ place: Int = 0, with code: ErrorCode) {
-        send(.appended(inFlight.remove(at: place).id, .failure(Fault(code, "refused"))))
+    mutating func refuse(_ index: Int = 0, with code: ErrorCode) {
+        send(.appended(inFlight.remove(at: index).id, .failure(Fault(code, "refused"))))
     }
 
     /// Commits batches until none is in flight.

@@ -136,11 +136,11 @@ final class Driver {
     }
 
     func end(_ task: CoordinatorTask, with result: CoordinatorTask.Result) {
-        guard let place = tasks.firstIndex(of: task) else {
+        guard let index = tasks.firstIndex(of: task) else {
             Issue.record("\(task) is not under way")
             return
         }
-        tasks.remove(at: place)
+        tasks.remove(at: index)
         receive(.taskEnded(result))
     }
 

@@ -41,9 +41,9 @@ struct TransactionStateTests {
             01 00000000000000000000000000000005 00000000 02 0001 67
             """)
         #expect(ending.mismatches(of: driver.log[Driver.id] ?? [], recode: recode) == [])
-        for (place, value) in [(0, 2), (23, 4), (43, 2)] as [(Int, UInt8)] {
+        for (index, value) in [(0, 2), (23, 4), (43, 2)] as [(Int, UInt8)] {
             var bytes = ending.bytes
-            bytes[place] = value
+            bytes[index] = value
             #expect(recode(bytes) == nil)
         }
     }

@@ -70,7 +70,7 @@ struct VectorTests {
             !exchange.userState.isEmpty
         else { return }
         let state = try SerfMessage.decode(exchange.userState)
-        #expect(state.encoded() == (try withoutEmptyPlaces(exchange.userState)))
+        #expect(state.encoded() == (try withoutEmptySlots(exchange.userState)))
         #expect(try SerfMessage.decode(state.encoded()) == state)
     }
 
@@ -297,7 +297,7 @@ private func compare(_ message: SerfMessage, _ said: JSONValue, _ around: JSONVa
 }
 
 /// Removes the empty event times from an encoded state, using only the reader of values.
-private func withoutEmptyPlaces(_ state: [UInt8]) throws -> [UInt8] {
+private func withoutEmptySlots(_ state: [UInt8]) throws -> [UInt8] {
     let (before, filled, after) = try MessagePackReader.read(
         [UInt8](state.dropFirst())
     ) { reader throws(WireError) in

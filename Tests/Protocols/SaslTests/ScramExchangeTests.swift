@@ -120,8 +120,8 @@ struct ScramExchangeTests {
         var (message, reply) = client.answer(exchange.challenge)
         #expect(try exchange.finish(message) == reply, "seed \(seed)")
         // A changed bit anywhere ends the login.
-        let place = Int.random(in: 0..<message.count, using: &random)
-        message[place] ^= 1 << UInt8.random(in: 0...7, using: &random)
+        let index = Int.random(in: 0..<message.count, using: &random)
+        message[index] ^= 1 << UInt8.random(in: 0...7, using: &random)
         #expect(throws: SaslFailure.self, "seed \(seed)") { try exchange.finish(message) }
         client.password += "x"
         #expect(throws: SaslFailure.wrongPassword, "seed \(seed)") {

@@ -77,7 +77,7 @@ struct PartitionCoordinatorTests {
     func retiredFirst() async throws {
         let server = try await TestServer(try TestServer.disk())
         let coordinator = PartitionCoordinator(
-            GroupStorage(replicas: server.replicas, place: .folder), topics: .fake(),
+            GroupStorage(replicas: server.replicas, location: .folder), topics: .fake(),
             settings: .init(
                 groups: GroupSettings(), transactions: TransactionSettings(),
                 snapshotSizeMin: 1 << 20),

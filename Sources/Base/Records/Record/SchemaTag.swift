@@ -61,7 +61,7 @@ package enum SchemaTag: Sendable, Hashable, CustomStringConvertible {
         case .id(let id): return "\(id)"
         case .guid(let guid):
             var digits = Array(Hexadecimal.text(guid, digits: 32))
-            for place in [20, 16, 12, 8] { digits.insert("-", at: place) }
+            for index in [20, 16, 12, 8] { digits.insert("-", at: index) }
             return String(digits)
         }
     }

@@ -145,7 +145,7 @@ struct QuotaRemoveCommand: Verb {
                     .invalidArgument, "no quota is set for \(clients.text)",
                     hint: "List the quotas with: cordwood quota list")
             }
-            for place in quotas.indices { quotas[place].limit = 0 }
+            for index in quotas.indices { quotas[index].limit = 0 }
             try await client.setQuotas(quotas)
         }
         session.console.say("removed the quota of \(clients.text)")

@@ -52,15 +52,15 @@ struct CSVLayout: Equatable {
     private static func candidate(_ rows: [CSVRows.Row], separator: UInt8, mayHaveTitle: Bool)
         -> Candidate?
     {
-        let place = rows.prefix(mayHaveTitle ? titleRowsMax + 1 : 1).firstIndex {
+        let index = rows.prefix(mayHaveTitle ? titleRowsMax + 1 : 1).firstIndex {
             $0.filledCount > 1
         }
-        guard let place, !rows[place].isMalformed else { return nil }
-        let data = rows[(place + 1)...]
-        let fitting = data.count { $0.cells.count == rows[place].cells.count && !$0.isMalformed }
-        guard data.isEmpty ? place == 0 : 2 * fitting >= data.count else { return nil }
+        guard let index, !rows[index].isMalformed else { return nil }
+        let data = rows[(index + 1)...]
+        let fitting = data.count { $0.cells.count == rows[index].cells.count && !$0.isMalformed }
+        guard data.isEmpty ? index == 0 : 2 * fitting >= data.count else { return nil }
         return Candidate(
-            layout: CSVLayout(separator: separator, headerLine: rows[place].line),
+            layout: CSVLayout(separator: separator, headerLine: rows[index].line),
             isExact: fitting == data.count)
     }
 }

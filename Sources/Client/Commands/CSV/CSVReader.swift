@@ -13,7 +13,7 @@ struct CSVReader {
     private var rows: ArraySlice<CSVRows.Row> = []
     /// The names of the columns, empty for those without one; `nil` before the header.
     private var names: [String]?
-    private var keyPlace: Int?
+    private var keyIndex: Int?
     /// Whether the header has a space after each separator, which then belongs to no cell.
     private var isSpaced = false
     /// The line that was read last.
@@ -111,8 +111,8 @@ struct CSVReader {
         }
         names = cells
         guard let key = options.keyColumn else { return }
-        keyPlace = cells.firstIndex(of: key)
-        guard keyPlace == nil else { return }
+        keyIndex = cells.firstIndex(of: key)
+        guard keyIndex == nil else { return }
         let list = cells.filter { !$0.isEmpty }.prefix(20).map { BadInput.quoted($0.utf8) }
         throw BadInput(
             "the header has no column \(BadInput.quoted(key.utf8))",
@@ -141,7 +141,7 @@ struct CSVReader {
         var value: [UInt8] = []
         JSON.object(zip(names, cells).filter { !$0.0.isEmpty }.map { .init($0, .string($1)) })
             .append(to: &value)
-        let key = keyPlace.flatMap { cells[$0].isEmpty ? nil : Array(cells[$0].utf8) }
+        let key = keyIndex.flatMap { cells[$0].isEmpty ? nil : Array(cells[$0].utf8) }
         return LineFormat.Parts(key: key, value: value)
     }
 }

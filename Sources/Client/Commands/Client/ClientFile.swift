@@ -106,7 +106,7 @@ package struct ClientFile {
             let (present, missing) =
                 tls.key == nil ? ("tls.cert", "tls.key") : ("tls.key", "tls.cert")
             throw Fault(
-                .invalidValue, "\(place(of: present)): \(present) is set without \(missing)",
+                .invalidValue, "\(location(of: present)): \(present) is set without \(missing)",
                 hint: "Add \(missing), or remove \(present).")
         }
     }
@@ -122,7 +122,7 @@ package struct ClientFile {
             let reason = String(cString: strerror(errno))
             throw Fault(
                 .certificateUnusable,
-                "\(place(of: name)): \(name) cannot be read: \(path): \(reason)",
+                "\(location(of: name)): \(name) cannot be read: \(path): \(reason)",
                 hint: "Correct \(name) in that file, or override it on the command line.")
         }
     }
@@ -143,7 +143,7 @@ package struct ClientFile {
         let addresses = texts.map { $0.trimmingCharacters(in: .whitespaces) }
         for address in addresses where !Self.isAddress(address) {
             throw Fault(
-                .invalidValue, "\(place(of: "server")): server cannot be '\(address)'",
+                .invalidValue, "\(location(of: "server")): server cannot be '\(address)'",
                 hint: "Specify host:port, such as db1.example.org:8400.")
         }
         return addresses
@@ -164,7 +164,7 @@ package struct ClientFile {
         guard let key = key(name) else { return nil }
         guard !key.isList else {
             throw Fault(
-                .invalidValue, "\(place(of: name)): \(name) is a list",
+                .invalidValue, "\(location(of: name)): \(name) is a list",
                 hint: "Specify a single \(what).")
         }
         return key.texts[0]
@@ -184,7 +184,7 @@ package struct ClientFile {
         }
     }
 
-    private func place(of name: String) -> String {
+    private func location(of name: String) -> String {
         "\(SettingSource.file(path: file.path, line: key(name)?.line))"
     }
 }

@@ -152,11 +152,11 @@ package struct ConsumeCommand: Verb {
         run.buffer += run.printer.opening.utf8
         let keys = Set(key.map { Array($0.utf8) })
         for try await batch in consumer.batches {
-            let place = RecordPlace(topic: batch.topic, partition: batch.partition)
+            let location = RecordLocation(topic: batch.topic, partition: batch.partition)
             await run.printer.prepare(for: batch.records, client)
             for record in batch.records where run.remaining > 0 {
                 guard keys.isEmpty || record.key.map(keys.contains) == true else { continue }
-                try await print(record, from: place, &run)
+                try await print(record, from: location, &run)
             }
             run.readCount += batch.records.count
             if run.remaining == 0 { break }
@@ -182,16 +182,18 @@ package struct ConsumeCommand: Verb {
         run.buffer += run.printer.opening.utf8
         await run.printer.prepare(for: records.lazy.map(\.record), client)
         for found in records.prefix(run.remaining) {
-            let place = RecordPlace(topic: topic, partition: found.partition)
-            try await print(found.record, from: place, &run)
+            let location = RecordLocation(topic: topic, partition: found.partition)
+            try await print(found.record, from: location, &run)
         }
         run.buffer += run.printer.closing.utf8
         try await flush(&run)
     }
 
-    private func print(_ record: Record, from place: RecordPlace, _ run: inout Run) async throws {
+    private func print(_ record: Record, from location: RecordLocation, _ run: inout Run)
+        async throws
+    {
         do {
-            try run.printer.append(record, from: place, to: &run.buffer)
+            try run.printer.append(record, from: location, to: &run.buffer)
         } catch {
             try await flush(&run)
             throw error

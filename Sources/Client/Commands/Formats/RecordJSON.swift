@@ -11,11 +11,12 @@ package enum RecordJSON {
     /// Keys and values that are not UTF-8 are written as base64, under another name. Those that name
     /// a schema get further members.
     static func append(
-        _ record: Record, from place: RecordPlace, decoder: RecordDecoder? = nil,
+        _ record: Record, from location: RecordLocation, decoder: RecordDecoder? = nil,
         to bytes: inout [UInt8]
     ) {
         let members: [JSON.Member] = [
-            .init("topic", .string(place.topic)), .init("partition", .number(place.partition)),
+            .init("topic", .string(location.topic)),
+            .init("partition", .number(location.partition)),
             .init("offset", .number(record.offset.rawValue)),
             .init("timestamp", record.timeText.map(JSON.string) ?? .null),
             .init("timestamp_ms", .number(record.timestamp.rawValue)),

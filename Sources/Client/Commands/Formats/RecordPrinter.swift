@@ -5,7 +5,7 @@ internal import Faults
 internal import Records
 
 /// The partition that a record was read from.
-struct RecordPlace {
+struct RecordLocation {
     var topic: String
     var partition: Int
 }
@@ -70,7 +70,7 @@ package struct RecordPrinter: Sendable {
     }
 
     /// Appends a record; throws if the format cannot hold it.
-    mutating func append(_ record: Record, from place: RecordPlace, to bytes: inout [UInt8])
+    mutating func append(_ record: Record, from location: RecordLocation, to bytes: inout [UInt8])
         throws(Fault)
     {
         var (record, problem) = (record, String?.none)
@@ -79,7 +79,7 @@ package struct RecordPrinter: Sendable {
             undecodedCount += 1
             firstUndecoded =
                 firstUndecoded
-                ?? "\(place.topic)[\(place.partition)] @ \(record.offset.rawValue): \(problem)"
+                ?? "\(location.topic)[\(location.partition)] @ \(record.offset.rawValue): \(problem)"
         }
         switch form {
         case .raw(let delimiter):
@@ -87,12 +87,12 @@ package struct RecordPrinter: Sendable {
             if record.headers.isEmpty || !record.isUnterminated {
                 bytes.append(contentsOf: delimiter)
             }
-        case .table: appendLine(record, place, problem, to: &bytes)
+        case .table: appendLine(record, location, problem, to: &bytes)
         case .json:
             bytes += (printed == 0 ? "\n  " : ",\n  ").utf8
-            RecordJSON.append(record, from: place, decoder: decoder, to: &bytes)
+            RecordJSON.append(record, from: location, decoder: decoder, to: &bytes)
         case .jsonl:
-            RecordJSON.append(record, from: place, decoder: decoder, to: &bytes)
+            RecordJSON.append(record, from: location, decoder: decoder, to: &bytes)
             bytes.append(0x0a)
         case .csv(var writer):
             do {
@@ -100,11 +100,11 @@ package struct RecordPrinter: Sendable {
             } catch {
                 throw Fault(
                     .outputFailed,
-                    "\(place.topic)[\(place.partition)] @ \(record.offset.rawValue) cannot be written as CSV: \(error.reason)",
+                    "\(location.topic)[\(location.partition)] @ \(record.offset.rawValue) cannot be written as CSV: \(error.reason)",
                     hint: error.hint ?? "Use -o jsonl.")
             }
             form = .csv(writer)
-        case .template(let template): append(record, place, template, to: &bytes)
+        case .template(let template): append(record, location, template, to: &bytes)
         }
         printed += 1
     }
@@ -119,12 +119,12 @@ package struct RecordPrinter: Sendable {
     }
 
     private func appendLine(
-        _ record: Record, _ place: RecordPlace, _ problem: String?, to bytes: inout [UInt8]
+        _ record: Record, _ location: RecordLocation, _ problem: String?, to bytes: inout [UInt8]
     ) {
         func text(_ bytes: [UInt8]) -> String {
             Listing.printable(String(decoding: bytes, as: UTF8.self))
         }
-        var line = "\(place.topic)[\(place.partition)] @ \(record.offset.rawValue)  "
+        var line = "\(location.topic)[\(location.partition)] @ \(record.offset.rawValue)  "
         if let key = record.key { line += "\(text(key))  " }
         line += record.value.map(text) ?? "(no value)"
         if let problem { line += "  (\(Listing.printable(problem)))" }
@@ -133,12 +133,13 @@ package struct RecordPrinter: Sendable {
     }
 
     private func append(
-        _ record: Record, _ place: RecordPlace, _ template: RecordTemplate, to bytes: inout [UInt8]
+        _ record: Record, _ location: RecordLocation, _ template: RecordTemplate,
+        to bytes: inout [UInt8]
     ) {
         for piece in template.pieces {
             switch piece {
             case .literal(let literal): bytes += literal
-            case .field(let field, nil): append(field, of: record, place, to: &bytes)
+            case .field(let field, nil): append(field, of: record, location, to: &bytes)
             case .field(let field, let encoding?):
                 bytes += encoding.encode((field == .key ? record.key : record.value) ?? []).utf8
             }
@@ -146,12 +147,12 @@ package struct RecordPrinter: Sendable {
     }
 
     private func append(
-        _ field: RecordTemplate.Field, of record: Record, _ place: RecordPlace,
+        _ field: RecordTemplate.Field, of record: Record, _ location: RecordLocation,
         to bytes: inout [UInt8]
     ) {
         switch field {
-        case .topic: bytes += place.topic.utf8
-        case .partition: bytes += "\(place.partition)".utf8
+        case .topic: bytes += location.topic.utf8
+        case .partition: bytes += "\(location.partition)".utf8
         case .offset: bytes += "\(record.offset.rawValue)".utf8
         case .key: bytes += record.key ?? []
         case .value: bytes += record.value ?? []

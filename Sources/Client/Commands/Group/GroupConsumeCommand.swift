@@ -116,11 +116,11 @@ struct GroupConsumeCommand: Verb {
             case .revoked(let partitions): report("revoked", partitions)
             case .lost(let partitions): report("lost", partitions)
             case .records(let batch):
-                let place = RecordPlace(topic: batch.topic, partition: batch.partition)
+                let location = RecordLocation(topic: batch.topic, partition: batch.partition)
                 let records = batch.records.prefix(remaining)
                 var bytes: [UInt8] = []
                 await printer.prepare(for: records, client)
-                for record in records { try printer.append(record, from: place, to: &bytes) }
+                for record in records { try printer.append(record, from: location, to: &bytes) }
                 try await session.output.write(bytes)
                 remaining -= records.count
                 if remaining == 0, let last = records.last {

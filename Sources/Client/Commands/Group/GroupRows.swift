@@ -35,9 +35,9 @@ enum GroupRows {
     /// Sorted partitions by topic, such as `a:0,2 b:1`; a dash for none.
     static func text(of partitions: [GroupPartition]) -> String {
         var topics: [(name: String, numbers: [String])] = []
-        for place in partitions {
-            if topics.last?.name != place.topic { topics.append((place.topic, [])) }
-            topics[topics.count - 1].numbers.append("\(place.partition)")
+        for entry in partitions {
+            if topics.last?.name != entry.topic { topics.append((entry.topic, [])) }
+            topics[topics.count - 1].numbers.append("\(entry.partition)")
         }
         if topics.isEmpty { return "-" }
         return topics.map { "\($0.name):\($0.numbers.joined(separator: ","))" }
@@ -45,9 +45,9 @@ enum GroupRows {
     }
 
     private static func partitions(_ name: String, _ list: [GroupPartition]?) -> Listing.Field {
-        let objects = list?.map { place in
+        let objects = list?.map { entry in
             JSON.object([
-                .init("topic", .string(place.topic)), .init("partition", .number(place.partition)),
+                .init("topic", .string(entry.topic)), .init("partition", .number(entry.partition)),
             ])
         }
         return Listing.Field(

@@ -184,20 +184,20 @@ package struct ProduceCommand: Verb {
                     + "\(HumanText.bytes(Double(summary.byteCount))) in "
                     + HumanText.duration(time) + "\n")
         case .json, .jsonl:
-            let places = summary.places.map { places in
+            let ranges = summary.ranges.map { ranges in
                 JSON.array(
-                    places.map { place in
+                    ranges.map { range in
                         .object([
-                            .init("partition", .number(place.partition)),
-                            .init("first_offset", .number(place.first.rawValue)),
-                            .init("last_offset", .number(place.last.rawValue)),
+                            .init("partition", .number(range.partition)),
+                            .init("first_offset", .number(range.first.rawValue)),
+                            .init("last_offset", .number(range.last.rawValue)),
                         ])
                     })
             }
             let object = JSON.object([
                 .init("topic", .string(topic)), .init("records", .number(summary.recordCount)),
                 .init("bytes", .number(summary.byteCount)),
-                .init("seconds", .decimal(time.seconds)), .init("partitions", places ?? .null),
+                .init("seconds", .decimal(time.seconds)), .init("partitions", ranges ?? .null),
             ])
             try await session.output.write(object.text + "\n")
         }

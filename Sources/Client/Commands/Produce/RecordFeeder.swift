@@ -11,13 +11,13 @@ struct RecordFeeder {
         /// The size of the input, in bytes.
         var byteCount = 0
         /// The offsets by partition; `nil` if there were too many records to track.
-        var places: [Place]? = []
+        var ranges: [OffsetRange]? = []
         /// Records that were sent again because an answer was lost, and may be stored twice.
         var repeatedCount = 0
     }
 
     /// The range of offsets in one partition.
-    struct Place: Sendable, Equatable {
+    struct OffsetRange: Sendable, Equatable {
         var partition: Int
         var first: Offset
         var last: Offset
@@ -93,16 +93,17 @@ struct RecordFeeder {
             } catch let fault as Fault {
                 // Store the valid lines before the invalid one, then report the error.
                 try await finish(producer, &run)
-                throw fault.stopping(at: place(before: run.summary.recordCount, in: run))
+                throw fault.stopping(at: stoppingPoint(before: run.summary.recordCount, in: run))
             }
             try await finish(producer, &run)
             return run.summary
         } catch let error as CordwoodError {
             let progress = producer.progress
             guard error.code != .cancelled, let failed = progress.firstFailed else { throw error }
-            var place = place(before: failed, behind: progress.storedCount - failed, in: run)
-            place.mayBeStored = progress.mayBeStored
-            throw error.stopping(at: place, of: input.name)
+            var point = stoppingPoint(
+                before: failed, behind: progress.storedCount - failed, in: run)
+            point.mayBeStored = progress.mayBeStored
+            throw error.stopping(at: point, of: input.name)
         }
     }
 
@@ -112,10 +113,10 @@ struct RecordFeeder {
         run.summary.repeatedCount = producer.progress.repeatedCount
     }
 
-    private func place(before: Int, behind: Int = 0, in run: Run) -> StoppingPlace {
-        StoppingPlace(
+    private func stoppingPoint(before: Int, behind: Int = 0, in run: Run) -> StoppingPoint {
+        StoppingPoint(
             before: before, behind: behind, file: delimiter == Self.newline ? path : nil,
-            skipped: run.blankPlaces.count { $0 <= before })
+            skipped: run.blankIndices.count { $0 <= before })
     }
 
     private struct Run {
@@ -124,7 +125,7 @@ struct RecordFeeder {
         var blankCount = 0
         let began = ContinuousClock.now
         /// The number of records before each skipped line; kept only for files, which have an end.
-        var blankPlaces: [Int] = []
+        var blankIndices: [Int] = []
     }
 
     /// The bytes that end a record; `nil` unless the input consists of lines.
@@ -216,7 +217,7 @@ struct RecordFeeder {
                 throw unreadable(run, error.reason, hint: error.hint ?? hint)
             }
             run.blankCount += 1
-            if path != nil { run.blankPlaces.append(run.summary.recordCount) }
+            if path != nil { run.blankIndices.append(run.summary.recordCount) }
         }
     }
 
@@ -253,16 +254,17 @@ struct RecordFeeder {
 
     /// Waits for the tracked records, and collects their offsets.
     private func settle(_ run: inout Run) async throws {
-        var places: [Int: Place] = [:]
+        var ranges: [Int: OffsetRange] = [:]
         for delivery in run.deliveries {
-            let place = try await delivery.metadata
-            let known = places[place.partition]
-            places[place.partition] = Place(
-                partition: place.partition, first: min(known?.first ?? place.offset, place.offset),
-                last: max(known?.last ?? place.offset, place.offset))
+            let stored = try await delivery.metadata
+            let known = ranges[stored.partition]
+            ranges[stored.partition] = OffsetRange(
+                partition: stored.partition,
+                first: min(known?.first ?? stored.offset, stored.offset),
+                last: max(known?.last ?? stored.offset, stored.offset))
         }
         let isAll = run.deliveries.count == run.summary.recordCount
-        run.summary.places = isAll ? places.values.sorted { $0.partition < $1.partition } : nil
+        run.summary.ranges = isAll ? ranges.values.sorted { $0.partition < $1.partition } : nil
     }
 
     private func unreadable(_ run: Run, _ reason: String, hint: String) -> Fault {
@@ -278,10 +280,10 @@ struct RecordFeeder {
 extension RecordFeeder.Summary {
     /// The partitions and offsets of the records, such as `orders[0] @ 0-9`.
     func placesText(topic: String) -> String? {
-        guard let places, !places.isEmpty, places.count <= 8 else { return nil }
-        return places.map { place in
-            let last = place.last == place.first ? "" : "-\(place.last.rawValue)"
-            return "\(topic)[\(place.partition)] @ \(place.first.rawValue)\(last)"
+        guard let ranges, !ranges.isEmpty, ranges.count <= 8 else { return nil }
+        return ranges.map { stored in
+            let last = stored.last == stored.first ? "" : "-\(stored.last.rawValue)"
+            return "\(topic)[\(stored.partition)] @ \(stored.first.rawValue)\(last)"
         }.joined(separator: ", ")
     }
 }

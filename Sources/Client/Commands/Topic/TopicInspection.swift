@@ -194,12 +194,12 @@ struct TopicTrimCommand: Verb {
                 try await client.requireUnchanged(asked)
             }
             var rows: [[Listing.Field]] = []
-            for place in found {
+            for index in found {
                 let start = try await client.deleteRecords(
-                    topic, partition: place.partition, before: place.offset)
+                    topic, partition: index.partition, before: index.offset)
                 rows.append([
-                    .count("partition", place.partition), .count("start", Int(start.rawValue)),
-                    .count("deleted", max(0, start.distance(from: place.logStartOffset))),
+                    .count("partition", index.partition), .count("start", Int(start.rawValue)),
+                    .count("deleted", max(0, start.distance(from: index.logStartOffset))),
                 ])
             }
             return rows

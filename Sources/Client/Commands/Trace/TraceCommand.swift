@@ -56,23 +56,23 @@ struct TraceProduceCommand: Verb {
     func perform(in session: Session) async throws {
         let context = TraceContext.root(isSampled: true)
         let id = context.trace.text
-        let (place, duration, spans) = try await connection.withClient(in: session) { client in
+        let (location, duration, spans) = try await connection.withClient(in: session) { client in
             // The first call also connects, and looks the partitions up.
             _ = try await client.describeTopic(topic)
             let start = ContinuousClock.now
-            let place = try await client.produce(
+            let location = try await client.produce(
                 topic, Record(value, key: key), partition: partition, traceParent: context.text)
             let duration = ContinuousClock.now - start
             return (
-                place, duration,
+                location, duration,
                 try await waitForSpans(of: id, under: context.spanText, from: client)
             )
         }
         guard !spans.isEmpty else {
             throw Fault(
                 .unexpectedAnswer,
-                "the record was written at offset \(place.offset.rawValue) of "
-                    + "\(topic)-\(place.partition), but was not traced",
+                "the record was written at offset \(location.offset.rawValue) of "
+                    + "\(topic)-\(location.partition), but was not traced",
                 hint:
                     "Client-requested traces are limited to 100 per second. Try again in a moment.")
         }
@@ -83,7 +83,7 @@ struct TraceProduceCommand: Verb {
         try await session.output.write(tree.text(as: output.format))
         if output.format == .table {
             session.console.say(
-                "\(topic)-\(place.partition), offset \(place.offset.rawValue), trace \(id)")
+                "\(topic)-\(location.partition), offset \(location.offset.rawValue), trace \(id)")
         }
     }
 

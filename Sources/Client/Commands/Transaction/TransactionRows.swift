@@ -7,9 +7,9 @@ internal import CordwoodClient
 enum TransactionRows {
     /// The fields of a transaction; a table counts its partitions and groups, and JSON lists them.
     static func fields(of transaction: TransactionStatus) -> [Listing.Field] {
-        let partitions = transaction.partitions.map { place in
+        let partitions = transaction.partitions.map { entry in
             JSON.object([
-                .init("topic", .string(place.topic)), .init("partition", .number(place.partition)),
+                .init("topic", .string(entry.topic)), .init("partition", .number(entry.partition)),
             ])
         }
         return [

@@ -170,7 +170,7 @@ struct DebugRepairCommand: Verb {
                     + "other replicas may still have. \(Self.adviceForReplicas)")
         }
         guard !yes else { return }
-        let places = [
+        let locations = [
             damaged.isEmpty ? nil : HumanText.noun(damaged.count, "log"),
             losses.isEmpty ? nil : "the write-ahead log",
             logs.losses.isEmpty ? nil : "the files beside the logs",
@@ -178,7 +178,7 @@ struct DebugRepairCommand: Verb {
         try await Confirmation.ask(
             """
             This discards the damaged data in \
-            \(places.compactMap(\.self).joined(separator: " and ")).
+            \(locations.compactMap(\.self).joined(separator: " and ")).
             """,
             name: "repair", repeated: "cordwood debug repair \(ShellWord.quoted(directory)) --yes",
             session)

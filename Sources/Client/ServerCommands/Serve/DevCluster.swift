@@ -30,37 +30,37 @@ enum DevCluster {
             first.listen.peersAddress = address
         }
         var all: [Settings] = []
-        for place in 0..<count {
+        for index in 0..<count {
             var settings = first
-            settings.nodeID += "-\(place + 1)"
-            settings.dataDirectory += "/\(folderPrefix)\(place + 1)"
-            try move(&settings.listen.grpcAddress, by: place)
-            try move(&settings.listen.kafkaAddress, by: place)
+            settings.nodeID += "-\(index + 1)"
+            settings.dataDirectory += "/\(folderPrefix)\(index + 1)"
+            try move(&settings.listen.grpcAddress, by: index)
+            try move(&settings.listen.kafkaAddress, by: index)
             for (name, var listener) in first.listen.namedKafka {
-                try move(&listener.address, by: place)
+                try move(&listener.address, by: index)
                 settings.listen.namedKafka[name] = listener
             }
-            try move(&settings.listen.adminAddress, by: place)
-            try move(&settings.listen.schemasAddress, by: place)
-            try move(&settings.listen.peersAddress, by: place)
-            try move(&settings.gossip.bind, by: place)
+            try move(&settings.listen.adminAddress, by: index)
+            try move(&settings.listen.schemasAddress, by: index)
+            try move(&settings.listen.peersAddress, by: index)
+            try move(&settings.gossip.bind, by: index)
             all.append(settings)
         }
         return all
     }
 
-    private static func move(_ address: inout ListenAddress?, by place: Int) throws(Fault) {
+    private static func move(_ address: inout ListenAddress?, by index: Int) throws(Fault) {
         guard var moved = address else { return }
-        try move(&moved, by: place)
+        try move(&moved, by: index)
         address = moved
     }
 
-    private static func move(_ address: inout ListenAddress, by place: Int) throws(Fault) {
+    private static func move(_ address: inout ListenAddress, by index: Int) throws(Fault) {
         guard address.port != 0 else { return }
-        address.port += place * portStep
+        address.port += index * portStep
         guard address.port <= UInt16.max else {
             throw Fault(
-                .invalidValue, "port \(address.port) for server \(place + 1) is out of range",
+                .invalidValue, "port \(address.port) for server \(index + 1) is out of range",
                 hint: "Choose lower ports, or port 0.")
         }
     }

@@ -112,7 +112,7 @@ public final class AccessRules: Sendable {
         on resource: Resource, _ principal: Principal, from host: String
     ) -> OperationSet {
         guard !administrators.contains(principal) else { return .all }
-        let own = places(of: principal)
+        let own = positions(of: principal)
         var verdict = judge(resource, own, from: host)
         if resource.inheritsFromCluster {
             let cluster = judge(.cluster, own, from: host).permitted
@@ -130,7 +130,7 @@ public final class AccessRules: Sendable {
         _ operation: Operation, on resource: Resource, _ principal: Principal, from host: String
     ) -> Bool {
         !administrators.contains(principal)
-            && judge(resource, places(of: principal), from: host).denied
+            && judge(resource, positions(of: principal), from: host).denied
                 .contains(OperationSet(operation))
     }
 
@@ -143,7 +143,7 @@ public final class AccessRules: Sendable {
         _ operation: Operation, of kind: ResourceKind, _ principal: Principal, from host: String
     ) -> Bool {
         guard !administrators.contains(principal) else { return true }
-        let own = places(of: principal)
+        let own = positions(of: principal)
         let isPermitted = { (name: PatternTable.Name) -> Bool in
             var name = name
             if Resource(kind, name.text).isReserved {
@@ -153,8 +153,8 @@ public final class AccessRules: Sendable {
             return self.judge(name, of: kind, own, from: host).permitted
                 .contains(OperationSet(operation))
         }
-        return own.contains { place in
-            compiled[place][kind].containsName(allowing: operation, where: isPermitted)
+        return own.contains { index in
+            compiled[index][kind].containsName(allowing: operation, where: isPermitted)
         }
     }
 
@@ -168,7 +168,7 @@ public final class AccessRules: Sendable {
             return Decision(reason: .administrator)
         }
         let isPermitted = permits(operation, on: resource, principal, from: host)
-        let candidates = places(of: principal)
+        let candidates = positions(of: principal)
             .flatMap { sources[compiled[$0].range] }
             .filter { $0.effect == (isPermitted ? .allow : .deny) }
         var rule = candidates.first { $0.applies(to: operation, on: resource, from: host) }
@@ -186,11 +186,11 @@ public final class AccessRules: Sendable {
     }
 
     /// The places of the rules for a principal's name, for its groups, and for everybody.
-    private func places(of principal: Principal) -> [Int] {
-        var places = principal.groups.compactMap { groups[ExactName($0)] }
-        if let own = users[ExactName(principal.name)] { places.insert(own, at: 0) }
-        places.append(0)
-        return places
+    private func positions(of principal: Principal) -> [Int] {
+        var positions = principal.groups.compactMap { groups[ExactName($0)] }
+        if let own = users[ExactName(principal.name)] { positions.insert(own, at: 0) }
+        positions.append(0)
+        return positions
     }
 
     private func judge(
@@ -205,7 +205,7 @@ public final class AccessRules: Sendable {
         _ name: PatternTable.Name, of kind: ResourceKind, _ own: [Int], from host: String
     ) -> PatternTable.Verdict {
         var verdict = PatternTable.Verdict()
-        for place in own { compiled[place].judge(name, of: kind, from: host, &verdict) }
+        for index in own { compiled[index].judge(name, of: kind, from: host, &verdict) }
         return verdict
     }
 }

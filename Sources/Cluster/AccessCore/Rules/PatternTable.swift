@@ -46,11 +46,11 @@ struct PatternTable: Sendable {
 
     /// The longest prefix of a name that comes after all others.
     private func parent(of name: [UInt8]) -> Int {
-        var place = nodes.count - 1
-        while place >= 0, nodes[place].prefixed.isEmpty || !name.starts(with: nodes[place].name) {
-            place = nodes[place].parent
+        var index = nodes.count - 1
+        while index >= 0, nodes[index].prefixed.isEmpty || !name.starts(with: nodes[index].name) {
+            index = nodes[index].parent
         }
-        return place
+        return index
     }
 
     /// Adds what the rules say about a name to a verdict.
@@ -59,19 +59,19 @@ struct PatternTable: Sendable {
         guard name.reach != .everything, !nodes.isEmpty else { return }
         let end = nodes.partitionPoint { !Self.compare($0.name, name.text).isAfter }
         guard end > 0 else { return }
-        var place = end - 1
-        let common = Self.compare(nodes[place].name, name.text).common
-        if name.reach != .beginning, common == nodes[place].name.count,
+        var index = end - 1
+        let common = Self.compare(nodes[index].name, name.text).common
+        if name.reach != .beginning, common == nodes[index].name.count,
             common == name.text.utf8.count
         {
-            nodes[place].exact.add(to: &verdict, from: host)
+            nodes[index].exact.add(to: &verdict, from: host)
         }
         guard name.reach != .literal else { return }
-        while place >= 0 {
-            if nodes[place].name.count <= common {
-                nodes[place].prefixed.add(to: &verdict, from: host)
+        while index >= 0 {
+            if nodes[index].name.count <= common {
+                nodes[index].prefixed.add(to: &verdict, from: host)
             }
-            place = nodes[place].parent
+            index = nodes[index].parent
         }
     }
 

@@ -65,25 +65,25 @@ public struct Founding: Sendable, Equatable {
     /// A hash of the list.
     public var list: String
     /// The server's own place in the list; `nil` if it is not known, or none.
-    public var place: Int?
+    public var position: Int?
     public var store: StoreID
     /// The promise that the store contains.
     public var promise: StoreID?
 
     /// A server with these values.
     public init(
-        seeds: [String], list: String, place: Int?, store: StoreID, promise: StoreID? = nil
+        seeds: [String], list: String, position: Int?, store: StoreID, promise: StoreID? = nil
     ) {
         self.seeds = seeds
         self.list = list
-        self.place = place
+        self.position = position
         self.store = store
         self.promise = promise
     }
 
     /// The notice for the other servers; `nil` for one that is no seed.
     public var notice: SeedNotice? {
-        place.map { SeedNotice(list: list, place: $0, store: store, promise: promise) }
+        position.map { SeedNotice(list: list, position: $0, store: store, promise: promise) }
     }
 
     /// Decides the next step by the other servers that gossip shows.
@@ -111,10 +111,10 @@ public struct Founding: Sendable, Equatable {
         }
         // Members that do not answer are a cluster as well.
         guard memberships.isEmpty else { return .join(Self.clusters(memberships)) }
-        guard let place else {
+        guard let position else {
             return .wait("\(seeds[0]) to bootstrap the cluster; this server is not a seed")
         }
-        if place > 0 {
+        if position > 0 {
             if let flaw = flaw(of: 0, others) {
                 return .wait("\(seeds[0]) to bootstrap the cluster: it \(flaw)")
             }
@@ -124,8 +124,8 @@ public struct Founding: Sendable, Equatable {
         if seeds.count == 1, notices(of: 0, others).contains(where: { $0.store < store }) {
             return .wait("another server at \(seeds[0]) to bootstrap the cluster")
         }
-        let flaws = seeds.indices.dropFirst().compactMap { place in
-            flaw(of: place, others).map { "\(seeds[place]) \($0)" }
+        let flaws = seeds.indices.dropFirst().compactMap { position in
+            flaw(of: position, others).map { "\(seeds[position]) \($0)" }
         }
         return flaws.isEmpty
             ? .found
@@ -139,13 +139,13 @@ public struct Founding: Sendable, Equatable {
     ///
     /// - Parameter seedsFound: Whether the first seed founds a cluster, as with `cluster.expect`.
     public func givesUpUnusedCluster(_ others: [Sighting], seedsFound: Bool) -> Bool {
-        seedsFound && place != 0
+        seedsFound && position != 0
             || others.contains { $0.isAlive && $0.membership.map { $0.cluster != store } == true }
     }
 
     /// The places of seeds that no server has taken.
     public func missing(_ others: [Sighting]) -> [Int] {
-        seeds.indices.filter { $0 != place && notices(of: $0, others).isEmpty }
+        seeds.indices.filter { $0 != position && notices(of: $0, others).isEmpty }
     }
 
     private static func clusters(_ memberships: [Sighting.Membership]) -> [StoreID] {
@@ -156,8 +156,8 @@ public struct Founding: Sendable, Equatable {
         return clusters.sorted()
     }
 
-    private func notices(of place: Int, _ others: [Sighting]) -> [SeedNotice] {
-        others.filter(\.isAlive).compactMap(\.notice).filter { $0.place == place }
+    private func notices(of position: Int, _ others: [Sighting]) -> [SeedNotice] {
+        others.filter(\.isAlive).compactMap(\.notice).filter { $0.position == position }
     }
 
     /// Why a seed does not count as ready; `nil` if it does.
@@ -167,7 +167,7 @@ public struct Founding: Sendable, Equatable {
         guard notices.count == 1 else { return "is the address of several servers" }
         guard notice.list == list else { return "has a different seed list or cluster.expect" }
         // The first one promises nothing.
-        guard place == 0, notice.promise != store else { return nil }
+        guard position == 0, notice.promise != store else { return nil }
         return notice.promise == nil
             ? "has not agreed to join yet"
             : "has agreed to join a server with a different data directory; if that directory is "
@@ -176,7 +176,7 @@ public struct Founding: Sendable, Equatable {
 
     private func reason(toTrust promise: StoreID, _ others: [Sighting]) -> String {
         let first = notices(of: 0, others).first
-        guard place != 0, let first, first.store != promise else {
+        guard position != 0, let first, first.store != promise else {
             return "\(seeds[0]) to bootstrap the cluster"
         }
         return "the server that it agreed to join, but \(seeds[0]) now has a different data "

@@ -124,11 +124,11 @@ extension ClusterProblem {
     static func grouped(_ found: [(UInt32, String)]) -> [(String, [UInt32])] {
         var groups: [(String, [UInt32])] = []
         for (server, text) in found {
-            guard let place = groups.firstIndex(where: { $0.0 == text }) else {
+            guard let index = groups.firstIndex(where: { $0.0 == text }) else {
                 groups.append((text, [server]))
                 continue
             }
-            if groups[place].1.last != server { groups[place].1.append(server) }
+            if groups[index].1.last != server { groups[index].1.append(server) }
         }
         return groups
     }

@@ -84,8 +84,8 @@ public struct ServerSettingsReview: Sendable {
         var groups: [Group] = []
         for server in servers {
             guard let value = value(server) else { continue }
-            if let place = groups.firstIndex(where: { $0.value == value }) {
-                groups[place].servers.append(server.number)
+            if let index = groups.firstIndex(where: { $0.value == value }) {
+                groups[index].servers.append(server.number)
             } else {
                 groups.append((value, [server.number]))
             }

@@ -7,23 +7,23 @@ package import Faults
 extension ClusterState {
     /// The mirror with a name.
     package func mirror(_ name: String) throws(Fault) -> Mirror {
-        mirrors[try place(ofMirror: name)]
+        mirrors[try index(ofMirror: name)]
     }
 
-    private func place(ofMirror name: String) throws(Fault) -> Int {
-        guard let place = mirrors.firstIndex(where: { $0.name == name }) else {
+    private func index(ofMirror name: String) throws(Fault) -> Int {
+        guard let index = mirrors.firstIndex(where: { $0.name == name }) else {
             throw Fault(
                 .invalidArgument, "mirror \(TopicName.quoted(name)) does not exist",
                 hint: "cordwood mirror status lists the mirrors.")
         }
-        return place
+        return index
     }
 
     mutating func decide(_ change: MirrorChange) throws(Fault) {
         switch change.action {
         case .add(let mirror, let gap): try add(mirror, producerIDGap: gap)
         case .setPaused(let name, let isPaused):
-            mirrors[try place(ofMirror: name)].isPaused = isPaused
+            mirrors[try index(ofMirror: name)].isPaused = isPaused
         case .remove(let name): try removeMirror(name)
         case .abandon(let name, let ids, let lastTerm):
             try abandonMirror(name, deleting: ids, lastTerm: lastTerm)
@@ -39,37 +39,37 @@ extension ClusterState {
                 settings: [TopicOverride]().merged(set: mirrored.settings))
         case .copy(let id, let settings):
             try Topic.check(settings)
-            topics[try place(of: id, in: .copying)].mirror?.settings = [TopicOverride]().merged(
+            topics[try index(of: id, in: .copying)].mirror?.settings = [TopicOverride]().merged(
                 set: settings)
         case .stop(let id, let stop): try add(stop, to: id)
         case .accept(let id, let time):
-            let place = try place(of: id, in: .copying)
-            for (number, stop) in (topics[place].mirror?.stops ?? []).enumerated()
+            let index = try index(of: id, in: .copying)
+            for (number, stop) in (topics[index].mirror?.stops ?? []).enumerated()
             where stop.holds && stop.isAcceptable {
-                topics[place].mirror?.stops[number].acceptTime = max(0, time)
+                topics[index].mirror?.stops[number].acceptTime = max(0, time)
             }
         case .promote(let id, let promotion):
-            let place = try place(of: id, in: .copying, partitionCount: promotion.sourceEnds.count)
-            topics[place].mirror?.phase = .promoting
-            topics[place].mirror?.promotion = promotion
+            let index = try index(of: id, in: .copying, partitionCount: promotion.sourceEnds.count)
+            topics[index].mirror?.phase = .promoting
+            topics[index].mirror?.promotion = promotion
         case .seal(let id, let floors):
-            let place = try place(of: id, in: .promoting, partitionCount: floors.count)
-            topics[place].mirror?.phase = .sealing
-            topics[place].mirror?.floors = floors
-        case .finish(let id): finishPromotion(at: try place(of: id, in: .sealing))
+            let index = try index(of: id, in: .promoting, partitionCount: floors.count)
+            topics[index].mirror?.phase = .sealing
+            topics[index].mirror?.floors = floors
+        case .finish(let id): finishPromotion(at: try index(of: id, in: .sealing))
         }
     }
 
     private static let changed = Fault(.invalidArgument, "the mirror has changed meanwhile")
 
-    private func place(of id: TopicID, in phase: MirroredTopic.Phase, partitionCount: Int? = nil)
+    private func index(of id: TopicID, in phase: MirroredTopic.Phase, partitionCount: Int? = nil)
         throws(Fault) -> Int
     {
-        guard let place = topics.firstIndex(where: { $0.id == id }),
-            topics[place].mirror?.phase == phase,
-            partitionCount ?? topics[place].partitionCount == topics[place].partitionCount
+        guard let index = topics.firstIndex(where: { $0.id == id }),
+            topics[index].mirror?.phase == phase,
+            partitionCount ?? topics[index].partitionCount == topics[index].partitionCount
         else { throw Self.changed }
-        return place
+        return index
     }
 
     /// Throws unless a mirror can be added, or replace the patterns of the one with its name.
@@ -91,8 +91,8 @@ extension ClusterState {
     /// Both clusters count producer ids from 0, and a producer may come here with one of the source.
     private mutating func add(_ mirror: Mirror, producerIDGap gap: Int64) throws(Fault) {
         try check(adding: mirror)
-        if let place = mirrors.firstIndex(where: { $0.name == mirror.name }) {
-            (mirrors[place].topics, mirrors[place].groups) = (mirror.topics, mirror.groups)
+        if let index = mirrors.firstIndex(where: { $0.name == mirror.name }) {
+            (mirrors[index].topics, mirrors[index].groups) = (mirror.topics, mirror.groups)
             return
         }
         let (end, isOver) = producerIDsEnd.addingReportingOverflow(max(0, gap))
@@ -114,8 +114,8 @@ extension ClusterState {
     private mutating func removeMirror(_ name: String) throws(Fault) {
         try check(removing: name)
         mirrors.removeAll { $0.name == name }
-        for place in topics.indices where topics[place].mirror?.source == name {
-            topics[place].mirror = nil
+        for index in topics.indices where topics[index].mirror?.source == name {
+            topics[index].mirror = nil
         }
     }
 
@@ -161,9 +161,9 @@ extension ClusterState {
     }
 
     private mutating func add(_ stop: MirrorStop, to id: TopicID) throws(Fault) {
-        let place = try place(of: id, in: .copying)
-        guard var mirrored = topics[place].mirror,
-            stop.partition ?? 0 < topics[place].partitionCount
+        let index = try index(of: id, in: .copying)
+        guard var mirrored = topics[index].mirror,
+            stop.partition ?? 0 < topics[index].partitionCount
         else { throw Self.changed }
         if let partition = stop.partition {
             guard mirrored.stop(of: Int(partition))?.kind != .diverged else { return }
@@ -173,18 +173,18 @@ extension ClusterState {
         } else {
             mirrored.stops = [stop]
         }
-        topics[place].mirror = mirrored
+        topics[index].mirror = mirrored
     }
 
-    private mutating func finishPromotion(at place: Int) {
-        guard var mirrored = topics[place].mirror else { return }
-        let room = Topic.overridesMax - topics[place].overrides.count
-        topics[place].overrides = Array(mirrored.settings.prefix(room)).merged(
-            set: topics[place].overrides)
+    private mutating func finishPromotion(at index: Int) {
+        guard var mirrored = topics[index].mirror else { return }
+        let room = Topic.overridesMax - topics[index].overrides.count
+        topics[index].overrides = Array(mirrored.settings.prefix(room)).merged(
+            set: topics[index].overrides)
         (mirrored.phase, mirrored.settings, mirrored.stops, mirrored.floors) = (
             .promoted, [], [], []
         )
-        topics[place].mirror = mirrored
+        topics[index].mirror = mirrored
     }
 
     var mirrorsFlaw: String? {

@@ -23,8 +23,8 @@ public struct BalancePlan {
         let topic: TopicID
         let number: Int
         let bytes: Int
-        /// The places of the servers in ``servers``, in the order of the placement.
-        var places: [Int]
+        /// The indices of the servers in ``servers``, in the order of the placement.
+        var serverIndices: [Int]
         /// The servers that get or lose a replica by this plan.
         var changed: [Int] = []
     }
@@ -67,16 +67,18 @@ public struct BalancePlan {
         held = servers.map { _ in [] }
         for topic in state.topics {
             for (number, placement) in topic.placements.enumerated() {
-                let places = placement.wanted.servers.compactMap { number in
+                let serverIndices = placement.wanted.servers.compactMap { number in
                     servers.firstIndex { $0.number == number }
                 }
                 let size = size(topic.id, number).map { Int(clamping: $0) }
-                for place in places { bytes[place] += size ?? 0 }
+                for serverIndex in serverIndices { bytes[serverIndex] += size ?? 0 }
                 guard let size, placement.isSettled,
-                    places.count == placement.wanted.servers.count
+                    serverIndices.count == placement.wanted.servers.count
                 else { continue }
-                for place in places { held[place].append(items.count) }
-                items.append(Item(topic: topic.id, number: number, bytes: size, places: places))
+                for serverIndex in serverIndices { held[serverIndex].append(items.count) }
+                items.append(
+                    Item(topic: topic.id, number: number, bytes: size, serverIndices: serverIndices)
+                )
             }
         }
         tolerance = max(Self.toleranceMin, bytes.reduce(0, +) / max(1, servers.count) / 10)
@@ -159,10 +161,10 @@ public struct BalancePlan {
         let server = servers[to]
         return held[from].filter { number in
             let item = items[number]
-            guard !item.places.contains(to), !item.changed.contains(from),
+            guard !item.serverIndices.contains(to), !item.changed.contains(from),
                 !item.changed.contains(to)
             else { return false }
-            let neighbours = item.places.filter { $0 != from }.map { servers[$0].rack }
+            let neighbours = item.serverIndices.filter { $0 != from }.map { servers[$0].rack }
             let space = Int(clamping: server.freeBytes) - incoming[to] - item.bytes
             return Self.keepsSpread(from: servers[from].rack, to: server.rack, beside: neighbours)
                 && (server.totalBytes == 0 || space >= Int(clamping: server.totalBytes / 5))
@@ -182,7 +184,7 @@ public struct BalancePlan {
     }
 
     private mutating func move(_ number: Int, from: Int, to: Int) {
-        items[number].places = items[number].places.map { $0 == from ? to : $0 }
+        items[number].serverIndices = items[number].serverIndices.map { $0 == from ? to : $0 }
         items[number].changed += [from, to]
         held[from].removeAll { $0 == number }
         held[to].append(number)
@@ -206,30 +208,32 @@ extension BalancePlan {
     /// become impossible or would crowd a rack.
     public static func changes(for moves: [Move], of state: ClusterState) -> [TopicChange] {
         var wanted: [ReplicaSet?] = []
-        var places: [(topic: ClusterState.Topic, partition: Int)] = []
+        var serverIndices: [(topic: ClusterState.Topic, partition: Int)] = []
         for move in moves {
             guard let topic = state.topic(id: move.topic),
                 topic.placements.indices.contains(move.partition),
                 topic.placements[move.partition].isSettled
             else { continue }
-            var place = places.firstIndex {
+            var serverIndex = serverIndices.firstIndex {
                 $0.topic.id == move.topic && $0.partition == move.partition
             }
-            if place == nil {
-                place = places.count
-                places.append((topic, move.partition))
+            if serverIndex == nil {
+                serverIndex = serverIndices.count
+                serverIndices.append((topic, move.partition))
                 wanted.append(topic.placements[move.partition].wanted)
             }
-            if let place { wanted[place] = wanted[place]?.exchanging(move.from, for: move.to) }
+            if let serverIndex {
+                wanted[serverIndex] = wanted[serverIndex]?.exchanging(move.from, for: move.to)
+            }
         }
         let racks = RackSpread(state.loads)
-        return zip(places, wanted).compactMap { place, wanted in
-            let placement = place.topic.placements[place.partition]
+        return zip(serverIndices, wanted).compactMap { serverIndex, wanted in
+            let placement = serverIndex.topic.placements[serverIndex.partition]
             guard let wanted,
                 racks.crowding(wanted.voters) <= racks.crowding(placement.wanted.voters)
             else { return nil }
             return .place(
-                id: place.topic.id, partition: UInt32(place.partition),
+                id: serverIndex.topic.id, partition: UInt32(serverIndex.partition),
                 assignment: placement.assignment, wanted)
         }
     }

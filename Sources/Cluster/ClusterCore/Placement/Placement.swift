@@ -112,9 +112,9 @@ public struct Placement: Sendable, Equatable {
         changed.settled = settled
         changed.origin = first
         changed.voterCount = voterCount
-        for place in changed.replicas.indices {
-            let present = replicas.first { $0.server == changed.replicas[place].server }
-            changed.replicas[place].assignment = present?.assignment ?? next
+        for index in changed.replicas.indices {
+            let present = replicas.first { $0.server == changed.replicas[index].server }
+            changed.replicas[index].assignment = present?.assignment ?? next
         }
         let staying = wanted.servers
         for replica in replicas where !staying.contains(replica.server) {

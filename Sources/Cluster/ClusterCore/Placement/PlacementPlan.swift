@@ -228,8 +228,8 @@ public struct PlacementPlan {
     }
 
     private mutating func reserveSpace(on server: UInt32) {
-        guard let place = loads.firstIndex(where: { $0.number == server }) else { return }
-        loads[place].freeBytes -= min(loads[place].freeBytes, replicaBytesMean)
+        guard let index = loads.firstIndex(where: { $0.number == server }) else { return }
+        loads[index].freeBytes -= min(loads[index].freeBytes, replicaBytesMean)
     }
 
     /// A replica set whose first voter is the one that should lead.
@@ -263,11 +263,11 @@ public struct PlacementPlan {
     }
 
     private mutating func note(_ replicas: ReplicaSet, by count: Int) {
-        for place in loads.indices where replicas.servers.contains(loads[place].number) {
-            loads[place].replicaCount += count
-            guard replicas.voters.first == loads[place].number else { continue }
-            loads[place].leaderCount += count
-            leads[loads[place].number, default: 0] += count
+        for index in loads.indices where replicas.servers.contains(loads[index].number) {
+            loads[index].replicaCount += count
+            guard replicas.voters.first == loads[index].number else { continue }
+            loads[index].leaderCount += count
+            leads[loads[index].number, default: 0] += count
         }
     }
 }

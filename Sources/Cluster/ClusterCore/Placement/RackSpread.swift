@@ -54,8 +54,8 @@ public struct RackSpread {
     /// The number of pairs of voters that share a rack.
     func crowding(_ voters: [UInt32]) -> Int {
         let racks = racks(of: voters)
-        return racks.indices.reduce(0) { sum, place in
-            sum + racks[..<place].count { $0 == racks[place] }
+        return racks.indices.reduce(0) { sum, index in
+            sum + racks[..<index].count { $0 == racks[index] }
         }
     }
 

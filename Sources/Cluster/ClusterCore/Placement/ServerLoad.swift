@@ -48,22 +48,22 @@ public struct ServerLoad: Sendable, Equatable {
         let neighbours = racks.count { $0 == rack }
         let free = totalBytes == 0 ? UInt64.max : freeBytes
         return Rank(
-            place: (hasSpace ? 0 : 1, neighbours, isSilent ? 1 : 0),
+            fitness: (hasSpace ? 0 : 1, neighbours, isSilent ? 1 : 0),
             load: (replicaCount, replicaBytes, ~free, number))
     }
 
     /// The place of a server among those that can get a replica.
     struct Rank: Comparable {
         /// 1 without space, the number of replicas in its rack, and 1 while the server is silent.
-        var place: (Int, Int, Int)
+        var fitness: (Int, Int, Int)
         var load: (Int, UInt64, UInt64, UInt32)
 
         static func == (left: Rank, right: Rank) -> Bool {
-            left.place == right.place && left.load == right.load
+            left.fitness == right.fitness && left.load == right.load
         }
 
         static func < (left: Rank, right: Rank) -> Bool {
-            left.place == right.place ? left.load < right.load : left.place < right.place
+            left.fitness == right.fitness ? left.load < right.load : left.fitness < right.fitness
         }
     }
 }
@@ -94,11 +94,12 @@ extension ClusterState {
             ServerLoad(number: server.number, rack: server.start?.rack ?? "", mode: server.mode)
         }
         for placement in topics.lazy.flatMap(\.placements) {
-            for (place, replica) in placement.replicas.enumerated() where replica.role != .leaving {
+            for (fitness, replica) in placement.replicas.enumerated() where replica.role != .leaving
+            {
                 let server = loads.partitionPoint { $0.number < replica.server }
                 guard server < loads.count else { continue }
                 loads[server].replicaCount += 1
-                if place == 0 { loads[server].leaderCount += 1 }
+                if fitness == 0 { loads[server].leaderCount += 1 }
             }
         }
         return loads

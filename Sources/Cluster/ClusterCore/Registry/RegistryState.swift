@@ -9,11 +9,11 @@ package import Faults
 /// has it; each reference names an existing version and its id.
 package struct RegistryState: Sendable, Equatable {
     /// A version of a subject.
-    package struct Place: Sendable, Equatable {
+    package struct Usage: Sendable, Equatable {
         package let subject: String
         package let version: Int32
 
-        func precedes(_ other: Place) -> Bool {
+        func precedes(_ other: Usage) -> Bool {
             subject.utf8.elementsEqual(other.subject.utf8)
                 ? version < other.version
                 : subject.utf8.lexicographicallyPrecedes(other.subject.utf8)
@@ -25,7 +25,7 @@ package struct RegistryState: Sendable, Equatable {
         package let id: Int32
         package let schema: StoredSchema
         /// Sorted, and never empty.
-        package fileprivate(set) var places: [Place] = []
+        package fileprivate(set) var usages: [Usage] = []
     }
 
     private struct GUIDKey: Sendable, Equatable {
@@ -66,8 +66,8 @@ package struct RegistryState: Sendable, Equatable {
 
     /// Of several imported schemas with one GUID, the one with the lowest id.
     package func entry(guid: UInt128) -> Entry? {
-        let place = byGUID.partitionPoint { $0.guid < guid }
-        return place < byGUID.count && byGUID[place].guid == guid ? entry(byGUID[place].id) : nil
+        let usage = byGUID.partitionPoint { $0.guid < guid }
+        return usage < byGUID.count && byGUID[usage].guid == guid ? entry(byGUID[usage].id) : nil
     }
 
     /// A subject, which is empty if it does not exist; for an empty name, the registry's settings.
@@ -76,8 +76,8 @@ package struct RegistryState: Sendable, Equatable {
     }
 
     /// Whether a version exists and is not soft-deleted.
-    package func isLive(_ place: Place) -> Bool {
-        subject(place.subject).version(place.version)?.isDeleted == false
+    package func isLive(_ usage: Usage) -> Bool {
+        subject(usage.subject).version(usage.version)?.isDeleted == false
     }
 
     /// The schemas that reference one of some versions of a subject.
@@ -93,12 +93,12 @@ package struct RegistryState: Sendable, Equatable {
     ///
     /// Soft-deleted ones prevent only a permanent deletion, since their ids stay readable.
     package func obstacle(toDeleting versions: Set<Int32>, of name: String, isPermanent: Bool)
-        -> Place?
+        -> Usage?
     {
-        referrers(of: name, versions).flatMap(\.places).first { place in
+        referrers(of: name, versions).flatMap(\.usages).first { usage in
             let isDeletedToo =
-                place.subject.utf8.elementsEqual(name.utf8) && versions.contains(place.version)
-            return !isDeletedToo && (isPermanent || isLive(place))
+                usage.subject.utf8.elementsEqual(name.utf8) && versions.contains(usage.version)
+            return !isDeletedToo && (isPermanent || isLive(usage))
         }
     }
 
@@ -107,15 +107,15 @@ package struct RegistryState: Sendable, Equatable {
     }
 
     private func position(of id: Int32) -> Int? {
-        let place = entries.partitionPoint { $0.id < id }
-        return place < entries.count && entries[place].id == id ? place : nil
+        let usage = entries.partitionPoint { $0.id < id }
+        return usage < entries.count && entries[usage].id == id ? usage : nil
     }
 
     /// The position of a subject, or the empty range at which to insert it.
     private func range(of name: String) -> Range<Int> {
-        let place = subjects.partitionPoint { $0.precedes(name) }
-        let isPresent = place < subjects.count && subjects[place].name.utf8.elementsEqual(name.utf8)
-        return place..<(isPresent ? place + 1 : place)
+        let usage = subjects.partitionPoint { $0.precedes(name) }
+        let isPresent = usage < subjects.count && subjects[usage].name.utf8.elementsEqual(name.utf8)
+        return usage..<(isPresent ? usage + 1 : usage)
     }
 
     // MARK: Changing
@@ -193,7 +193,7 @@ package struct RegistryState: Sendable, Equatable {
             .init(number: version, id: id), at: subject.range(of: version).lowerBound)
         try requireRoom(for: (new?.size ?? 0) + subject.size - before)
         if let new { insert(Entry(id: id, schema: new)) }
-        add(Place(subject: subject.name, version: version), to: id)
+        add(Usage(subject: subject.name, version: version), to: id)
     }
 
     private mutating func delete(
@@ -205,10 +205,10 @@ package struct RegistryState: Sendable, Equatable {
             isImport
                 || obstacle(toDeleting: versions, of: subject.name, isPermanent: isPermanent) == nil
         else { throw Self.stale }
-        for place in subject.versions.indices
-        where versions.contains(subject.versions[place].number) {
-            subject.versions[place].isDeleted = true
-            if isPermanent { remove(subject.versions[place], of: subject.name) }
+        for usage in subject.versions.indices
+        where versions.contains(subject.versions[usage].number) {
+            subject.versions[usage].isDeleted = true
+            if isPermanent { remove(subject.versions[usage], of: subject.name) }
         }
         guard isPermanent else { return }
         subject.versions.removeAll { versions.contains($0.number) }
@@ -223,22 +223,22 @@ package struct RegistryState: Sendable, Equatable {
         lastID = max(lastID, entry.id)
     }
 
-    private mutating func add(_ place: Place, to id: Int32) {
+    private mutating func add(_ usage: Usage, to id: Int32) {
         guard let index = position(of: id) else {
             preconditionFailure("a version without a schema")
         }
-        let position = entries[index].places.partitionPoint { $0.precedes(place) }
-        entries[index].places.insert(place, at: position)
+        let position = entries[index].usages.partitionPoint { $0.precedes(usage) }
+        entries[index].usages.insert(usage, at: position)
     }
 
     private mutating func remove(_ version: SchemaSubject.Version, of subject: String) {
         guard let index = position(of: version.id) else {
             preconditionFailure("a version without a schema")
         }
-        entries[index].places.removeAll {
+        entries[index].usages.removeAll {
             $0.version == version.number && $0.subject.utf8.elementsEqual(subject.utf8)
         }
-        guard entries[index].places.isEmpty else { return }
+        guard entries[index].usages.isEmpty else { return }
         size -= entries.remove(at: index).schema.size
         byGUID.removeAll { $0.id == version.id }
     }
@@ -277,11 +277,11 @@ package struct RegistryState: Sendable, Equatable {
                 subject.versions.allSatisfy({ position(of: $0.id) != nil })
             else { throw ByteReader.Malformed() }
             for version in subject.versions {
-                add(Place(subject: subject.name, version: version.number), to: version.id)
+                add(Usage(subject: subject.name, version: version.number), to: version.id)
             }
         }
         let references = entries.flatMap(\.schema.references)
-        guard entries.allSatisfy({ !$0.places.isEmpty }),
+        guard entries.allSatisfy({ !$0.usages.isEmpty }),
             references.allSatisfy({ subject($0.subject).version($0.version)?.id == $0.id })
         else { throw ByteReader.Malformed() }
         byGUID = entries.map { GUIDKey(guid: $0.schema.guid, id: $0.id) }.sorted { $0.precedes($1) }

@@ -42,9 +42,9 @@ package struct SchemaSubject: Sendable, Equatable {
 
     /// The position of a version, or the empty range at which to insert it.
     func range(of number: Int32) -> Range<Int> {
-        let place = versions.partitionPoint { $0.number < number }
+        let index = versions.partitionPoint { $0.number < number }
         return
-            place..<(place < versions.count && versions[place].number == number ? place + 1 : place)
+            index..<(index < versions.count && versions[index].number == number ? index + 1 : index)
     }
 
     var isEmpty: Bool { versions.isEmpty && settings == Settings() }

@@ -85,8 +85,8 @@ extension RemoteState {
     static let lossesMax = 100_000
 
     package func loss(of log: LogID) -> ArchiveLoss? {
-        let place = losses.partitionPoint { $0.log < log }
-        return place < losses.count && losses[place].log == log ? losses[place] : nil
+        let index = losses.partitionPoint { $0.log < log }
+        return index < losses.count && losses[index].log == log ? losses[index] : nil
     }
 
     /// Takes the findings of a check, which replace the earlier ones of the same logs.

@@ -31,10 +31,10 @@ extension ClusterState {
             remote.lastNumber = max(remote.lastNumber, number)
             (remote.isDisputed, remote.ownsAncestors) = (false, true)
         case .begin(let attempt, let restoration): try begin(restoration, attempt: attempt)
-        case .built(let attempt, let places):
+        case .built(let attempt, let built):
             let count = try restoration(of: attempt).seeds.count
-            for place in places where place < count {
-                remote.restoration?.seeds[Int(place)].isBuilt = true
+            for index in built where index < count {
+                remote.restoration?.seeds[Int(index)].isBuilt = true
             }
         case .finish(let attempt, let imported):
             var state = self
@@ -91,27 +91,27 @@ extension ClusterState {
             restoration.importsState == (source != nil)
         else { throw Self.outdated }
         if let source { take(source, of: restoration.source) }
-        let places = Dictionary(topics.enumerated().map { ($1.id, $0) }) { first, _ in first }
+        let positions = Dictionary(topics.enumerated().map { ($1.id, $0) }) { first, _ in first }
         for seed in restoration.seeds {
             // The topic of a lost partition may have been deleted meanwhile.
-            guard let place = places[seed.log.topic],
-                seed.log.partition < topics[place].placements.count
+            guard let index = positions[seed.log.topic],
+                seed.log.partition < topics[index].placements.count
             else { continue }
-            try topics[place].placements[Int(seed.log.partition)].replace(by: seed)
+            try topics[index].placements[Int(seed.log.partition)].replace(by: seed)
         }
         remote.restoration = nil
     }
 
     /// Ends a restore, and makes the folders that it has built obsolete.
     private mutating func abort(_ restoration: Restoration) {
-        let places = Dictionary(topics.enumerated().map { ($1.id, $0) }) { first, _ in first }
+        let positions = Dictionary(topics.enumerated().map { ($1.id, $0) }) { first, _ in first }
         for seed in restoration.seeds {
-            guard let place = places[seed.log.topic],
-                seed.log.partition < topics[place].placements.count
+            guard let index = positions[seed.log.topic],
+                seed.log.partition < topics[index].placements.count
             else { continue }
-            topics[place].placements[Int(seed.log.partition)].pass(seed)
+            topics[index].placements[Int(seed.log.partition)].pass(seed)
         }
-        remote.aborted.add(restoration.seeds.filter { places[$0.log.topic] == nil })
+        remote.aborted.add(restoration.seeds.filter { positions[$0.log.topic] == nil })
         remote.restoration = nil
     }
 

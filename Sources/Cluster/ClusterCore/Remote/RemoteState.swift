@@ -60,8 +60,8 @@ package struct RemoteState: Sendable, Equatable {
 
     /// Whether the bucket's point of this name cannot be one of this cluster.
     package func isForeign(_ name: PointName) -> Bool {
-        let place = points.partitionPoint { $0.name.number < name.number }
-        let known = place < points.count ? points[place].name : name
+        let index = points.partitionPoint { $0.name.number < name.number }
+        let known = index < points.count ? points[index].name : name
         return name.number > lastNumber || known.number == name.number && known != name
     }
 

@@ -17,8 +17,8 @@ public struct ServerDirectory: Sendable, Equatable {
 
     /// The member with a name.
     public func member(_ name: String) -> ClusterMember? {
-        let place = position(of: name)
-        return place < members.count && members[place].name == name ? members[place] : nil
+        let index = position(of: name)
+        return index < members.count && members[index].name == name ? members[index] : nil
     }
 
     /// Applies an event.
@@ -29,21 +29,21 @@ public struct ServerDirectory: Sendable, Equatable {
     @discardableResult
     public mutating func apply(_ event: MemberEvent) -> MemberEvent? {
         var member = event.member
-        let place = position(of: member.name)
-        let known = place < members.count && members[place].name == member.name
+        let index = position(of: member.name)
+        let known = index < members.count && members[index].name == member.name
         if case .removed = event {
-            return known ? .removed(members.remove(at: place)) : nil
+            return known ? .removed(members.remove(at: index)) : nil
         }
         member.status = event.status ?? member.status
         guard known else {
-            members.insert(member, at: place)
+            members.insert(member, at: index)
             checkInvariants()
             return MemberEvent(member, isNew: true)
         }
-        let before = members[place]
+        let before = members[index]
         if before.status == member.status { member.since = before.since }
         guard before != member else { return nil }
-        members[place] = member
+        members[index] = member
         checkInvariants()
         return MemberEvent(member, isNew: before.status != .alive)
     }

@@ -55,8 +55,8 @@ public struct StartLineage: Sendable, Equatable {
 
     /// Forgets the starts before one that is recorded: the cluster never goes back to them.
     public mutating func confirm(_ recorded: StartID) {
-        guard let place = starts.firstIndex(of: recorded) else { return }
-        starts.removeFirst(place)
+        guard let index = starts.firstIndex(of: recorded) else { return }
+        starts.removeFirst(index)
     }
 
     /// Whether the store has all that its server did until a recorded start, as far as its starts tell.

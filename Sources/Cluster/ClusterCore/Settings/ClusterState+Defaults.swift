@@ -22,7 +22,7 @@ extension ClusterState {
     {
         guard topicDefaults.isEmpty else { return self }
         var state = self
-        for (place, topic) in topics.enumerated() where !TopicName.isInternal(topic.name) {
+        for (index, topic) in topics.enumerated() where !TopicName.isInternal(topic.name) {
             let remote = TopicDefaults().settings(of: topic).values.remote
             let isEnabled =
                 uploaded.contains(topic.id) || remote.isCopyDisabled
@@ -35,7 +35,7 @@ extension ClusterState {
                 TopicOverride(name: "retention.bytes", value: "-1"),
                 TopicOverride(name: "retention.ms", value: "-1"),
             ]
-            state.topics[place].overrides = topic.overrides.merged(
+            state.topics[index].overrides = topic.overrides.merged(
                 set: harmless.filter { !own.contains($0.name) })
         }
         return state

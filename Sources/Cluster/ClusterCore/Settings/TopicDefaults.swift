@@ -42,11 +42,11 @@ public struct TopicDefaults: Sendable, Equatable {
     package init(entries: [TopicOverride]) {
         self.init()
         var settings = entries
-        if let place = settings.firstIndex(where: { $0.name == Self.partitionsName }),
-            let count = Self.partitionCount(settings[place].value)
+        if let index = settings.firstIndex(where: { $0.name == Self.partitionsName }),
+            let count = Self.partitionCount(settings[index].value)
         {
             partitionCount = count
-            settings.remove(at: place)
+            settings.remove(at: index)
         }
         base.apply(settings)
     }

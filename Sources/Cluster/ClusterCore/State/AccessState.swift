@@ -65,14 +65,14 @@ public struct AccessState: Sendable, Equatable {
 
     /// The user with a name.
     public func user(_ name: String) -> User? {
-        let place = position(ofUser: name)
-        return place < users.count && users[place].name.isIdentical(to: name) ? users[place] : nil
+        let index = position(ofUser: name)
+        return index < users.count && users[index].name.isIdentical(to: name) ? users[index] : nil
     }
 
     /// Whether no connection may use a key.
     public func isRefused(_ fingerprint: [UInt8]) -> Bool {
-        let place = position(ofKey: fingerprint)
-        return place < refusedKeys.count && refusedKeys[place].fingerprint == fingerprint
+        let index = position(ofKey: fingerprint)
+        return index < refusedKeys.count && refusedKeys[index].fingerprint == fingerprint
     }
 
     func position(ofUser name: String) -> Int {

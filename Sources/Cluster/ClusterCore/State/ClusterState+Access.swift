@@ -56,8 +56,8 @@ extension AccessState {
     fileprivate mutating func remove(_ removed: [AccessRule]) {
         let removed = removed.sorted()
         rules.removeAll { rule in
-            let place = removed.partitionPoint { $0 < rule }
-            return place < removed.count && removed[place] == rule
+            let index = removed.partitionPoint { $0 < rule }
+            return index < removed.count && removed[index] == rule
         }
     }
 
@@ -66,17 +66,17 @@ extension AccessState {
     ) throws(Fault) {
         try UserName.check(name)
         try Self.check(credentials)
-        let place = position(ofUser: name)
+        let index = position(ofUser: name)
         if user(name) == nil {
             guard users.count < Self.usersMax else {
                 throw Fault(.invalidArgument, "a cluster can have at most \(Self.usersMax) users")
             }
-            users.insert(User(name: name, credentials: []), at: place)
+            users.insert(User(name: name, credentials: []), at: index)
         }
-        let others = users[place].credentials.filter { old in
+        let others = users[index].credentials.filter { old in
             !credentials.contains { $0.mechanism == old.mechanism }
         }
-        users[place].credentials = (others + credentials).sorted {
+        users[index].credentials = (others + credentials).sorted {
             $0.mechanism.rawValue < $1.mechanism.rawValue
         }
         if decoySecret.isEmpty { decoySecret = secret }
@@ -93,9 +93,9 @@ extension AccessState {
                 "unknown user \(TopicName.quoted(name))"
                     + (mechanism.map { " with \($0.name)" } ?? ""))
         }
-        let place = position(ofUser: name)
-        users[place].credentials.removeAll { mechanism == nil || $0.mechanism == mechanism }
-        if users[place].credentials.isEmpty { users.remove(at: place) }
+        let index = position(ofUser: name)
+        users[index].credentials.removeAll { mechanism == nil || $0.mechanism == mechanism }
+        if users[index].credentials.isEmpty { users.remove(at: index) }
     }
 
     fileprivate mutating func refuse(_ key: RefusedKey) throws(Fault) {
@@ -124,14 +124,14 @@ extension AccessState {
     fileprivate mutating func set(_ changes: [ClientQuota]) throws(Fault) {
         for quota in changes {
             if quota.limit > 0 { try quota.check() }
-            let place = quotas.partitionPoint { $0.isBefore(quota) }
-            let isThere = place < quotas.count && !quota.isBefore(quotas[place])
+            let index = quotas.partitionPoint { $0.isBefore(quota) }
+            let isThere = index < quotas.count && !quota.isBefore(quotas[index])
             if quota.limit == 0 {
-                if isThere { quotas.remove(at: place) }
+                if isThere { quotas.remove(at: index) }
             } else if isThere {
-                quotas[place] = quota
+                quotas[index] = quota
             } else {
-                quotas.insert(quota, at: place)
+                quotas.insert(quota, at: index)
             }
         }
         guard quotas.count <= Self.quotasMax else {

@@ -149,12 +149,12 @@ extension ClusterState {
         if kind >= Self.accessKind { access = try AccessState(&reader) }
         if kind >= Self.termsKind {
             termFloor = try reader.integer()
-            for place in topics.indices { topics[place].initialTerm = try reader.integer() }
+            for index in topics.indices { topics[index].initialTerm = try reader.integer() }
         }
         if kind >= Self.settingsKind { try readSettings(&reader) }
         if kind >= Self.listenersKind {
-            for place in servers.indices where servers[place].start != nil {
-                servers[place].start?.namedListeners = try reader.namedListeners()
+            for index in servers.indices where servers[index].start != nil {
+                servers[index].start?.namedListeners = try reader.namedListeners()
             }
         }
         if kind >= Self.groupsKind { groupConfigs = try GroupConfigs(&reader) }
@@ -166,17 +166,17 @@ extension ClusterState {
 
     private mutating func readMirrors(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         (producerIDsStart, mirrors) = (try reader.integer(), try reader.list(of: Mirror.init))
-        for place in topics.indices where try reader.flag() {
-            topics[place].mirror = try MirroredTopic(&reader)
+        for index in topics.indices where try reader.flag() {
+            topics[index].mirror = try MirroredTopic(&reader)
         }
     }
 
     private mutating func readSettings(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         throttles = try reader.throttles()
-        for place in topics.indices {
-            for number in topics[place].placements.indices {
+        for index in topics.indices {
+            for number in topics[index].placements.indices {
                 let count = Int(try reader.integer(UInt8.self))
-                topics[place].placements[number].voterCount = count == 0 ? nil : count
+                topics[index].placements[number].voterCount = count == 0 ? nil : count
             }
         }
     }

@@ -115,8 +115,8 @@ extension Placement {
         guard (1...ReplicaSet.countMax).contains(voterCount ?? 1) else {
             return "a partition is to have 1 to \(ReplicaSet.countMax) voters"
         }
-        for (place, replica) in replicas.enumerated() {
-            let earlier = replicas[..<place]
+        for (index, replica) in replicas.enumerated() {
+            let earlier = replicas[..<index]
             guard !earlier.contains(where: { $0.server == replica.server }) else {
                 return "a server has one replica of a partition"
             }

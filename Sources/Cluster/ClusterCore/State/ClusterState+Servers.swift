@@ -39,12 +39,12 @@ extension ClusterState {
         }
     }
 
-    private func place(ofServer number: UInt32) throws(Fault) -> Int {
-        let place = servers.partitionPoint { $0.number < number }
-        guard place < servers.count, servers[place].number == number else {
+    private func index(ofServer number: UInt32) throws(Fault) -> Int {
+        let index = servers.partitionPoint { $0.number < number }
+        guard index < servers.count, servers[index].number == number else {
             throw Self.noServer(number)
         }
-        return place
+        return index
     }
 
     package static func noServer(_ number: UInt32) -> Fault {
@@ -85,9 +85,9 @@ extension ClusterState {
                 .invalidArgument,
                 "server \(holder ?? 0) already has the name \(TopicName.quoted(name))")
         }
-        if let place = servers.firstIndex(where: { $0.store == store }) {
-            servers[place].name = name
-            return .server(servers[place].number)
+        if let index = servers.firstIndex(where: { $0.store == store }) {
+            servers[index].name = name
+            return .server(servers[index].number)
         }
         guard servers.count < Self.serversMax, lastServer < Self.serverNumberMax else {
             throw Fault(.overloaded, "a cluster can have at most \(Self.serversMax) servers")
@@ -95,7 +95,7 @@ extension ClusterState {
         let number = lastServer + 1
         if let holder {
             try handOver(from: holder, to: number)
-            servers[try place(ofServer: holder)].mode = .draining
+            servers[try index(ofServer: holder)].mode = .draining
         }
         lastServer = number
         servers.append(Server(number: number, store: store, name: name))
@@ -146,8 +146,8 @@ extension ClusterState {
     }
 
     private mutating func record(_ start: ServerStart, of number: UInt32) throws(Fault) {
-        let place = try place(ofServer: number)
-        if let last = servers[place].start {
+        let index = try index(ofServer: number)
+        if let last = servers[index].start {
             let isSame = start.incarnation == last.incarnation && start.mark == last.mark
             guard isSame || start.incarnation > last.incarnation else {
                 throw Fault(
@@ -163,11 +163,11 @@ extension ClusterState {
                 "server \(number) supports feature level \(start.featureLevel), but the cluster "
                     + "uses \(featureLevel)")
         }
-        servers[place].start = start
+        servers[index].start = start
     }
 
     private mutating func setMode(of number: UInt32, to mode: ServerMode) throws(Fault) {
-        let place = try place(ofServer: number)
+        let index = try index(ofServer: number)
         switch mode {
         case .open: break
         case .maintenance:
@@ -180,7 +180,7 @@ extension ClusterState {
                     "no other server can take over the replicas of server \(number)")
             }
         }
-        servers[place].mode = mode
+        servers[index].mode = mode
     }
 
     /// Throws if a partition with a voter on a server would have no majority without some servers.
@@ -202,7 +202,7 @@ extension ClusterState {
     }
 
     private mutating func remove(_ number: UInt32) throws(Fault) {
-        let place = try place(ofServer: number)
+        let index = try index(ofServer: number)
         let count = topics.reduce(0) { count, topic in
             count + topic.placements.count { $0.replicas.contains { $0.server == number } }
         }
@@ -215,17 +215,17 @@ extension ClusterState {
             throw Fault(.invalidArgument, "server \(number) is the only server in the cluster")
         }
         // Otherwise it could still get a replica, or a vote on the metadata log.
-        guard servers[place].mode == .draining else {
+        guard servers[index].mode == .draining else {
             throw Fault(.invalidArgument, "server \(number) has not been drained")
         }
-        servers.remove(at: place)
+        servers.remove(at: index)
         confirm(by: number) { _ in true }
     }
 
     private mutating func takeProducerIDs(
         _ number: UInt32, count: UInt32
     ) throws(Fault) -> ClusterOutcome {
-        let place = try place(ofServer: number)
+        let index = try index(ofServer: number)
         guard !isImporting else { throw Self.importing }
         guard count > 0 else {
             throw Fault(.invalidArgument, "a producer id block must not be empty")
@@ -233,7 +233,7 @@ extension ClusterState {
         let (end, isOver) = producerIDsEnd.addingReportingOverflow(Int64(count))
         guard !isOver else { throw Fault(.internalError, "producer ids are exhausted") }
         let ids = producerIDsEnd..<end
-        servers[place].producerIDs = ids
+        servers[index].producerIDs = ids
         producerIDsEnd = end
         return .producerIDs(ids)
     }
@@ -248,8 +248,8 @@ extension ClusterState {
 
     /// Notes that a server has no files of some deleted topics, and forgets those without any.
     mutating func confirm(by number: UInt32, where isGone: (TopicID) -> Bool) {
-        for place in deletions.indices where isGone(deletions[place].id) {
-            deletions[place].unconfirmed.removeAll { $0 == number }
+        for index in deletions.indices where isGone(deletions[index].id) {
+            deletions[index].unconfirmed.removeAll { $0 == number }
         }
         deletions.removeAll { $0.unconfirmed.isEmpty }
     }

@@ -25,19 +25,19 @@ extension ClusterState {
             var state = self
             _ = try state.decide(
                 .place(id: id, partition: partition, assignment: assignment, wanted))
-            let place = try place(of: id)
-            state.topics[place].fixVoterCount(ofPartition: Int(partition))
-            try Topic.check(state.topics[place].overrides)
+            let position = try requiredIndex(of: id)
+            state.topics[position].fixVoterCount(ofPartition: Int(partition))
+            try Topic.check(state.topics[position].overrides)
             self = state
         case .settle(let id, let partition, let assignment):
             try changePlacement(id, partition, assignment) { $0.settle() }
         case .configure(let id, let changes, let names):
-            let place = try place(of: id)
-            let overrides = topics[place].overrides.merged(set: changes, reset: names)
+            let position = try requiredIndex(of: id)
+            let overrides = topics[position].overrides.merged(set: changes, reset: names)
             try Topic.check(overrides)
-            topics[place].overrides = overrides
+            topics[position].overrides = overrides
             if (changes.map(\.name) + names).contains(Topic.replicasSetting) {
-                topics[place].forgetVoterCounts()
+                topics[position].forgetVoterCounts()
             }
         case .setDefaults(let settings):
             try Topic.check(settings)
@@ -48,13 +48,13 @@ extension ClusterState {
     }
 
     mutating func replaceSettings(of id: TopicID, with settings: [TopicOverride]) throws(Fault) {
-        let place = try place(of: id)
+        let position = try requiredIndex(of: id)
         try Topic.check(settings)
-        topics[place].overrides = [TopicOverride]().merged(set: settings)
+        topics[position].overrides = [TopicOverride]().merged(set: settings)
     }
 
     mutating func deleteTopic(_ id: TopicID) throws(Fault) {
-        topics.remove(at: try place(of: id))
+        topics.remove(at: try requiredIndex(of: id))
         let deletion = Deletion(id: id, unconfirmed: members)
         deletions.insert(deletion, at: deletions.partitionPoint { $0.id < id })
     }
@@ -67,7 +67,7 @@ extension ClusterState {
                     + "\(featureLevel)")
         }
         // The asker may have heard of no election at all.
-        let term = max(lastTerm, topics[try place(of: id)].initialTerm)
+        let term = max(lastTerm, topics[try requiredIndex(of: id)].initialTerm)
         try deleteTopic(id)
         let wraps = term > Self.termFloorMax - Self.termMargin
         termFloor = wraps ? 0 : max(termFloor, term + Self.termMargin)
@@ -97,27 +97,27 @@ extension ClusterState {
     private mutating func addPartitions(
         to id: TopicID, from first: Int, _ partitions: [ReplicaSet]
     ) throws(Fault) {
-        let place = try place(of: id)
-        let before = topics[place].placements.count
+        let position = try requiredIndex(of: id)
+        let before = topics[position].placements.count
         let count = first + partitions.count
         guard first <= before, count > before else {
             throw Fault(
                 .invalidPartitionCount,
-                "\(topics[place].name) has \(before) partitions; "
+                "\(topics[position].name) has \(before) partitions; "
                     + (count > before
                         ? "new partitions cannot start at \(first)"
                         : "the new count must be higher, not \(count)"))
         }
-        guard !topics[place].isMirror || topics[place].mirror?.phase == .copying else {
-            throw Fault(.overloaded, "\(topics[place].name) is being promoted")
+        guard !topics[position].isMirror || topics[position].mirror?.phase == .copying else {
+            throw Fault(.overloaded, "\(topics[position].name) is being promoted")
         }
         try Topic.check(partitionCount: count)
         try check(partitions)
         for wanted in partitions.dropFirst(before - first) {
             // As in Kafka, new partitions have as many replicas as the first one.
             var placement = Placement(wanted)
-            placement.voterCount = topics[place].placements[0].voterCount
-            topics[place].placements.append(placement)
+            placement.voterCount = topics[position].placements[0].voterCount
+            topics[position].placements.append(placement)
         }
     }
 
@@ -126,8 +126,8 @@ extension ClusterState {
         _ id: TopicID, _ partition: UInt32, _ assignment: UInt32,
         _ change: (inout Placement) throws(Fault) -> Void
     ) throws(Fault) {
-        let place = try place(of: id)
-        let topic = topics[place]
+        let position = try requiredIndex(of: id)
+        let topic = topics[position]
         guard partition < topic.placements.count else {
             throw Fault(
                 .partitionNotFound,
@@ -141,14 +141,14 @@ extension ClusterState {
                     + "\(placement.assignment), not \(assignment)")
         }
         try change(&placement)
-        topics[place].placements[Int(partition)] = placement
+        topics[position].placements[Int(partition)] = placement
     }
 
-    private func place(of id: TopicID) throws(Fault) -> Int {
-        guard let place = topics.firstIndex(where: { $0.id == id }) else {
+    private func requiredIndex(of id: TopicID) throws(Fault) -> Int {
+        guard let position = topics.firstIndex(where: { $0.id == id }) else {
             throw Fault(.topicNotFound, "topic id \(id.text) does not exist")
         }
-        return place
+        return position
     }
 
     private func check(_ partitions: [ReplicaSet]) throws(Fault) {

@@ -43,9 +43,9 @@ package struct GroupConfigs: Sendable, Equatable {
 
     /// The position of a group's entry, or the empty range at which to insert it.
     private func range(of group: String) -> Range<Int> {
-        let place = entries.partitionPoint { $0.precedes(group) }
-        let isPresent = place < entries.count && entries[place].group.utf8.elementsEqual(group.utf8)
-        return place..<(isPresent ? place + 1 : place)
+        let index = entries.partitionPoint { $0.precedes(group) }
+        let isPresent = index < entries.count && entries[index].group.utf8.elementsEqual(group.utf8)
+        return index..<(isPresent ? index + 1 : index)
     }
 
     static func check(id: String) throws(Fault) {
@@ -57,17 +57,17 @@ package struct GroupConfigs: Sendable, Equatable {
     /// Applies a change completely, or throws and changes nothing.
     mutating func apply(_ change: GroupConfigChange) throws(Fault) {
         try Self.check(id: change.group)
-        let place = range(of: change.group)
-        let overrides = (entries[place].first?.overrides ?? [])
+        let bounds = range(of: change.group)
+        let overrides = (entries[bounds].first?.overrides ?? [])
             .merged(set: change.values, reset: change.reset)
-        guard !overrides.isEmpty else { return entries.removeSubrange(place) }
+        guard !overrides.isEmpty else { return entries.removeSubrange(bounds) }
         guard overrides.count <= Self.overridesMax else {
             throw Fault(.invalidSetting, "a group can have at most \(Self.overridesMax) settings")
         }
-        guard !place.isEmpty || entries.count < Self.groupsMax else {
+        guard !bounds.isEmpty || entries.count < Self.groupsMax else {
             throw Fault(.invalidSetting, "at most \(Self.groupsMax) groups can have settings")
         }
-        entries.replaceSubrange(place, with: [Entry(group: change.group, overrides: overrides)])
+        entries.replaceSubrange(bounds, with: [Entry(group: change.group, overrides: overrides)])
     }
 
     // MARK: Snapshots

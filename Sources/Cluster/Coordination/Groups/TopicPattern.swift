@@ -47,10 +47,10 @@ package struct TopicPattern: Sendable {
     /// Replaces the names, and keeps the verdicts on those that remain; both lists are ascending.
     package mutating func follow(_ current: [String]) {
         var kept: [Verdict?] = []
-        var place = 0
+        var index = 0
         for name in current {
-            while place < names.count, names[place] < name { place += 1 }
-            kept.append(place < names.count && names[place] == name ? verdicts[place] : nil)
+            while index < names.count, names[index] < name { index += 1 }
+            kept.append(index < names.count && names[index] == name ? verdicts[index] : nil)
         }
         (names, verdicts) = (current, kept)
         (next, matches, totalWork) = (0, [], 0)

@@ -113,13 +113,13 @@ struct FactLog: Sendable {
     /// - Returns: The outcomes of finished appends, in the order of the calls.
     mutating func note(_ result: AppendResult, of id: BatchID) -> [Outcome] {
         if case .success(let offsets) = result { end = max(end, offsets.upperBound) }
-        if let place = underWay.firstIndex(where: { $0.id == id }) {
-            var outcome = Outcome(token: underWay[place].token)
+        if let index = underWay.firstIndex(where: { $0.id == id }) {
+            var outcome = Outcome(token: underWay[index].token)
             switch result {
-            case .success: sizeSinceSnapshot += underWay[place].size
+            case .success: sizeSinceSnapshot += underWay[index].size
             case .failure(let fault): outcome.fault = fault
             }
-            underWay[place].outcome = outcome
+            underWay[index].outcome = outcome
         } else {
             note(result, ofPart: id)
         }
@@ -187,10 +187,10 @@ struct FactLog: Sendable {
     }
 
     private mutating func note(_ result: AppendResult, ofPart id: BatchID) {
-        guard var snapshot, let place = snapshot.underWay.firstIndex(of: id) else {
+        guard var snapshot, let index = snapshot.underWay.firstIndex(of: id) else {
             preconditionFailure("batch \(id.number) is not in flight")
         }
-        snapshot.underWay.remove(at: place)
+        snapshot.underWay.remove(at: index)
         switch result {
         case .success(let offsets):
             snapshot.start = min(snapshot.start ?? offsets.lowerBound, offsets.lowerBound)

@@ -104,15 +104,15 @@ struct UniformAssignment {
     }
 
     /// Moves the partition at a place in the donor's list, or a better one shortly before it.
-    private mutating func move(near place: Int, from donor: Int, to recipient: Int) {
-        func surplus(_ place: Int) -> Int {
-            let topic = owned[donor][place].topic
+    private mutating func move(near index: Int, from donor: Int, to recipient: Int) {
+        func surplus(_ index: Int) -> Int {
+            let topic = owned[donor][index].topic
             return counts[donor][topic, default: 0] - counts[recipient][topic, default: 0]
         }
         // A partition that the donor had before would be a further move.
-        let first = max(place - Self.choicesMax, place < keptCounts[donor] ? 0 : keptCounts[donor])
-        var best = place
-        for other in (first..<place).reversed()
+        let first = max(index - Self.choicesMax, index < keptCounts[donor] ? 0 : keptCounts[donor])
+        var best = index
+        for other in (first..<index).reversed()
         where surplus(other) > surplus(best)
             && isSubscribed(recipient, to: owned[donor][other].topic)
         {
@@ -127,8 +127,8 @@ struct UniformAssignment {
     }
 
     private func isSubscribed(_ member: Int, to topic: Int) -> Bool {
-        let place = subscribers[topic].partitionPoint { $0 < Int32(member) }
-        return subscribers[topic][place...].first == Int32(member)
+        let index = subscribers[topic].partitionPoint { $0 < Int32(member) }
+        return subscribers[topic][index...].first == Int32(member)
     }
 
     /// Moves partitions, always from the most loaded member that can give one; `false` if none moved.
@@ -143,15 +143,15 @@ struct UniformAssignment {
         for load in membersByLoad.indices.reversed() {
             for donor in membersByLoad[load] {
                 while loads[donor] == load, skipped[donor] < load {
-                    let place = load - 1 - skipped[donor]
+                    let index = load - 1 - skipped[donor]
                     guard
                         let recipient = leastLoaded(
-                            of: owned[donor][place].topic, loadMax: load - 2)
+                            of: owned[donor][index].topic, loadMax: load - 2)
                     else {
                         skipped[donor] += 1
                         continue
                     }
-                    move(near: place, from: donor, to: recipient)
+                    move(near: index, from: donor, to: recipient)
                     membersByLoad[load - 1].append(donor)
                     membersByLoad[loads[recipient]].append(recipient)
                     hasMoved = true

@@ -15,7 +15,7 @@ struct SortedMap<Key: ExactKey, Value: Sendable>: Sendable {
 
     /// The index of a key; `nil` if it is not there.
     func index(of key: Key) -> Int? {
-        let index = place(of: key)
+        let index = position(of: key)
         return index < keys.count && keys[index].isSame(as: key) ? index : nil
     }
 
@@ -26,7 +26,7 @@ struct SortedMap<Key: ExactKey, Value: Sendable>: Sendable {
     /// Sets the value of a key and returns what it was before.
     @discardableResult
     mutating func set(_ key: Key, _ value: Value) -> Value? {
-        let index = place(of: key)
+        let index = position(of: key)
         if index < keys.count, keys[index].isSame(as: key) {
             let old = values[index]
             values[index] = value
@@ -46,7 +46,7 @@ struct SortedMap<Key: ExactKey, Value: Sendable>: Sendable {
     }
 
     /// The index of the first key that is not before `key`.
-    func place(of key: Key) -> Int {
+    func position(of key: Key) -> Int {
         keys.partitionPoint { $0.precedes(key) }
     }
 }

@@ -174,9 +174,9 @@ extension Group {
         }
         guard !pendingOffsets.isEmpty || !underWay.isEmpty else { return }
         for (number, topic) in answer.topics.enumerated() {
-            for (place, row) in topic.rows.enumerated() {
+            for (index, row) in topic.rows.enumerated() {
                 let partition = TopicPartition(topic: topic.name, partition: row.partition)
-                answer.topics[number].rows[place].isUnstable =
+                answer.topics[number].rows[index].isUnstable =
                     !pendingOffsets.offsets(in: partition).isEmpty || underWay.contains(partition)
             }
         }

@@ -47,7 +47,7 @@ struct PendingOffsets: Sendable {
 
     /// The pending offsets of all producers in a partition.
     func offsets(in partition: TopicPartition) -> ArraySlice<PendingOffset> {
-        let first = offsets.place(of: PendingKey(partition: partition, producerID: .min))
+        let first = offsets.position(of: PendingKey(partition: partition, producerID: .min))
         let count = offsets.keys[first...].prefix { $0.partition == partition }.count
         return offsets.values[first..<(first + count)]
     }

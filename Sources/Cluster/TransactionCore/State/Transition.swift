@@ -152,8 +152,8 @@ struct Transition {
     }
 
     private static func contains(_ sorted: [Participant], _ participant: Participant) -> Bool {
-        let place = sorted.partitionPoint { $0 < participant }
-        return place < sorted.count && sorted[place] == participant
+        let index = sorted.partitionPoint { $0 < participant }
+        return index < sorted.count && sorted[index] == participant
     }
 
     private mutating func admit(_ claim: Claim) -> Verdict {

@@ -124,7 +124,7 @@ final class OutgoingLane: Sendable {
                 case .success(let channel): self.begin(on: channel)
                 case .failure(let error):
                     self.network.refusals.note(
-                        "cannot connect to peer", server: self.place,
+                        "cannot connect to peer", server: self.peerText,
                         reason: error.connectionFailure, level: .info)
                     self.closed(because: error.connectionFailure)
                 }
@@ -132,7 +132,7 @@ final class OutgoingLane: Sendable {
     }
 
     /// The other server in log lines.
-    private var place: String {
+    private var peerText: String {
         "server \(address.server) at \(HostPort.text(address.host, address.port))"
     }
 
@@ -143,7 +143,7 @@ final class OutgoingLane: Sendable {
         state.value.channel = channel
         do {
             try network.shake(
-                network.dialling(to: address), on: channel, address: place,
+                network.dialling(to: address), on: channel, address: peerText,
                 isPlain: state.value.isPlain, then: handler)
         } catch {
             closed(because: "\(error)")

@@ -62,15 +62,15 @@ extension Raft {
     }
 
     private mutating func setTurn() {
-        guard let place = clock.heirs.firstIndex(of: id) else { return }
-        clock.timeout = clock.elapsed + max(1, place * turn)
+        guard let index = clock.heirs.firstIndex(of: id) else { return }
+        clock.timeout = clock.elapsed + max(1, index * turn)
     }
 
     /// Removes an heir that lacks entries, and so cannot win; the later ones move up.
     mutating func passOver(_ heir: ReplicaID, into effects: inout [Effect]) {
-        guard role == .follower, let place = clock.heirs.firstIndex(of: heir) else { return }
+        guard role == .follower, let index = clock.heirs.firstIndex(of: heir) else { return }
         marks.insert(.heirPassedOver)
-        clock.heirs.remove(at: place)
+        clock.heirs.remove(at: index)
         takeTurn(into: &effects)
     }
 
@@ -80,9 +80,9 @@ extension Raft {
     /// grant each other's pre-votes, or they would split the votes.
     func precedes(_ other: ReplicaID, with request: VoteRequest) -> Bool {
         guard case .preCandidate = state, let own = clock.heirs.firstIndex(of: id),
-            let place = clock.heirs.firstIndex(of: other)
+            let index = clock.heirs.firstIndex(of: other)
         else { return false }
-        return own < place
+        return own < index
             && (request.lastTerm, request.lastIndex) == (entries.lastTerm, lastIndex)
     }
 

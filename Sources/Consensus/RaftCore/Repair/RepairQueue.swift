@@ -53,18 +53,18 @@ struct RepairQueue: Sendable {
 
     /// Forgets the entries outside of the log's new bounds.
     mutating func keep(from first: LogIndex, through last: LogIndex) {
-        for place in ranges.indices {
-            ranges[place].first = max(ranges[place].first, first)
-            ranges[place].last = min(ranges[place].last, last)
+        for index in ranges.indices {
+            ranges[index].first = max(ranges[index].first, first)
+            ranges[index].last = min(ranges[index].last, last)
         }
         ranges.removeAll { $0.first > $0.last }
     }
 
     /// Forgets the first entries of a range, which were rewritten.
     mutating func remove(first: LogIndex, last: LogIndex) {
-        guard let place = ranges.firstIndex(where: { $0.first == first }) else { return }
-        ranges[place].first = last.next
-        if ranges[place].last <= last { ranges.remove(at: place) }
+        guard let index = ranges.firstIndex(where: { $0.first == first }) else { return }
+        ranges[index].first = last.next
+        if ranges[index].last <= last { ranges.remove(at: index) }
         // Stay with the member that has answered.
         (pause, failureCount, attempt) = (0, 0, max(0, attempt - 1))
     }

@@ -39,7 +39,7 @@ public struct HardStateRecord: Sendable, Equatable {
     private static let versionValue: UInt8 = 1
     private static let walVersionValue: UInt8 = 2
     private static let endValue: UInt8 = 0xc5
-    private static let checksumPlace = 120
+    private static let checksumPosition = 120
 
     /// The replica's group.
     public var group: GroupID
@@ -151,10 +151,10 @@ public struct HardStateRecord: Sendable, Equatable {
     static func read(_ bytes: ArraySlice<UInt8>, number: UInt64) -> Reading {
         guard bytes.count == size else { return .empty }
         return unsafe bytes.withUnsafeBytes { raw in
-            let summed = unsafe UnsafeRawBufferPointer(rebasing: raw[..<checksumPlace])
+            let summed = unsafe UnsafeRawBufferPointer(rebasing: raw[..<checksumPosition])
             let sum = unsafe CRC32C.checksum(summed)
             guard unsafe raw.bigEndian(at: 0, as: UInt32.self) == magicValue,
-                unsafe raw.bigEndian(at: checksumPlace, as: UInt32.self) == sum
+                unsafe raw.bigEndian(at: checksumPosition, as: UInt32.self) == sum
             else { return unsafe raw[size - 1] == 0 ? .empty : .damaged }
             let version: UInt8 = unsafe raw.bigEndian(at: 4)
             guard version == versionValue || version == walVersionValue && number == 0 else {

@@ -39,7 +39,7 @@ struct MessageWriter {
 
     mutating func add(_ flags: Bool...) {
         var byte: UInt8 = 0
-        for (place, flag) in flags.enumerated() where flag { byte |= 1 << UInt8(place) }
+        for (index, flag) in flags.enumerated() where flag { byte |= 1 << UInt8(index) }
         bytes.append(byte)
     }
 

@@ -38,7 +38,7 @@ struct CopyThrottle {
         guard !waiting.isEmpty else { return [] }
         var urgent = waiting.filter(isUrgent)
         waiting.removeAll(where: isUrgent)
-        for place in urgent.indices { urgent[place].request.isUrgent = true }
+        for index in urgent.indices { urgent[index].request.isUrgent = true }
         return Array(urgent)
     }
 

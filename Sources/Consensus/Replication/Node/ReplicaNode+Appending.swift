@@ -55,11 +55,11 @@ extension ReplicaNode {
             }
         }.get()
         var controls = result.controlEntries[...]
-        for (place, outcome) in result.outcomes.enumerated() {
-            if controls.first?.place == place {
+        for (position, outcome) in result.outcomes.enumerated() {
+            if controls.first?.position == position {
                 (controls, last) = (controls.dropFirst(), last.next)
             }
-            let needsSync = !roles.isEmpty && roles[place] != nil
+            let needsSync = !roles.isEmpty && roles[position] != nil
             switch outcome {
             case .appended:
                 last = last.next
@@ -154,9 +154,9 @@ extension ReplicaNode {
 
     /// Ends the wait of all undecided appends of a replica: their outcome stays unknown.
     func giveUp(_ replica: Replica) {
-        for place in replica.waiting.indices where replica.waiting[place].index != .zero {
+        for position in replica.waiting.indices where replica.waiting[position].index != .zero {
             // No entry has this term.
-            replica.waiting[place].term = Term(.max)
+            replica.waiting[position].term = Term(.max)
         }
         noteChanged(replica)
     }

@@ -69,9 +69,9 @@ public struct SyncScheduler: Sendable {
     /// Marks a target as dirty, even if it is being synced, since that sync may not cover the
     /// write.
     public mutating func markDirty(_ target: Target) {
-        let place = Self.place(of: target, in: isWaiting)
-        if place < isWaiting.count, isWaiting[place] == target { return }
-        isWaiting.insert(target, at: place)
+        let index = Self.index(of: target, in: isWaiting)
+        if index < isWaiting.count, isWaiting[index] == target { return }
+        isWaiting.insert(target, at: index)
         if target == .journal {
             waiting.insert(target, at: 0)
         } else {
@@ -96,23 +96,23 @@ public struct SyncScheduler: Sendable {
     /// - Returns: Whether the round has ended.
     @discardableResult
     public mutating func end(_ target: Target) -> Bool {
-        let place = Self.place(of: target, in: inFlight)
+        let index = Self.index(of: target, in: inFlight)
         precondition(
-            place < inFlight.count && inFlight[place] == target, "\(target) is not being synced")
-        inFlight.remove(at: place)
+            index < inFlight.count && inFlight[index] == target, "\(target) is not being synced")
+        inFlight.remove(at: index)
         return inFlight.isEmpty
     }
 
     /// Removes a waiting target; one in flight must still be passed to ``end(_:)``.
     public mutating func remove(_ target: Target) {
-        let place = Self.place(of: target, in: isWaiting)
-        guard place < isWaiting.count, isWaiting[place] == target else { return }
-        isWaiting.remove(at: place)
+        let index = Self.index(of: target, in: isWaiting)
+        guard index < isWaiting.count, isWaiting[index] == target else { return }
+        isWaiting.remove(at: index)
         waiting.removeAll { $0 == target }
     }
 
     /// Returns the first position in a sorted list whose element is not less than the target.
-    private static func place(of target: Target, in list: [Target]) -> Int {
+    private static func index(of target: Target, in list: [Target]) -> Int {
         list.partitionPoint { $0 < target }
     }
 }

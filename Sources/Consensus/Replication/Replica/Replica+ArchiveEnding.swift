@@ -133,12 +133,12 @@ extension Replica {
 
     /// The number of a leader's entries that the log may take before it has downloaded its records.
     func countBeforeArchiveEnds(in entries: [LogEntry]) -> Int {
-        guard let place = entries.firstIndex(where: log.wouldLoseRecords) else {
+        guard let index = entries.firstIndex(where: log.wouldLoseRecords) else {
             return entries.count
         }
         // The leader has all records, or a later archive.
         obey(.init(leaderStart: log.logStartOffset, isFinal: true))
-        return place
+        return index
     }
 
     private func obey(_ order: ArchiveSurvey.Order) {

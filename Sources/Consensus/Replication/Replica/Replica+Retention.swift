@@ -134,8 +134,8 @@ extension Replica {
             let first = log.nextIndex
             let entries = try append()
             if !raft.followersAreNone {
-                for (place, entry) in entries.enumerated() {
-                    cache.add(entry, at: first.advanced(by: place))
+                for (index, entry) in entries.enumerated() {
+                    cache.add(entry, at: first.advanced(by: index))
                 }
             }
             outputs.append(.wrote)

@@ -358,7 +358,7 @@ public final class Replica {
         let isAlone = ask { $0.followersAreNone }
         var controls = result.controlEntries[...]
         for (number, outcome) in result.outcomes.enumerated() {
-            if controls.first?.place == number, let entry = controls.popFirst()?.entry {
+            if controls.first?.position == number, let entry = controls.popFirst()?.entry {
                 infos.append(
                     EntryInfo(
                         term: raft.term, size: entry.size, kind: entry.kind == .noOp ? .noOp : .data

@@ -99,16 +99,16 @@ struct KeyringFile: Sendable {
 
     /// Parses a JSON array of strings; base64 needs no escapes but `\/`.
     private func array(of bytes: [UInt8]) throws(MembershipError) -> [String] {
-        var place = 0
+        var index = 0
         func skipSpace() {
-            while place < bytes.count, [0x20, 0x09, 0x0a, 0x0d].contains(bytes[place]) {
-                place += 1
+            while index < bytes.count, [0x20, 0x09, 0x0a, 0x0d].contains(bytes[index]) {
+                index += 1
             }
         }
         func take(_ letter: Unicode.Scalar) -> Bool {
             skipSpace()
-            guard place < bytes.count, bytes[place] == UInt8(ascii: letter) else { return false }
-            place += 1
+            guard index < bytes.count, bytes[index] == UInt8(ascii: letter) else { return false }
+            index += 1
             return true
         }
         let malformed = refusal("is not a JSON array of base64 strings")
@@ -116,19 +116,19 @@ struct KeyringFile: Sendable {
         var texts: [String] = []
         if !take("]") {
             repeat {
-                guard take("\""), let end = bytes[place...].firstIndex(of: UInt8(ascii: "\""))
+                guard take("\""), let end = bytes[index...].firstIndex(of: UInt8(ascii: "\""))
                 else {
                     throw malformed
                 }
                 // JSON may escape the slash of base64 with a backslash.
-                let letters = bytes[place..<end].filter { $0 != UInt8(ascii: "\\") }
+                let letters = bytes[index..<end].filter { $0 != UInt8(ascii: "\\") }
                 texts.append(String(decoding: letters, as: UTF8.self))
-                place = end + 1
+                index = end + 1
             } while take(",")
             guard take("]") else { throw malformed }
         }
         skipSpace()
-        guard place == bytes.count else { throw malformed }
+        guard index == bytes.count else { throw malformed }
         return texts
     }
 

@@ -21,7 +21,7 @@ struct Vivaldi: Sendable {
 
     private(set) var coordinate: Coordinate
     private var window = [Double](repeating: 0, count: windowCount)
-    private var place = 0
+    private var index = 0
     private var random: SplitMix64
 
     init(coordinate: Coordinate = Coordinate(), seed: UInt64) {
@@ -49,7 +49,7 @@ struct Vivaldi: Sendable {
         if !coordinate.isValid {
             coordinate = Coordinate()
             window = [Double](repeating: 0, count: Self.windowCount)
-            place = 0
+            index = 0
         }
         return true
     }
@@ -67,8 +67,8 @@ struct Vivaldi: Sendable {
     }
 
     private mutating func adjust(_ roundTrip: Double, _ other: Coordinate) {
-        window[place] = roundTrip - coordinate.rawDistance(to: other)
-        place = (place + 1) % Self.windowCount
+        window[index] = roundTrip - coordinate.rawDistance(to: other)
+        index = (index + 1) % Self.windowCount
         var sum = 0.0
         for sample in window { sum += sample }
         coordinate.adjustment = sum / Double(2 * Self.windowCount)

@@ -57,25 +57,25 @@ struct EventRing: Sendable {
         guard time >= minimum, !time.isForgotten(by: clock, depth: slots.count) else {
             return .isOld
         }
-        let place = Int(time.rawValue % UInt64(slots.count))
+        let index = Int(time.rawValue % UInt64(slots.count))
         let size = Self.size(of: event)
-        if let slot = slots[place], slot.time == time {
+        if let slot = slots[index], slot.time == time {
             guard !slot.seen.contains(event) else { return .isOld }
             guard
                 slot.count < Self.slotCountMax, count < Self.countMax,
                 byteCount + size <= Self.bytesMax
             else { return .isTooMuch }
-            slots[place]?.events.events.append(event)
-            slots[place]?.seen.insert(event)
+            slots[index]?.events.events.append(event)
+            slots[index]?.seen.insert(event)
         } else {
-            let freed = slots[place]?.byteCount ?? 0
-            let freedCount = slots[place]?.count ?? 0
+            let freed = slots[index]?.byteCount ?? 0
+            let freedCount = slots[index]?.count ?? 0
             guard
                 byteCount - freed + size <= Self.bytesMax, count - freedCount < Self.countMax
             else { return .isTooMuch }
             byteCount -= freed
             count -= freedCount
-            slots[place] = Slot(
+            slots[index] = Slot(
                 events: EventsAtTime(time: time, events: [event]), seen: [event])
         }
         byteCount += size
@@ -104,11 +104,11 @@ struct EventRing: Sendable {
             count == slots.reduce(0) { $0 + ($1?.count ?? 0) },
             "\(count) events counted wrongly")
         precondition(count <= Self.countMax, "\(count) events")
-        for (place, slot) in slots.enumerated() {
+        for (index, slot) in slots.enumerated() {
             guard let slot else { continue }
             precondition(
-                Int(slot.time.rawValue % UInt64(slots.count)) == place,
-                "events of \(slot.time) at \(place)")
+                Int(slot.time.rawValue % UInt64(slots.count)) == index,
+                "events of \(slot.time) at \(index)")
             precondition(slot.count <= Self.slotCountMax, "a slot holds too many events")
         }
     }

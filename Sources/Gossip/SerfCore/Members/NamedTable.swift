@@ -7,19 +7,19 @@ struct NamedTable<Element: Sendable>: Sendable {
     /// The names, in the order of ``elements``.
     private(set) var names: [String] = []
     private(set) var elements: [Element] = []
-    private var places: [String: Int] = [:]
+    private var positions: [String: Int] = [:]
 
     var count: Int { elements.count }
 
     /// The value of a name; setting `nil` removes it.
     subscript(name: String) -> Element? {
-        get { places[name].map { elements[$0] } }
+        get { positions[name].map { elements[$0] } }
         set {
-            switch (places[name], newValue) {
-            case (let place?, let value?): elements[place] = value
-            case (let place?, nil): remove(at: place)
+            switch (positions[name], newValue) {
+            case (let index?, let value?): elements[index] = value
+            case (let index?, nil): remove(at: index)
             case (nil, let value?):
-                places[name] = elements.count
+                positions[name] = elements.count
                 names.append(name)
                 elements.append(value)
             case (nil, nil): break
@@ -29,26 +29,26 @@ struct NamedTable<Element: Sendable>: Sendable {
 
     /// Changes a value in place; `nil` if the name is unknown.
     mutating func change<Result>(_ name: String, _ body: (inout Element) -> Result) -> Result? {
-        guard let place = places[name] else { return nil }
-        return body(&elements[place])
+        guard let index = positions[name] else { return nil }
+        return body(&elements[index])
     }
 
-    private mutating func remove(at place: Int) {
-        places[names[place]] = nil
+    private mutating func remove(at index: Int) {
+        positions[names[index]] = nil
         let (name, element) = (names.removeLast(), elements.removeLast())
-        guard place < elements.count else { return }
-        names[place] = name
-        elements[place] = element
-        places[name] = place
+        guard index < elements.count else { return }
+        names[index] = name
+        elements[index] = element
+        positions[name] = index
     }
 
     /// Traps if names, values and places disagree.
     func checkInvariants() {
         precondition(
-            names.count == elements.count && places.count == names.count,
-            "\(names.count) names, \(elements.count) values, \(places.count) places")
-        for (place, name) in names.enumerated() {
-            precondition(places[name] == place, "\(name) is not at its place \(place)")
+            names.count == elements.count && positions.count == names.count,
+            "\(names.count) names, \(elements.count) values, \(positions.count) places")
+        for (index, name) in names.enumerated() {
+            precondition(positions[name] == index, "\(name) is not at its place \(index)")
         }
     }
 }

@@ -33,14 +33,14 @@ struct QueryRing: Sendable {
     /// - Parameter clock: The query clock, which has already witnessed `time`.
     mutating func remember(_ id: UInt32, at time: LamportTime, clock: LamportClock) -> Verdict {
         guard !time.isForgotten(by: clock, depth: slots.count) else { return .isOld }
-        let place = Int(time.rawValue % UInt64(slots.count))
-        guard let slot = slots[place], slot.time == time else {
-            slots[place] = Slot(time: time, ids: [id])
+        let index = Int(time.rawValue % UInt64(slots.count))
+        guard let slot = slots[index], slot.time == time else {
+            slots[index] = Slot(time: time, ids: [id])
             return .isNew
         }
         guard !slot.ids.contains(id) else { return .isOld }
         guard slot.ids.count < Self.slotCountMax else { return .isTooMuch }
-        slots[place]?.ids.insert(id)
+        slots[index]?.ids.insert(id)
         return .isNew
     }
 

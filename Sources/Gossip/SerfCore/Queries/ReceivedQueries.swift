@@ -35,25 +35,25 @@ struct ReceivedQueries: Sendable {
     mutating func add(_ origin: QueryOrigin, until deadline: Moment) -> QueryToken {
         lastToken += 1
         let token = QueryToken(rawValue: lastToken)
-        entries[place(of: token)] = Entry(token: token, origin: origin, deadline: deadline)
+        entries[index(of: token)] = Entry(token: token, origin: origin, deadline: deadline)
         return token
     }
 
     /// Returns the destination of an answer that is given at `now`.
     func origin(of token: QueryToken, at now: Moment) throws(SerfError) -> QueryOrigin {
-        guard let entry = entries[place(of: token)], entry.token == token, now < entry.deadline
+        guard let entry = entries[index(of: token)], entry.token == token, now < entry.deadline
         else { throw .queryOver }
         guard !entry.isAnswered else { throw .alreadyAnswered }
         return entry.origin
     }
 
     mutating func markAnswered(_ token: QueryToken) {
-        let place = place(of: token)
-        guard entries[place]?.token == token else { return }
-        entries[place]?.isAnswered = true
+        let index = index(of: token)
+        guard entries[index]?.token == token else { return }
+        entries[index]?.isAnswered = true
     }
 
-    private func place(of token: QueryToken) -> Int {
+    private func index(of token: QueryToken) -> Int {
         Int(token.rawValue % UInt64(entries.count))
     }
 }

@@ -107,8 +107,8 @@ extension SerfLayer {
         }
         var helpers: [Endpoint] = []
         while helpers.count < count, !candidates.isEmpty {
-            let place = Int.random(in: 0..<candidates.count, using: &random)
-            candidates.swapAt(place, candidates.count - 1)
+            let index = Int.random(in: 0..<candidates.count, using: &random)
+            candidates.swapAt(index, candidates.count - 1)
             helpers.append(candidates.removeLast().member.endpoint)
         }
         return helpers

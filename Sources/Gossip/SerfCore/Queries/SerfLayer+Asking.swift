@@ -55,11 +55,11 @@ extension SerfLayer {
     ///
     /// Responses after the query's end are ignored.
     mutating func hear(_ response: QueryResponse) {
-        let place = asked.firstIndex { $0.time == response.time && $0.id == response.id }
-        guard let place, now < asked[place].deadline else { return }
+        let index = asked.firstIndex { $0.time == response.time && $0.id == response.id }
+        guard let index, now < asked[index].deadline else { return }
         let byteCount = asked.reduce(AskedQuery.size(of: response)) { $0 + $1.byteCount }
-        guard byteCount <= Self.answerBytesMax, asked[place].take(response) else { return }
-        switch asked[place].purpose {
+        guard byteCount <= Self.answerBytesMax, asked[index].take(response) else { return }
+        switch asked[index].purpose {
         case .command(let command):
             effects.append(
                 .queryProgress(
@@ -70,9 +70,9 @@ extension SerfLayer {
         case .keys(let command, var tally):
             guard !response.isAcknowledgement else { return }
             tally.take(response)
-            asked[place].purpose = .keys(command, tally)
+            asked[index].purpose = .keys(command, tally)
             // All members have answered: end before the deadline.
-            if tally.isFull { end(asked.remove(at: place)) }
+            if tally.isFull { end(asked.remove(at: index)) }
         case .conflict: break
         }
     }

@@ -103,8 +103,8 @@ extension IPAddress: CustomStringConvertible {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false)
         guard parts.count <= 8 else { return nil }
         var groups: [UInt16] = []
-        for (place, part) in parts.enumerated() {
-            if mayEndDotted, place == parts.count - 1, part.utf8.contains(UInt8(ascii: ".")) {
+        for (index, part) in parts.enumerated() {
+            if mayEndDotted, index == parts.count - 1, part.utf8.contains(UInt8(ascii: ".")) {
                 guard let bits = dotted(part) else { return nil }
                 groups.append(UInt16(truncatingIfNeeded: bits >> 16))
                 groups.append(UInt16(truncatingIfNeeded: bits))

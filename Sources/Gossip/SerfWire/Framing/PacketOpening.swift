@@ -60,11 +60,11 @@ struct PacketOpening {
         var start = Packet.compoundOverhead + Packet.partOverhead * count
         guard content.count >= start else { throw .truncated }
         partsLeft -= count
-        for place in 0..<count {
-            let lengthAt = Packet.compoundOverhead + Packet.partOverhead * place
+        for index in 0..<count {
+            let lengthAt = Packet.compoundOverhead + Packet.partOverhead * index
             let length = unsafe Int(content.bigEndian(at: lengthAt, as: UInt16.self))
             guard length <= content.count - start else {
-                skipped(count - place, .truncated)
+                skipped(count - index, .truncated)
                 return
             }
             let part = unsafe UnsafeRawBufferPointer(rebasing: content[start..<(start + length)])

@@ -45,8 +45,8 @@ public enum Lzw {
         let count = unsafe try decoder.decode(into: nil, limit: limit)
         var output = [UInt8](repeating: 0, count: count)
         var span = output.mutableSpan
-        _ = unsafe try span.withUnsafeMutableBufferPointer { place throws(WireError) in
-            unsafe try decoder.decode(into: place, limit: limit)
+        _ = unsafe try span.withUnsafeMutableBufferPointer { buffer throws(WireError) in
+            unsafe try decoder.decode(into: buffer, limit: limit)
         }
         return output
     }

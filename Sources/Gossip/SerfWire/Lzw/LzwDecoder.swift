@@ -59,8 +59,8 @@ struct LzwDecoder {
                     unsafe output[written] = UInt8(code)
                 } else {
                     // Copy byte by byte, because the source can overlap the destination.
-                    for place in 0..<source.count {
-                        unsafe output[written + place] = output[source.start + place]
+                    for index in 0..<source.count {
+                        unsafe output[written + index] = output[source.start + index]
                     }
                 }
             }

@@ -23,10 +23,10 @@ struct LzwEncoder {
 
     /// Creates an encoder for about `count` bytes; its table is at most half full.
     init(expecting count: Int) {
-        var places = 256
-        while places < 2 * min(count, Lzw.codeMax) { places *= 2 }
-        table = [UInt32](repeating: 0, count: places)
-        mask = UInt32(places - 1)
+        var slots = 256
+        while slots < 2 * min(count, Lzw.codeMax) { slots *= 2 }
+        table = [UInt32](repeating: 0, count: slots)
+        mask = UInt32(slots - 1)
         output.reserveCapacity(count / 2 + 16)
     }
 
@@ -35,13 +35,13 @@ struct LzwEncoder {
         guard var prefix = bytes.first.map(UInt32.init) else { return }
         for byte in bytes.dropFirst() {
             let key = prefix << 8 | UInt32(byte)
-            let place = place(of: key)
-            if table[place] != 0 {
-                prefix = table[place] & 0xfff
+            let slot = slot(of: key)
+            if table[slot] != 0 {
+                prefix = table[slot] & 0xfff
                 continue
             }
             emit(Int(prefix))
-            if advance() { table[place] = key << 12 | UInt32(highest) }
+            if advance() { table[slot] = key << 12 | UInt32(highest) }
             prefix = UInt32(byte)
         }
         emit(Int(prefix))
@@ -56,13 +56,13 @@ struct LzwEncoder {
 
     /// Returns the position of a string in the table, or the free position for it.
     @inline(__always)
-    private func place(of key: UInt32) -> Int {
+    private func slot(of key: UInt32) -> Int {
         // The multiplier is 2³² divided by the golden ratio; use the well-mixed high bits.
-        var place = (key &* 0x9e37_79b1) >> 16 & mask
+        var slot = (key &* 0x9e37_79b1) >> 16 & mask
         while true {
-            let entry = table[Int(place)]
-            if entry == 0 || entry >> 12 == key { return Int(place) }
-            place = (place + 1) & mask
+            let entry = table[Int(slot)]
+            if entry == 0 || entry >> 12 == key { return Int(slot) }
+            slot = (slot + 1) & mask
         }
     }
 
@@ -78,7 +78,7 @@ struct LzwEncoder {
         width = Lzw.widthMin
         highest = Lzw.end
         limit = 512
-        for place in table.indices { table[place] = 0 }
+        for slot in table.indices { table[slot] = 0 }
         return false
     }
 

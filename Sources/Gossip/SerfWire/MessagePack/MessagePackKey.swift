@@ -16,8 +16,8 @@ public struct MessagePackKey {
     public static func ~= (name: StaticString, key: MessagePackKey) -> Bool {
         guard unsafe name.utf8CodeUnitCount == key.bytes.count else { return false }
         let start = unsafe UnsafeRawPointer(name.utf8Start)
-        for place in 0..<name.utf8CodeUnitCount {
-            guard unsafe start.load(fromByteOffset: place, as: UInt8.self) == key.bytes[place]
+        for index in 0..<name.utf8CodeUnitCount {
+            guard unsafe start.load(fromByteOffset: index, as: UInt8.self) == key.bytes[index]
             else { return false }
         }
         return true

@@ -120,30 +120,30 @@ public struct SerfState: Sendable, Hashable {
     }
 
     private mutating func readEvents(_ reader: inout MessagePackReader) throws(WireError) {
-        let places = try reader.arrayCount()
+        let slots = try reader.arrayCount()
         events = []
         var left = Self.eventsMax
-        for _ in 0..<places where !(try reader.isNil()) {
-            let place = try readPlace(&reader, left: &left)
-            if !place.events.isEmpty { events.append(place) }
+        for _ in 0..<slots where !(try reader.isNil()) {
+            let slot = try readSlot(&reader, left: &left)
+            if !slot.events.isEmpty { events.append(slot) }
         }
     }
 
-    private mutating func readPlace(
+    private mutating func readSlot(
         _ reader: inout MessagePackReader, left: inout Int
     ) throws(WireError) -> EventsAtTime {
-        var place = EventsAtTime(time: LamportTime(0), events: [])
+        var slot = EventsAtTime(time: LamportTime(0), events: [])
         for _ in 0..<(try reader.mapCount()) {
             switch try reader.key() {
-            case "LTime": place.time = try LamportTime(from: &reader)
+            case "LTime": slot.time = try LamportTime(from: &reader)
             case "Events":
                 let count = try reader.arrayCount()
                 guard count <= left else { throw .tooLong(limit: Self.eventsMax) }
                 left -= count
-                place.events = []
+                slot.events = []
                 for _ in 0..<count {
                     if let event = try RecentEvent(from: &reader) {
-                        place.events.append(event)
+                        slot.events.append(event)
                     } else {
                         unreadable += 1
                     }
@@ -151,7 +151,7 @@ public struct SerfState: Sendable, Hashable {
             default: try reader.skip()
             }
         }
-        return place
+        return slot
     }
 
     func encode(into writer: inout MessagePackWriter) {
@@ -160,7 +160,7 @@ public struct SerfState: Sendable, Hashable {
         writer.write(eventTime)
         writer.writeKey("Events")
         writer.writeArrayHead(events.count)
-        for place in events { place.encode(into: &writer) }
+        for slot in events { slot.encode(into: &writer) }
         writer.writeKey("LTime")
         writer.write(time)
         writer.writeKey("LeftMembers")

@@ -98,8 +98,8 @@ public struct StreamScanner: Sendable {
             stage = .type
             return true
         }
-        for place in 0..<min(label.count, bytes.count) {
-            guard unsafe bytes[place] == label[place] else { throw .wrongLabel }
+        for index in 0..<min(label.count, bytes.count) {
+            guard unsafe bytes[index] == label[index] else { throw .wrongLabel }
         }
         guard bytes.count >= label.count else { return false }
         position = label.count

@@ -16,7 +16,7 @@ struct NodeRecord: Sendable {
 /// So each node is probed once a round, at an unpredictable time (SWIM 4.3).
 struct NodeTable: Sendable {
     private(set) var records: [NodeRecord] = []
-    private var places: [String: Int] = [:]
+    private var positions: [String: Int] = [:]
     /// The number of nodes by address, to recognize the addresses of known nodes quickly.
     private var endpoints: [Endpoint: Int] = [:]
     /// The number of nodes, indexed by the raw value of their state.
@@ -28,15 +28,15 @@ struct NodeTable: Sendable {
 
     func count(of state: Liveness) -> Int { counts[Int(state.rawValue)] }
 
-    subscript(name: String) -> NodeRecord? { places[name].map { records[$0] } }
+    subscript(name: String) -> NodeRecord? { positions[name].map { records[$0] } }
 
     func holds(_ endpoint: Endpoint) -> Bool { endpoints[endpoint] != nil }
 
     /// Adds an unknown node.
     mutating func insert(_ node: SwimNode, using random: inout SplitMix64) {
-        precondition(places[node.name] == nil, "\(node.name) is in the table")
+        precondition(positions[node.name] == nil, "\(node.name) is in the table")
         records.append(NodeRecord(node: node))
-        places[node.name] = records.count - 1
+        positions[node.name] = records.count - 1
         counts[Int(node.state.rawValue)] += 1
         endpoints[node.endpoint, default: 0] += 1
         exchange(records.count - 1, Int.random(in: 0..<records.count, using: &random))
@@ -44,10 +44,12 @@ struct NodeTable: Sendable {
 
     /// Changes a known node; its name must stay the same.
     mutating func change(_ name: String, _ body: (inout NodeRecord) -> Void) {
-        guard let place = places[name] else { preconditionFailure("\(name) is not in the table") }
-        let (state, endpoint) = (records[place].node.state, records[place].node.endpoint)
-        body(&records[place])
-        let node = records[place].node
+        guard let index = positions[name] else {
+            preconditionFailure("\(name) is not in the table")
+        }
+        let (state, endpoint) = (records[index].node.state, records[index].node.endpoint)
+        body(&records[index])
+        let node = records[index].node
         precondition(node.name == name, "\(name) became \(node.name)")
         counts[Int(state.rawValue)] -= 1
         counts[Int(node.state.rawValue)] += 1
@@ -67,13 +69,13 @@ struct NodeTable: Sendable {
                 kept.append(record)
                 continue
             }
-            places[record.node.name] = nil
+            positions[record.node.name] = nil
             counts[Int(record.node.state.rawValue)] -= 1
             release(record.node.endpoint)
         }
         kept.shuffle(using: &random)
         records = kept
-        for place in records.indices { places[records[place].node.name] = place }
+        for index in records.indices { positions[records[index].node.name] = index }
         cursor = 0
     }
 
@@ -86,9 +88,9 @@ struct NodeTable: Sendable {
         guard countMax > 0, !records.isEmpty else { return [] }
         var chosen: [Int] = []
         for _ in 0..<(4 * min(countMax, records.count)) {
-            let place = Int.random(in: 0..<records.count, using: &random)
-            guard !chosen.contains(place), isWanted(records[place].node) else { continue }
-            chosen.append(place)
+            let index = Int.random(in: 0..<records.count, using: &random)
+            guard !chosen.contains(index), isWanted(records[index].node) else { continue }
+            chosen.append(index)
             if chosen.count == countMax { break }
         }
         if chosen.count < countMax {
@@ -104,8 +106,8 @@ struct NodeTable: Sendable {
     private mutating func exchange(_ left: Int, _ right: Int) {
         guard left != right else { return }
         records.swapAt(left, right)
-        places[records[left].node.name] = left
-        places[records[right].node.name] = right
+        positions[records[left].node.name] = left
+        positions[records[right].node.name] = right
     }
 
     private mutating func release(_ endpoint: Endpoint) {
@@ -115,12 +117,13 @@ struct NodeTable: Sendable {
 
     /// Traps if an invariant of the table is violated.
     func checkInvariants() {
-        precondition(places.count == records.count, "\(places.count) places of \(records.count)")
+        precondition(
+            positions.count == records.count, "\(positions.count) places of \(records.count)")
         precondition((0...count).contains(cursor), "the next probe is \(cursor) of \(count)")
         var counted = [0, 0, 0, 0]
-        for place in records.indices {
-            let node = records[place].node
-            precondition(places[node.name] == place, "\(node.name) is elsewhere")
+        for index in records.indices {
+            let node = records[index].node
+            precondition(positions[node.name] == index, "\(node.name) is elsewhere")
             precondition(holds(node.endpoint), "the address of \(node.name) is unknown")
             counted[Int(node.state.rawValue)] += 1
         }

@@ -15,7 +15,7 @@ struct TimerQueue<Purpose: Sendable>: Sendable {
         var deadline: Moment
         var serial: UInt64
         /// The position in the heap; negative if the slot is free.
-        var place: Int
+        var index: Int
         var purpose: Purpose?
     }
 
@@ -32,7 +32,7 @@ struct TimerQueue<Purpose: Sendable>: Sendable {
     mutating func set(_ purpose: Purpose, at deadline: Moment) -> ID {
         lastSerial += 1
         let timer = Slot(
-            deadline: deadline, serial: lastSerial, place: heap.count, purpose: purpose)
+            deadline: deadline, serial: lastSerial, index: heap.count, purpose: purpose)
         let slot: Int
         if let reused = free.popLast() {
             slot = reused
@@ -49,11 +49,11 @@ struct TimerQueue<Purpose: Sendable>: Sendable {
     /// Cancels a timer; does nothing if it has fired or was cancelled.
     mutating func cancel(_ id: ID) {
         guard isSet(id) else { return }
-        _ = remove(at: slots[id.slot].place)
+        _ = remove(at: slots[id.slot].index)
     }
 
     func isSet(_ id: ID) -> Bool {
-        slots[id.slot].serial == id.serial && slots[id.slot].place >= 0
+        slots[id.slot].serial == id.serial && slots[id.slot].index >= 0
     }
 
     func deadline(of id: ID) -> Moment? { isSet(id) ? slots[id.slot].deadline : nil }
@@ -64,19 +64,19 @@ struct TimerQueue<Purpose: Sendable>: Sendable {
         return remove(at: 0).map { ($0, deadline) }
     }
 
-    private mutating func remove(at place: Int) -> Purpose? {
-        let slot = heap[place]
+    private mutating func remove(at index: Int) -> Purpose? {
+        let slot = heap[index]
         let last = heap.count - 1
-        heap.swapAt(place, last)
-        slots[heap[place]].place = place
+        heap.swapAt(index, last)
+        slots[heap[index]].index = index
         heap.removeLast()
         let purpose = slots[slot].purpose
         slots[slot].purpose = nil
-        slots[slot].place = -1
+        slots[slot].index = -1
         free.append(slot)
-        if place < heap.count {
-            sink(from: place)
-            rise(from: place)
+        if index < heap.count {
+            sink(from: index)
+            rise(from: index)
         }
         return purpose
     }
@@ -89,38 +89,38 @@ struct TimerQueue<Purpose: Sendable>: Sendable {
 
     private mutating func exchange(_ left: Int, _ right: Int) {
         heap.swapAt(left, right)
-        slots[heap[left]].place = left
-        slots[heap[right]].place = right
+        slots[heap[left]].index = left
+        slots[heap[right]].index = right
     }
 
     private mutating func rise(from start: Int) {
-        var place = start
-        while place > 0, isBefore(place, (place - 1) / 2) {
-            exchange(place, (place - 1) / 2)
-            place = (place - 1) / 2
+        var index = start
+        while index > 0, isBefore(index, (index - 1) / 2) {
+            exchange(index, (index - 1) / 2)
+            index = (index - 1) / 2
         }
     }
 
     private mutating func sink(from start: Int) {
-        var place = start
+        var index = start
         while true {
-            var least = place
-            for child in [2 * place + 1, 2 * place + 2]
+            var least = index
+            for child in [2 * index + 1, 2 * index + 2]
             where child < heap.count && isBefore(child, least) {
                 least = child
             }
-            guard least != place else { return }
-            exchange(place, least)
-            place = least
+            guard least != index else { return }
+            exchange(index, least)
+            index = least
         }
     }
 
     /// Traps if an invariant of the queue is violated.
     func checkInvariants() {
         precondition(heap.count + free.count == slots.count, "a slot that is neither used nor free")
-        for place in heap.indices {
-            precondition(slots[heap[place]].place == place, "a timer that is elsewhere")
-            precondition(place == 0 || !isBefore(place, (place - 1) / 2), "timers out of order")
+        for index in heap.indices {
+            precondition(slots[heap[index]].index == index, "a timer that is elsewhere")
+            precondition(index == 0 || !isBefore(index, (index - 1) / 2), "timers out of order")
         }
     }
 }

@@ -68,7 +68,7 @@ extension RequestHandlers {
             let start = min(first, topic.partitionCount)
             let end = min(topic.partitionCount, start + count)
             row.partitions = (start..<end).map { number in
-                Self.row(number, places(of: topic, number, among: endpoints))
+                Self.row(number, brokers(of: topic, number, among: endpoints))
             }
             return (row, end < topic.partitionCount ? end : nil)
         } catch {
@@ -78,16 +78,16 @@ extension RequestHandlers {
     }
 
     private static func row(
-        _ number: Int, _ places: PartitionPlaces
+        _ number: Int, _ brokers: PartitionBrokers
     ) -> DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponsePartition {
         var row = DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponsePartition()
-        row.errorCode = places.errorCode
+        row.errorCode = brokers.errorCode
         row.partitionIndex = Int32(clamping: number)
-        row.leaderId = places.leader
-        row.leaderEpoch = places.leaderEpoch
-        row.replicaNodes = places.replicas
-        row.isrNodes = places.inSync
-        row.offlineReplicas = places.offline
+        row.leaderId = brokers.leader
+        row.leaderEpoch = brokers.leaderEpoch
+        row.replicaNodes = brokers.replicas
+        row.isrNodes = brokers.inSync
+        row.offlineReplicas = brokers.offline
         row.eligibleLeaderReplicas = []
         row.lastKnownElr = []
         return row

@@ -31,19 +31,19 @@ struct LeaderHints {
 
     /// Returns the leader of a partition; `nil` if clients can reach none but this server.
     mutating func leader(of topic: String, _ number: Int32) -> Leader? {
-        let places: PartitionPlaces
+        let brokers: PartitionBrokers
         do throws(Fault) {
-            places = handlers.places(
+            brokers = handlers.brokers(
                 of: try scope.topic(topic, for: .describe), Int(number), among: all)
         } catch {
             // The topic was deleted meanwhile, or a rule hides it.
             return nil
         }
-        guard places.leader != handlers.brokerID,
-            let endpoint = all.first(where: { $0.id == places.leader })
+        guard brokers.leader != handlers.brokerID,
+            let endpoint = all.first(where: { $0.id == brokers.leader })
         else { return nil }
         if !endpoints.contains(endpoint) { endpoints.append(endpoint) }
-        return Leader(id: endpoint.id, epoch: places.leaderEpoch)
+        return Leader(id: endpoint.id, epoch: brokers.leaderEpoch)
     }
 
     /// Returns the leader of a partition of the topic with an id.
@@ -77,13 +77,13 @@ extension FetchResponse {
     mutating func nameLeaders(_ hints: consuming LeaderHints, of rows: [FetchRow]) {
         var rows = rows[...]
         for topic in responses.indices {
-            for place in responses[topic].partitions.indices {
+            for index in responses[topic].partitions.indices {
                 guard let row = rows.popFirst(), row.errorCode == .notLeaderOrFollower,
                     let partition = row.partition,
                     let leader = hints.leader(of: partition.topic, row.item.key.partition)
                 else { continue }
-                responses[topic].partitions[place].currentLeader.leaderId = leader.id
-                responses[topic].partitions[place].currentLeader.leaderEpoch = leader.epoch
+                responses[topic].partitions[index].currentLeader.leaderId = leader.id
+                responses[topic].partitions[index].currentLeader.leaderEpoch = leader.epoch
             }
         }
         nodeEndpoints = hints.endpoints.map { NodeEndpoint($0) }

@@ -407,45 +407,45 @@ final class KafkaConnection: ChannelDuplexHandler {
         expire: (@Sendable () -> Void)? = nil
     ) {
         // A request that was answered synchronously is no longer in the queue.
-        guard let place = index(of: id) else { return }
-        underWay[place].produce = produce
-        if let deadlineSeconds { underWay[place].deadline = registry.seconds + deadlineSeconds }
-        underWay[place].expire = expire
+        guard let position = index(of: id) else { return }
+        underWay[position].produce = produce
+        if let deadlineSeconds { underWay[position].deadline = registry.seconds + deadlineSeconds }
+        underWay[position].expire = expire
     }
 
     /// Notes the kind of a request that has just begun.
     func note(_ id: UInt64, key: ApiKey) {
-        guard let place = index(of: id) else { return }
-        underWay[place].key = key
+        guard let position = index(of: id) else { return }
+        underWay[position].key = key
     }
 
     /// Notes the traces that have led to a request.
     func note(_ id: UInt64, links: [TraceContext]) {
-        guard let place = index(of: id) else { return }
-        underWay[place].trace.links = links
+        guard let position = index(of: id) else { return }
+        underWay[position].trace.links = links
     }
 
     /// Notes the records that a fetch has found, and for how long it has waited for them.
     func note(_ id: UInt64, found batches: [FetchedBatches], waited nanoseconds: Int64) {
-        guard let place = index(of: id) else { return }
-        (underWay[place].batches, underWay[place].waited) = (batches, nanoseconds)
+        guard let position = index(of: id) else { return }
+        (underWay[position].batches, underWay[position].waited) = (batches, nanoseconds)
     }
 
     // MARK: Answers
 
     /// Stores the answer to a request, and sends all answers that are next in order.
     func complete(_ id: UInt64, _ answer: AnswerBytes) {
-        guard !isClosing, let place = index(of: id) else { return }
-        precondition(underWay[place].answer == nil, "a request is answered once")
+        guard !isClosing, let position = index(of: id) else { return }
+        precondition(underWay[position].answer == nil, "a request is answered once")
         // A fetch may have waited for records since before the removal.
-        if underWay[place].key == .fetch, closeIfUserIsRemoved() { return }
-        underWay[place].answer = answer
-        underWay[place].expire = nil
-        if let key = underWay[place].key {
+        if underWay[position].key == .fetch, closeIfUserIsRemoved() { return }
+        underWay[position].answer = answer
+        underWay[position].expire = nil
+        if let key = underWay[position].key {
             handlers.requests.end(
-                requestKind(key), of: caller, trace: underWay[place].trace,
-                since: underWay[place].start, waited: underWay[place].waited,
-                partCode: underWay[place].error)
+                requestKind(key), of: caller, trace: underWay[position].trace,
+                since: underWay[position].start, waited: underWay[position].waited,
+                partCode: underWay[position].error)
         }
         var isSent = false
         while let first = underWay.first, let answer = first.answer {
@@ -564,20 +564,20 @@ final class KafkaConnection: ChannelDuplexHandler {
     func note(_ refused: [Refused], in key: ApiKey, _ id: UInt64) {
         guard !refused.isEmpty else { return }
         let codes = refused.map(\.fault.code.text)
-        if let place = index(of: id) {
-            underWay[place].error =
+        if let position = index(of: id) {
+            underWay[position].error =
                 codes.first(where: RequestWatch.isFailure(ofServer:)) ?? codes.first
         }
         let client = RefusalLog.Client(id: clientID, caller)
         for row in refused {
             handlers.broker.requests.countError(row.fault.code.text, in: key.name, .kafka)
-            handlers.refusals.note(row.fault, of: row.place, by: client)
+            handlers.refusals.note(row.fault, of: row.location, by: client)
         }
     }
 
     /// A partition for which a request failed.
     struct Refused: Sendable {
-        var place: String
+        var location: String
         var fault: Fault
     }
 

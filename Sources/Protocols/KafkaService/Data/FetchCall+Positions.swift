@@ -17,7 +17,7 @@ internal import Records
 // Clients begin anew after "out of range", so only a leader may say that of records that may come.
 extension FetchCall {
     /// Visits a row: returns whether its partition may have records to read, or sets its error.
-    func examine(_ row: inout FetchRow, at place: Int) -> Bool {
+    func examine(_ row: inout FetchRow, at index: Int) -> Bool {
         (row.batches, row.preferredReplica) = (nil, nil)
         (row.isPassedOver, row.isIdle, row.shortage) = (false, false, 0)
         guard let partition = row.partition else { return false }
@@ -46,7 +46,7 @@ extension FetchCall {
         if row.item.offset < row.logStart {
             row.errorCode = role == .follower ? .offsetNotAvailable : .offsetOutOfRange
         } else if row.item.offset > row.highWatermark {
-            examineBeyond(&row, at: place, as: role)
+            examineBeyond(&row, at: index, as: role)
         } else if role == .leader, let replica = nearby?.replica(of: partition) {
             row.preferredReplica = replica
         } else if row.item.offset < row.end {
@@ -65,7 +65,7 @@ extension FetchCall {
     }
 
     /// Handles a position beyond the high watermark.
-    private func examineBeyond(_ row: inout FetchRow, at place: Int, as role: PartitionRole) {
+    private func examineBeyond(_ row: inout FetchRow, at index: Int, as role: PartitionRole) {
         switch (role, row.confirmation) {
         case (.newLeader, _), (.leader, .underWay): break
         // The consumer has its offset from the source.
@@ -77,19 +77,19 @@ extension FetchCall {
             row.confirmation = .underWay
             let (loop, connection, id) = (answer.loop, answer.connection, answer.id)
             row.partition?.confirmLeadership { result in
-                loop.execute { connection.value.fetches[id]?.endConfirmation(at: place, result) }
+                loop.execute { connection.value.fetches[id]?.endConfirmation(at: index, result) }
             }
         }
     }
 
-    private func endConfirmation(at place: Int, _ result: Result<Void, Fault>) {
-        session.rows[place].confirmation = .done
+    private func endConfirmation(at index: Int, _ result: Result<Void, Fault>) {
+        session.rows[index].confirmation = .done
         if case .failure(let fault) = result {
             // The client looks for the leader.
-            session.rows[place].partition = nil
-            session.rows[place].fail(fault)
+            session.rows[index].partition = nil
+            session.rows[index].fail(fault)
         }
-        session.markDue(place)
+        session.markDue(index)
         look()
     }
 }

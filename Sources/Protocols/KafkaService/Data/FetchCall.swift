@@ -103,24 +103,24 @@ final class FetchCall {
         let source = memory.claiming(SocketMemory.source(reusing: connection.handlers.readBuffers))
         var left = room
         var slow: [Int] = []
-        for place in session.due where examine(&session.rows[place], at: place) {
+        for index in session.due where examine(&session.rows[index], at: index) {
             guard left > 0 else {
-                session.rows[place].isPassedOver = true
+                session.rows[index].isPassedOver = true
                 continue
             }
-            let offset = Offset(session.rows[place].item.offset)
-            if session.rows[place].partition?.isArchived(offset) == true {
-                guard let found = takeArchived(place, left: left, into: source) else { continue }
-                session.rows[place].take(found, in: memory, left: &left, isFirst: left == room)
+            let offset = Offset(session.rows[index].item.offset)
+            if session.rows[index].partition?.isArchived(offset) == true {
+                guard let found = takeArchived(index, left: left, into: source) else { continue }
+                session.rows[index].take(found, in: memory, left: &left, isFirst: left == room)
                 continue
             }
             guard slow.isEmpty, room - left < Self.loopBytesMax,
-                let found = readCached(place, left: left, into: source)
+                let found = readCached(index, left: left, into: source)
             else {
-                slow.append(place)
+                slow.append(index)
                 continue
             }
-            session.rows[place].take(found, in: memory, left: &left, isFirst: left == room)
+            session.rows[index].take(found, in: memory, left: &left, isFirst: left == room)
         }
         guard !slow.isEmpty else { return decide() }
         readOnThread(slow, in: memory, left: left, isFirst: left == room)
@@ -129,22 +129,22 @@ final class FetchCall {
     /// Asks for the right to read again if the access rules have changed since.
     private func checkAccess() {
         guard scope.noticesNewRules() else { return }
-        for place in session.allPlaces {
-            guard let partition = session.rows[place].partition,
+        for index in session.allPositions {
+            guard let partition = session.rows[index].partition,
                 !scope.allows(.read, on: Resource(.topic, partition.topic))
             else { continue }
-            session.rows[place].partition = nil
-            session.rows[place].errorCode = .topicAuthorizationFailed
-            session.markDue(place)
+            session.rows[index].partition = nil
+            session.rows[index].errorCode = .topicAuthorizationFailed
+            session.markDue(index)
         }
     }
 
-    private func readCached(_ place: Int, left: Int, into source: @escaping BatchMemory.Source)
+    private func readCached(_ index: Int, left: Int, into source: @escaping BatchMemory.Source)
         -> FetchedBatches?
     {
-        let item = session.rows[place].item
+        let item = session.rows[index].item
         do throws(Fault) {
-            return try session.rows[place].partition?.readStored(
+            return try session.rows[index].partition?.readStored(
                 from: Offset(item.offset), bytesMax: min(item.bytesMax, left), isolation: isolation,
                 mayBlock: false, into: source)
         } catch {
@@ -156,33 +156,34 @@ final class FetchCall {
     /// Takes records that were read from the bucket; the session hears of those that are not here yet.
     ///
     /// So all such partitions are read together, and no local records wait for them.
-    private func takeArchived(_ place: Int, left: Int, into source: BatchMemory.Source)
+    private func takeArchived(_ index: Int, left: Int, into source: BatchMemory.Source)
         -> FetchedBatches?
     {
-        let item = session.rows[place].item
+        let item = session.rows[index].item
         do throws(Fault) {
-            return try session.rows[place].partition?.takeArchived(
+            return try session.rows[index].partition?.takeArchived(
                 from: Offset(item.offset), bytesMax: min(item.bytesMax, left), isolation: isolation,
-                into: source, orTell: session.changes, slot: place)
+                into: source, orTell: session.changes, slot: index)
         } catch {
             // Consumers retry after a storage error, and keep their position.
             let isOfBucket = error.code == .dataLoss || error.code == .overloaded
-            session.rows[place].fail(isOfBucket ? Fault(.storageFailed, error.message) : error)
+            session.rows[index].fail(isOfBucket ? Fault(.storageFailed, error.message) : error)
             return nil
         }
     }
 
-    private func readOnThread(_ places: [Int], in memory: Reservation, left: Int, isFirst: Bool) {
-        let asked = places.map { session.rows[$0] }
+    private func readOnThread(_ positions: [Int], in memory: Reservation, left: Int, isFirst: Bool)
+    {
+        let asked = positions.map { session.rows[$0] }
         let (loop, connection, id) = (answer.loop, answer.connection, answer.id)
         let source = memory.claiming(
             SocketMemory.source(reusing: self.connection.handlers.readBuffers))
         let isQueued = asked.first?.partition?.onReaderThread {
             let read = Self.read(asked, into: source, of: memory, left: left, isFirst: isFirst)
-            loop.execute { connection.value.fetches[id]?.take(read, at: places) }
+            loop.execute { connection.value.fetches[id]?.take(read, at: positions) }
         }
         guard isQueued == true else {
-            for place in places { session.rows[place].errorCode = .notLeaderOrFollower }
+            for index in positions { session.rows[index].errorCode = .notLeaderOrFollower }
             return decide()
         }
     }
@@ -217,12 +218,12 @@ final class FetchCall {
         return rows
     }
 
-    private func take(_ read: [FetchRow], at places: [Int]) {
+    private func take(_ read: [FetchRow], at positions: [Int]) {
         guard !isAnswered, ticket == nil else { return }
         // A look in between may have withdrawn the right to read.
-        for (row, place) in zip(read, places) where session.rows[place].partition != nil {
-            session.rows[place] = row
-            session.markDue(place)
+        for (row, index) in zip(read, positions) where session.rows[index].partition != nil {
+            session.rows[index] = row
+            session.markDue(index)
         }
         decide()
     }
@@ -230,14 +231,14 @@ final class FetchCall {
     private func decide() {
         var (found, shortage) = (0, 0)
         var isFinal = isLate || session.isEmpty
-        for place in session.due {
+        for index in session.due {
             // The end of a confirmation continues the call.
-            guard session.rows[place].confirmation != .underWay else { return }
+            guard session.rows[index].confirmation != .underWay else { return }
             // Only the first partition with records is waited for; the others get their turns later.
-            if found == 0, shortage == 0 { shortage = session.rows[place].shortage }
-            found += session.rows[place].byteCount
+            if found == 0, shortage == 0 { shortage = session.rows[index].shortage }
+            found += session.rows[index].byteCount
             // If the response is full, waiting would add nothing.
-            if session.rows[place].isRedirected || session.rows[place].hasMore { isFinal = true }
+            if session.rows[index].isRedirected || session.rows[index].hasMore { isFinal = true }
         }
         if shortage > 0, mayWaitForMemory { return wait(forMemory: shortage) }
         if isFinal || found >= bytesMin { finish() } else { wait() }

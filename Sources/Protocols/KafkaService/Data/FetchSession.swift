@@ -42,8 +42,8 @@ final class FetchSession {
     let changes = ChangeQueue()
 
     private var entries: [Entry]
-    private var places: [FetchRow.Key: Int] = [:]
-    private var freePlaces: [Int] = []
+    private var positions: [FetchRow.Key: Int] = [:]
+    private var freePositions: [Int] = []
     private var turnCount: Int
     private var counted: (budget: MemoryBudget, rowCount: Int)?
     /// The scope in which the rights of the rows were checked; `nil` if they must be checked again.
@@ -58,9 +58,9 @@ final class FetchSession {
         due = Array(items.indices)
         turnCount = items.count
         guard id != 0 else { return }
-        for (place, item) in items.enumerated() {
+        for (index, item) in items.enumerated() {
             // As in a later request, the last mention of a partition counts.
-            if let earlier = places.updateValue(place, forKey: item.key) { free(earlier) }
+            if let earlier = positions.updateValue(index, forKey: item.key) { free(earlier) }
         }
         due.removeAll { entries[$0].isForgotten }
     }
@@ -78,10 +78,10 @@ final class FetchSession {
         return true
     }
 
-    var isEmpty: Bool { rows.count == freePlaces.count }
+    var isEmpty: Bool { rows.count == freePositions.count }
 
     /// The places of all rows.
-    var allPlaces: [Int] { rows.indices.filter { !entries[$0].isForgotten } }
+    var allPositions: [Int] { rows.indices.filter { !entries[$0].isForgotten } }
 
     // MARK: Requests
 
@@ -91,36 +91,36 @@ final class FetchSession {
     func change(_ changed: [FetchRow.Item], forgetting forgotten: [FetchRow.Key]) -> Bool {
         epoch = epoch == Int32.max ? 1 : epoch + 1
         if !forgotten.isEmpty {
-            for key in forgotten { places.removeValue(forKey: key).map(free) }
+            for key in forgotten { positions.removeValue(forKey: key).map(free) }
             due.removeAll { entries[$0].isForgotten }
         }
         for item in changed {
-            guard let place = places[item.key] ?? add(item) else { return false }
-            rows[place].item = item
-            markDue(place)
+            guard let index = positions[item.key] ?? add(item) else { return false }
+            rows[index].item = item
+            markDue(index)
         }
         return true
     }
 
     private func add(_ item: FetchRow.Item) -> Int? {
-        guard places.count < Self.entriesMax else { return nil }
+        guard positions.count < Self.entriesMax else { return nil }
         let entry = Entry(turn: nextTurn(), isDue: false)
-        let place = freePlaces.popLast() ?? rows.count
-        if place == rows.count {
+        let index = freePositions.popLast() ?? rows.count
+        if index == rows.count {
             rows.append(FetchRow(item: item))
             entries.append(entry)
         } else {
-            (rows[place], entries[place]) = (FetchRow(item: item), entry)
+            (rows[index], entries[index]) = (FetchRow(item: item), entry)
         }
-        places[item.key] = place
-        return place
+        positions[item.key] = index
+        return index
     }
 
-    private func free(_ place: Int) {
-        entries[place].subscribed?.unsubscribe(changes, slot: place)
-        entries[place] = Entry(turn: 0, isDue: false, isForgotten: true)
-        rows[place].partition = nil
-        freePlaces.append(place)
+    private func free(_ index: Int) {
+        entries[index].subscribed?.unsubscribe(changes, slot: index)
+        entries[index] = Entry(turn: 0, isDue: false, isForgotten: true)
+        rows[index].partition = nil
+        freePositions.append(index)
     }
 
     private func nextTurn() -> Int {
@@ -136,23 +136,23 @@ final class FetchSession {
         let keepsRights = scope?.noticesNewRules() == false
         if !keepsRights { scope = context.scope }
         if !keepsRights || nearby != self.nearby || isolation != self.isolation {
-            allPlaces.forEach(markDue)
+            allPositions.forEach(markDue)
         }
         (self.nearby, self.isolation) = (nearby, isolation)
         collectChanges()
-        for place in due {
-            let known = keepsRights ? rows[place].partition : nil
-            rows[place] = FetchRow(item: rows[place].item, partition: known)
-            if known?.readState.isWithdrawn != false { rows[place].resolve(context) }
+        for index in due {
+            let known = keepsRights ? rows[index].partition : nil
+            rows[index] = FetchRow(item: rows[index].item, partition: known)
+            if known?.readState.isWithdrawn != false { rows[index].resolve(context) }
         }
     }
 
     // MARK: Rows to visit
 
-    func markDue(_ place: Int) {
-        guard !entries[place].isDue, !entries[place].isForgotten else { return }
-        entries[place].isDue = true
-        due.append(place)
+    func markDue(_ index: Int) {
+        guard !entries[index].isDue, !entries[index].isForgotten else { return }
+        entries[index].isDue = true
+        due.append(index)
     }
 
     /// Adds the rows whose partitions have changed to those that are due.
@@ -163,28 +163,28 @@ final class FetchSession {
 
     /// Drops the records that were read, and leaves idle rows alone until their partitions change.
     func rest() {
-        for place in due {
-            rows[place].batches = nil
-            subscribe(place)
-            entries[place].isDue = !rows[place].isIdle || (id != 0 && hasNews(place))
+        for index in due {
+            rows[index].batches = nil
+            subscribe(index)
+            entries[index].isDue = !rows[index].isIdle || (id != 0 && hasNews(index))
         }
         due.removeAll { !entries[$0].isDue }
     }
 
-    private func subscribe(_ place: Int) {
-        let partition = rows[place].partition
-        guard entries[place].subscribed !== partition else { return }
-        entries[place].subscribed?.unsubscribe(changes, slot: place)
-        entries[place].subscribed = partition
-        partition?.subscribe(changes, slot: place, after: rows[place].version)
+    private func subscribe(_ index: Int) {
+        let partition = rows[index].partition
+        guard entries[index].subscribed !== partition else { return }
+        entries[index].subscribed?.unsubscribe(changes, slot: index)
+        entries[index].subscribed = partition
+        partition?.subscribe(changes, slot: index, after: rows[index].version)
     }
 
     // MARK: Responses
 
-    private func hasNews(_ place: Int) -> Bool {
-        rows[place].isRedirected || rows[place].byteCount > 0
-            || entries[place].said != (
-                rows[place].highWatermark, rows[place].lastStable, rows[place].logStart
+    private func hasNews(_ index: Int) -> Bool {
+        rows[index].isRedirected || rows[index].byteCount > 0
+            || entries[index].said != (
+                rows[index].highWatermark, rows[index].lastStable, rows[index].logStart
             )
     }
 
@@ -193,14 +193,14 @@ final class FetchSession {
     /// - Parameter isIncremental: Whether to leave out the rows without news.
     func respond(isIncremental: Bool) -> [FetchRow] {
         guard id != 0 else { return rows }
-        let sent = isIncremental ? due.filter(hasNews) : allPlaces
+        let sent = isIncremental ? due.filter(hasNews) : allPositions
         defer { rest() }
-        return sent.map { place in
-            entries[place].said = (
-                rows[place].highWatermark, rows[place].lastStable, rows[place].logStart
+        return sent.map { index in
+            entries[index].said = (
+                rows[index].highWatermark, rows[index].lastStable, rows[index].logStart
             )
-            if rows[place].byteCount > 0 { entries[place].turn = nextTurn() }
-            return rows[place]
+            if rows[index].byteCount > 0 { entries[index].turn = nextTurn() }
+            return rows[index]
         }
     }
 }

@@ -89,7 +89,7 @@ extension KafkaConnection {
         let rows = call.session.respond(isIncremental: call.isIncremental)
         note(
             rows.compactMap { row in
-                row.fault.map { Refused(place: Self.place(of: row), fault: $0) }
+                row.fault.map { Refused(location: Self.location(of: row), fault: $0) }
             }, in: .fetch, call.answer.id)
         let wait = handlers.broker.usage.add(
             rows.reduce(0) { $0 + $1.byteCount }, .consumedBytes, of: caller, clientID: clientID)
@@ -108,10 +108,10 @@ extension KafkaConnection {
             topic.partitions = ofTopic.map(Self.data)
             response.responses.append(topic)
         }
-        for place in rows.indices {
-            guard let found = rows[place].batches, !found.isEmpty else { continue }
+        for location in rows.indices {
+            guard let found = rows[location].batches, !found.isEmpty else { continue }
             batches.append(found)
-            rows[place].partition?.countRead(found, from: Offset(rows[place].item.offset))
+            rows[location].partition?.countRead(found, from: Offset(rows[location].item.offset))
         }
         if call.version >= 16, rows.contains(where: { $0.errorCode == .notLeaderOrFollower }) {
             response.nameLeaders(LeaderHints(self), of: rows)
@@ -141,7 +141,7 @@ extension KafkaConnection {
         return data
     }
 
-    private static func place(of row: FetchRow) -> String {
+    private static func location(of row: FetchRow) -> String {
         let key = row.item.key
         let topic = key.topic.isEmpty ? TopicID(key.topicID).text : key.topic
         return row.partition?.name ?? "\(topic)-\(key.partition)"

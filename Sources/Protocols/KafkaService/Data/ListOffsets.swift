@@ -11,7 +11,7 @@ internal import Records
 /// Only a partition's leader knows how far records are committed.
 extension RequestHandlers {
     /// Special timestamps with their meaning.
-    private enum Place {
+    private enum Position {
         static let latest: Int64 = -1
         static let earliest: Int64 = -2
         static let maxTimestamp: Int64 = -3
@@ -35,7 +35,7 @@ extension RequestHandlers {
             topic.partitions.map { item in
                 LedPartition(
                     topic.name, item.partitionIndex, of: self, in: context.scope,
-                    isConfirmed: Place.ofEnd.contains(item.timestamp))
+                    isConfirmed: Position.ofEnd.contains(item.timestamp))
             }
         }
         for (topic, partitions) in zip(request.topics, partitions) {
@@ -75,17 +75,18 @@ extension RequestHandlers {
         _ row: inout ListOffsetsResponse.ListOffsetsPartitionResponse
     ) async throws(Fault) {
         switch timestamp {
-        case Place.latest:
+        case Position.latest:
             let end = try partition.bounds.upperBound
             row.offset = (isolation == .committed ? partition.lastStableOffset : end).rawValue
             row.leaderEpoch = Int32(clamping: partition.term.rawValue)
-        case Place.earliest, Place.earliestLocal, Place.latestTiered, Place.earliestPendingUpload:
+        case Position.earliest, Position.earliestLocal, Position.latestTiered,
+            Position.earliestPendingUpload:
             guard let offset = try Self.bound(timestamp, of: partition) else { return }
             row.offset = offset.rawValue
             // Tools ask for the bounds of many partitions, also while the bucket is down.
             guard !partition.isArchived(offset) else { return }
             row.leaderEpoch = try await epoch(of: offset, in: partition)
-        case Place.maxTimestamp:
+        case Position.maxTimestamp:
             guard let found = try await partition.recordWithMaxTimestamp(isolation: isolation)
             else { return }
             row.offset = found.offset.rawValue
@@ -103,15 +104,15 @@ extension RequestHandlers {
     }
 
     /// One of the places at which the log or a tier begins or ends; `nil` for a tier without records.
-    private static func bound(_ place: Int64, of partition: Partition) throws(Fault) -> Offset? {
+    private static func bound(_ position: Int64, of partition: Partition) throws(Fault) -> Offset? {
         let log = try partition.snapshot()
         let tieredEnd = log.archive.flatMap {
             $0.end.offset > log.logStartOffset ? $0.end.offset : nil
         }
-        return switch place {
-        case Place.earliest: log.logStartOffset
-        case Place.earliestLocal: log.localStart
-        case Place.latestTiered: tieredEnd?.advanced(by: -1)
+        return switch position {
+        case Position.earliest: log.logStartOffset
+        case Position.earliestLocal: log.localStart
+        case Position.latestTiered: tieredEnd?.advanced(by: -1)
         default: tieredEnd
         }
     }

@@ -128,15 +128,15 @@ extension RequestHandlers {
             view.hasOperations
             ? view.scope.operations(onTopic: topic.name) : AuthorizedOperations.notAsked
         row.partitions = (0..<topic.partitionCount).map { number in
-            let places = places(of: topic, number, among: view.endpoints)
+            let brokers = brokers(of: topic, number, among: view.endpoints)
             var partition = MetadataResponse.MetadataResponsePartition()
-            partition.errorCode = places.errorCode
+            partition.errorCode = brokers.errorCode
             partition.partitionIndex = Int32(number)
-            partition.leaderId = places.leader
-            partition.leaderEpoch = places.leaderEpoch
-            partition.replicaNodes = places.replicas
-            partition.isrNodes = places.inSync
-            partition.offlineReplicas = places.offline
+            partition.leaderId = brokers.leader
+            partition.leaderEpoch = brokers.leaderEpoch
+            partition.replicaNodes = brokers.replicas
+            partition.isrNodes = brokers.inSync
+            partition.offlineReplicas = brokers.offline
             return partition
         }
         return row

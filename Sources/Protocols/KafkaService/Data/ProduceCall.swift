@@ -76,21 +76,21 @@ final class ProduceCall: AppendReceiver {
         // After a timeout, a batch could miss its transaction and join the next one.
         guard !state.withLock({ $0.isAnswered }) else { return true }
         var group = AppendGroup(in: pipeline)
-        for place in first..<entries.count {
-            let entry = entries[place]
+        for index in first..<entries.count {
+            let entry = entries[index]
             let (partition, size) = (entry.partition, entry.batch.count)
-            if partition.lacksRoom(for: size), partition.onRoom(for: size, { onRoom(place) }) {
+            if partition.lacksRoom(for: size), partition.onRoom(for: size, { onRoom(index) }) {
                 return false
             }
             group.append(
-                entry.batch, to: partition, trace: trace, as: entry.part, for: self, place: place)
+                entry.batch, to: partition, trace: trace, as: entry.part, for: self, index: index)
         }
         finishRow { _ in }
         return true
     }
 
-    func complete(_ place: Int, with result: Result<Appended, Fault>) {
-        let entry = entries[place]
+    func complete(_ index: Int, with result: Result<Appended, Fault>) {
+        let entry = entries[index]
         let logStart = entry.partition.logStartOffset.rawValue
         finishRow { state in
             Self.fill(
@@ -105,7 +105,7 @@ final class ProduceCall: AppendReceiver {
                 state.recordErrorsLeft -= row.recordErrors.count
                 state.response.responses[entry.topic].partitionResponses[entry.row] = row
                 fault.refusedRecords = Array(fault.refusedRecords.prefix(1))
-                state.refused.append(.init(place: entry.partition.name, fault: fault))
+                state.refused.append(.init(location: entry.partition.name, fault: fault))
             }
         }
     }
@@ -238,14 +238,14 @@ extension KafkaConnection {
                             part: BatchHeader(reading: batch.bytes).attributes.isTransactional
                                 ? part : nil))
                 } catch {
-                    let place = "\(topic.name)-\(item.index)"
+                    let location = "\(topic.name)-\(item.index)"
                     appends.note(error)
                     row.errorCode =
                         if case .failure(let refusal) = transaction { refusal.code } else {
                             KafkaErrorCode(error)
                         }
                     row.errorMessage = error.message
-                    refused.append(Refused(place: place, fault: error))
+                    refused.append(Refused(location: location, fault: error))
                 }
                 rows.partitionResponses.append(row)
             }
@@ -280,13 +280,13 @@ extension KafkaConnection {
     }
 
     private func queue(_ call: ProduceCall, from first: Int, _ answer: Answer) {
-        let isQueued = call.queue(from: first) { place in
+        let isQueued = call.queue(from: first) { index in
             answer.loop.execute {
                 let connection = answer.connection.value
                 connection.isHeldByRequest = false
                 // The producer may have aborted since, and the batches would join its next transaction.
                 guard connection.context != nil || !call.isTransactional else { return }
-                connection.queue(call, from: place, answer)
+                connection.queue(call, from: index, answer)
                 connection.goOn()
             }
         }

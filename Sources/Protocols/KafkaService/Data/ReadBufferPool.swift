@@ -27,9 +27,9 @@ final class ReadBufferPool: Sendable {
         var idle: [Idle] = []
         var byteCount = 0
 
-        mutating func remove(at place: Int) -> Idle {
-            byteCount -= idle[place].size
-            return idle.remove(at: place)
+        mutating func remove(at index: Int) -> Idle {
+            byteCount -= idle[index].size
+            return idle.remove(at: index)
         }
     }
 

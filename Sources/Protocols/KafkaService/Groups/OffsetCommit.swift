@@ -17,10 +17,10 @@ extension RequestHandlers {
     ) {
         var entries: [OffsetCommit.Entry] = []
         // The row in the response for each entry's error.
-        var places: [(topic: Int, partition: Int)] = []
+        var positions: [(topic: Int, partition: Int)] = []
         let count = request.topics.reduce(0) { $0 + $1.partitions.count }
         entries.reserveCapacity(count)
-        places.reserveCapacity(count)
+        positions.reserveCapacity(count)
         var response = OffsetCommitResponse()
         let groups = context.groups(for: .read, on: request.groupId)
         for (number, topic) in request.topics.enumerated() {
@@ -35,7 +35,7 @@ extension RequestHandlers {
                     cell.errorCode = .groupAuthorizationFailed
                 } else if let found, 0..<found.partitionCount ~= Int(partition.partitionIndex) {
                     // Negative offsets are stored too; the group treats them as not committed.
-                    places.append((number, row.partitions.count))
+                    positions.append((number, row.partitions.count))
                     entries.append(entry(partition, of: found))
                 } else {
                     cell.errorCode = error
@@ -50,10 +50,10 @@ extension RequestHandlers {
             groupID: request.groupId, generation: request.generationIdOrMemberEpoch,
             memberID: request.memberId, instanceID: request.groupInstanceId,
             retention: keepsFor >= 0 ? keepsFor : nil, entries: entries)
-        groups.offsetCommit(commit) { [response, places] answer in
+        groups.offsetCommit(commit) { [response, positions] answer in
             var response = response
-            for (place, error) in zip(places, answer.errors) {
-                response.topics[place.topic].partitions[place.partition].errorCode =
+            for (index, error) in zip(positions, answer.errors) {
+                response.topics[index.topic].partitions[index.partition].errorCode =
                     KafkaErrorCode(error)
             }
             respond(response)

@@ -12,7 +12,7 @@ extension RequestHandlers {
     ) async -> OffsetDeleteResponse {
         var entries: [OffsetDelete.Entry] = []
         // The row in the response for each entry's error.
-        var places: [(topic: Int, partition: Int)] = []
+        var positions: [(topic: Int, partition: Int)] = []
         var response = OffsetDeleteResponse()
         let change = AuditChange.deleteOffsets(
             request.topics.map { ($0.name, $0.partitions.map(\.partitionIndex)) })
@@ -30,7 +30,7 @@ extension RequestHandlers {
                 var cell = OffsetDeleteResponse.OffsetDeleteResponsePartition()
                 cell.partitionIndex = partition.partitionIndex
                 if 0..<count ~= Int(partition.partitionIndex) {
-                    places.append((number, row.partitions.count))
+                    positions.append((number, row.partitions.count))
                     entries.append(
                         OffsetDelete.Entry(topic: topic.name, partition: partition.partitionIndex))
                 } else {
@@ -48,8 +48,8 @@ extension RequestHandlers {
             response.topics = []
             return response
         }
-        for (place, error) in zip(places, answer.errors) {
-            response.topics[place.topic].partitions[place.partition].errorCode =
+        for (index, error) in zip(positions, answer.errors) {
+            response.topics[index.topic].partitions[index.partition].errorCode =
                 KafkaErrorCode(error)
         }
         return response

@@ -29,7 +29,7 @@ final class RefusalLog: Sendable {
     private struct Key: Hashable {
         var client: Client
         var code: ErrorCode
-        var place: String
+        var location: String
     }
 
     /// The limit for log lines per minute.
@@ -44,17 +44,18 @@ final class RefusalLog: Sendable {
     ///
     /// - Parameter place: The object of the request, such as a topic.
     func note(
-        _ fault: Fault, of place: String, by client: Client, at now: ContinuousClock.Instant = .now
+        _ fault: Fault, of location: String, by client: Client,
+        at now: ContinuousClock.Instant = .now
     ) {
         // The server is stopping or the request was abandoned, so nothing was wrong with it. The
         // request's scope logs what the access rules refuse.
         if [.shuttingDown, .notLeader, .cancelled, .accessDenied].contains(fault.code) { return }
-        let place = String(decoding: place.utf8.prefix(250), as: UTF8.self)
-        let key = Key(client: client, code: fault.code, place: place)
+        let location = String(decoding: location.utf8.prefix(250), as: UTF8.self)
+        let key = Key(client: client, code: fault.code, location: location)
         guard let repeats = refusals.repeats(of: key, at: now) else { return }
         var metadata: Logger.Metadata = [
             "client": "\(client.host)", "principal": "\(client.principal)",
-            "client_id": "\(client.id)", "of": "\(place)",
+            "client_id": "\(client.id)", "of": "\(location)",
             "err_code": "\(fault.code.text)", "reason": "\(Refusal(fault).message)",
         ]
         if repeats > 0 { metadata["repeats"] = "\(repeats)" }

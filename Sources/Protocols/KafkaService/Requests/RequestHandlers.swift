@@ -73,10 +73,10 @@ public struct RequestHandlers: Sendable {
     }
 
     /// Logs that a row of a request was refused.
-    func note(_ refusal: Refusal, of place: String, _ context: RequestContext) {
+    func note(_ refusal: Refusal, of location: String, _ context: RequestContext) {
         broker.requests.countError(refusal.fault.text, in: context.scope.request, .kafka)
         refusals.note(
-            Fault(refusal.fault, refusal.message), of: place,
+            Fault(refusal.fault, refusal.message), of: location,
             by: RefusalLog.Client(id: context.clientID, context.scope.caller))
     }
 }

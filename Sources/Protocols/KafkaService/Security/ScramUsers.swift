@@ -58,7 +58,7 @@ extension RequestHandlers {
         let repeatedNames = names.map(ExactName.init).repeated
         var answered: Set<ExactName> = []
         var response = AlterUserScramCredentialsResponse()
-        for (place, name) in names.enumerated() where answered.insert(ExactName(name)).inserted {
+        for (index, name) in names.enumerated() where answered.insert(ExactName(name)).inserted {
             var row = AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult()
             row.user = name
             row.errorMessage = nil
@@ -68,10 +68,10 @@ extension RequestHandlers {
                     refusal.code = .duplicateResource
                     throw refusal
                 }
-                if place < request.deletions.count {
-                    try await apply(request.deletions[place], context)
+                if index < request.deletions.count {
+                    try await apply(request.deletions[index], context)
                 } else {
-                    try await apply(request.upsertions[place - request.deletions.count], context)
+                    try await apply(request.upsertions[index - request.deletions.count], context)
                 }
             } catch {
                 row.errorCode = error.code

@@ -92,7 +92,8 @@ extension KafkaConnection {
                     row.fetchFault
                 }
             return fault.map {
-                Refused(place: "\(TopicID(number: key.topicID).text)-\(key.partition)", fault: $0)
+                Refused(
+                    location: "\(TopicID(number: key.topicID).text)-\(key.partition)", fault: $0)
             }
         }
         note(refused, in: key, id)

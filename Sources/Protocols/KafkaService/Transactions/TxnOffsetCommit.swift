@@ -16,7 +16,7 @@ extension RequestHandlers {
         var response = TxnOffsetCommitResponse()
         var entries: [OffsetCommit.Entry] = []
         // The row in the response for each entry's error.
-        var places: [(topic: Int, partition: Int)] = []
+        var positions: [(topic: Int, partition: Int)] = []
         let access = Result { () throws(Refusal) in try claim(of: request, context) }
         for (number, topic) in request.topics.enumerated() {
             let (found, error) = find(topic.name, in: context.scope)
@@ -28,7 +28,7 @@ extension RequestHandlers {
                 if case .failure(let refusal) = access {
                     row.errorCode = refusal.code
                 } else if let found, 0..<found.partitionCount ~= Int(partition.partitionIndex) {
-                    places.append((number, rows.partitions.count))
+                    positions.append((number, rows.partitions.count))
                     entries.append(
                         OffsetCommit.Entry(
                             topic: found.name, topicID: found.topicID.number,
@@ -53,8 +53,8 @@ extension RequestHandlers {
         commit.claim = claim
         let answer = await groups.offsetCommit(commit)
         let refusal = answer.refusal.map { code(ofAdmission: $0, for: claim.id, context) }
-        for (place, error) in zip(places, answer.errors) {
-            response.topics[place.topic].partitions[place.partition].errorCode =
+        for (index, error) in zip(positions, answer.errors) {
+            response.topics[index.topic].partitions[index.partition].errorCode =
                 refusal ?? KafkaErrorCode(error)
         }
         return response

@@ -13,10 +13,10 @@ enum AvroDecimal {
         var digits: [UInt8] = []
         while digits.count <= scale || rest.contains(where: { $0 != 0 }) {
             var remainder = 0
-            for place in rest.indices {
-                let (quotient, left) = (remainder << 8 + Int(rest[place]))
+            for index in rest.indices {
+                let (quotient, left) = (remainder << 8 + Int(rest[index]))
                     .quotientAndRemainder(dividingBy: 10)
-                (rest[place], remainder) = (UInt8(quotient), left)
+                (rest[index], remainder) = (UInt8(quotient), left)
             }
             digits.append(UInt8(0x30 + remainder))
         }
@@ -40,9 +40,9 @@ enum AvroDecimal {
         var bytes = [UInt8](repeating: 0, count: digits.count / 2 + 2)
         for digit in digits {
             var carry = Int(digit - 0x30)
-            for place in bytes.indices.reversed() {
-                carry += 10 * Int(bytes[place])
-                (bytes[place], carry) = (UInt8(truncatingIfNeeded: carry), carry >> 8)
+            for index in bytes.indices.reversed() {
+                carry += 10 * Int(bytes[index])
+                (bytes[index], carry) = (UInt8(truncatingIfNeeded: carry), carry >> 8)
             }
         }
         var rest = (isNegative ? negated(bytes) : bytes)[...]
@@ -55,9 +55,9 @@ enum AvroDecimal {
 
     private static func negated(_ bytes: [UInt8]) -> [UInt8] {
         var result = bytes.map { ~$0 }
-        for place in result.indices.reversed() {
-            result[place] &+= 1
-            if result[place] != 0 { break }
+        for index in result.indices.reversed() {
+            result[index] &+= 1
+            if result[index] != 0 { break }
         }
         return result
     }

@@ -117,10 +117,10 @@ struct AvroPrinter {
         }
         // Libraries print the default 0 of such a field as 0.0.
         if form == .flat, [.float, .double].contains(schema.nodes[field.type].kind),
-            let place = attributes.firstIndex(where: { $0.name == "default" }),
-            let number = Double(attributes[place].value.text)
+            let index = attributes.firstIndex(where: { $0.name == "default" }),
+            let number = Double(attributes[index].value.text)
         {
-            attributes[place].value = .numeral("\(number)")
+            attributes[index].value = .numeral("\(number)")
         }
         return .object(
             [.init("name", .string(field.name)), .init("type", use(field.type, in: namespace))]

@@ -208,10 +208,10 @@ struct JSONSchemaComparison {
 
     private mutating func compareItems(_ read: Node, _ written: Node) throws(SchemaError) {
         let (own, other) = (read.lists["prefixItems"] ?? [], written.lists["prefixItems"] ?? [])
-        for place in 0..<max(own.count, other.count) {
+        for index in 0..<max(own.count, other.count) {
             try compare(
-                place < own.count ? own[place] : read["items"],
-                place < other.count ? other[place] : written["items"], at: "\(place)")
+                index < own.count ? own[index] : read["items"],
+                index < other.count ? other[index] : written["items"], at: "\(index)")
         }
         try compare(read["items"], written["items"], at: "*")
     }

@@ -11,7 +11,7 @@ struct JSONSchemaParser {
         var node: Int
         var address: String
         var base: Base
-        var place: Walk
+        var location: Walk
     }
 
     /// The nearest enclosing subschema with an `$id`, or the document.
@@ -68,7 +68,7 @@ struct JSONSchemaParser {
             schema.source = json
             while let link = links.popLast() {
                 guard let target = try resolve(link) else {
-                    throw link.place.error(
+                    throw link.location.error(
                         "\(link.address.quoted) is neither in the schema nor among its references",
                         at: "$ref")
                 }
@@ -103,7 +103,7 @@ struct JSONSchemaParser {
         for member in json.asObject ?? [] { try add(member, to: &node, base: base) }
         let address = (json["$ref"] ?? json["$dynamicRef"] ?? json["$recursiveRef"])?.asString
         if let address {
-            links.append(Link(node: index, address: address, base: base, place: walk))
+            links.append(Link(node: index, address: address, base: base, location: walk))
         }
         schema.nodes[index] = node.inLatestDraft(
             hasTuple: json["items"]?.asArray != nil, hasReference: address != nil)

@@ -64,9 +64,9 @@ struct ProtoSchema: Sendable {
         let full = pool.resolve(name, in: file.package) { $0 == .message } ?? name
         var (positions, messages) = ([Int](), file.body.messages)
         for part in full.split(separator: ".").dropFirst(file.package.split(separator: ".").count) {
-            guard let place = messages.firstIndex(where: { $0.name == part }) else { break }
-            positions.append(place)
-            messages = messages[place].messages
+            guard let index = messages.firstIndex(where: { $0.name == part }) else { break }
+            positions.append(index)
+            messages = messages[index].messages
         }
         var bytes: [UInt8] = []
         for number in positions == [0] ? [0] : [positions.count] + positions {
@@ -91,11 +91,11 @@ struct ProtoSchema: Sendable {
         let count = try number()
         var (name, messages) = (file.package, file.body.messages)
         for _ in 0..<max(1, count) {
-            let place = count == 0 ? 0 : try number()
-            guard count >= 0, messages.indices.contains(place) else {
-                throw SchemaError("the schema has no message at position \(place)")
+            let index = count == 0 ? 0 : try number()
+            guard count >= 0, messages.indices.contains(index) else {
+                throw SchemaError("the schema has no message at position \(index)")
             }
-            (name, messages) = (name.qualifying(messages[place].name), messages[place].messages)
+            (name, messages) = (name.qualifying(messages[index].name), messages[index].messages)
         }
         return name
     }

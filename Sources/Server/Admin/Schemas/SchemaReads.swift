@@ -53,7 +53,7 @@ struct SchemaReads {
     func subjectsWithSchema(withVersions: Bool) async throws -> JSON {
         let tag = try call.tag
         let uses = try await call.schemas.read(.latest) { reader throws(RegistryError) in
-            reader.places(of: try reader.entry(tag), includingDeleted: includesDeleted)
+            reader.usages(of: try reader.entry(tag), includingDeleted: includesDeleted)
         }
         var seen: Set<[UInt8]> = []
         let listed = uses.filter { withVersions || seen.insert(Array($0.subject.utf8)).inserted }
@@ -115,7 +115,7 @@ struct SchemaReads {
         let ids = try await call.schemas.read(.latest) { reader throws(RegistryError) in
             let version = try reader.version(name, of: call.subject, includingDeleted: true)
             return reader.state.referrers(of: call.subject, [version.number])
-                .filter { !reader.places(of: $0, includingDeleted: false).isEmpty }.map(\.id)
+                .filter { !reader.usages(of: $0, includingDeleted: false).isEmpty }.map(\.id)
         }
         return .array(try call.page(ids).map { .number(Int($0)) })
     }

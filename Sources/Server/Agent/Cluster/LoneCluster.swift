@@ -24,7 +24,7 @@ struct LoneCluster {
         let seeds = SeedList(seeds: settings.gossip.seeds, count: settings.expectedServers)
         let founding = Founding(
             seeds: settings.gossip.seeds.map(\.description), list: seeds.hash,
-            place: try await seeds.place(of: gossip), store: store.id)
+            position: try await seeds.position(of: gossip), store: store.id)
         let others = await gossip.meet(founding.seeds).filter {
             $0.cluster == settings.clusterName && $0.name != gossip.name
         }

@@ -36,18 +36,20 @@ struct NewServer {
     /// - Throws: ``Faults/ErrorCode/cancelled``, and the errors of the disk and of gossip's start.
     func findCluster() async throws(Fault) -> ClusterState? {
         var founding = Founding(
-            seeds: settings.gossip.seeds.map(\.description), list: seedList.hash, place: nil,
+            seeds: settings.gossip.seeds.map(\.description), list: seedList.hash, position: nil,
             store: store.id, promise: store.promise)
         try await publish(founding)
         let contacts = contactSeeds()
         defer { contacts.cancel() }
         while true {
-            if seedsFound, founding.place == nil, let place = try await seedList.place(of: gossip) {
-                founding.place = place
+            if seedsFound, founding.position == nil,
+                let position = try await seedList.position(of: gossip)
+            {
+                founding.position = position
                 try await publish(founding)
             }
             // The only seed needs no promises, and so must ask who else answers to its name.
-            let isOnlySeed = founding.place == 0 && founding.seeds.count == 1
+            let isOnlySeed = founding.position == 0 && founding.seeds.count == 1
             let known = isOnlySeed ? await gossip.meet(seeds) : members.directory.members
             switch try await step(of: founding, among: known) {
             case .found: return nil

@@ -23,16 +23,16 @@ extension NodeCluster {
                 Array(settings.dropFirst()), fileSystem: fileSystem, logger: logger, output: output)
         }
         let results = await withTaskGroup(of: (Int, Result<Node?, Fault>).self) { group in
-            for place in settings.indices.dropFirst() {
-                var settings = settings[place]
+            for index in settings.indices.dropFirst() {
+                var settings = settings[index]
                 if let seed = founder.gossipAddress { settings.gossip.seeds.append(seed) }
                 group.addTask { [settings] in
                     do throws(Fault) {
                         return (
-                            place, .success(try await start(settings, fileSystem, logger, output))
+                            index, .success(try await start(settings, fileSystem, logger, output))
                         )
                     } catch {
-                        return (place, .failure(error))
+                        return (index, .failure(error))
                     }
                 }
             }

@@ -20,19 +20,20 @@ struct SeedList: Sendable {
     }
 
     /// The place of a server whose gossip has started, as soon as its seed can be looked up.
-    func place(of gossip: NodeGossip) async throws(Fault) -> Int? {
+    func position(of gossip: NodeGossip) async throws(Fault) -> Int? {
         let own = [ListenAddress(gossip.status.address), gossip.bound].compactMap(\.self)
-        return try await BlockingWork.run { place(of: own) }
+        return try await BlockingWork.run { position(of: own) }
     }
 
     /// Looks the names up, which blocks, and returns the place of this server.
     ///
     /// - Parameter own: The gossip addresses of this server: the one that the others are told, and
     ///   the one that it listens on.
-    func place(of own: [ListenAddress]) -> Int? {
+    func position(of own: [ListenAddress]) -> Int? {
         // Without a list of interfaces, only the server's own addresses count.
         let devices = (try? System.enumerateDevices()) ?? []
-        return place(of: own, onMachineWith: devices.compactMap { $0.address?.ipAddress }) { host in
+        return position(of: own, onMachineWith: devices.compactMap { $0.address?.ipAddress }) {
+            host in
             // A name that is not known yet belongs to a server that has not started.
             ((try? NameLookup.addresses(of: host)) ?? []).map(\.description)
         }
@@ -43,14 +44,14 @@ struct SeedList: Sendable {
     /// - Parameters:
     ///   - machine: The addresses of this machine.
     ///   - addresses: Looks a host up.
-    func place(
+    func position(
         of own: [ListenAddress], onMachineWith machine: [String], _ addresses: (String) -> [String]
     ) -> Int? {
         let found = seeds.map { seed in
             addresses(seed.host).map { ListenAddress(host: $0, port: seed.port) }
         }
-        if let place = found.firstIndex(where: { $0.contains(where: own.contains) }) {
-            return place
+        if let position = found.firstIndex(where: { $0.contains(where: own.contains) }) {
+            return position
         }
         // Servers that only this machine reaches have exact addresses: several can share a port.
         guard !own.contains(where: { $0.isLoopback == true }) else { return nil }

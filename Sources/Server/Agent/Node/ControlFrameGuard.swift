@@ -148,7 +148,7 @@ final class ControlFrameGuard: ChannelDuplexHandler {
 
     private func answerPing(_ context: ChannelHandlerContext) {
         guard var ping = take(ControlFrame.pingSize) else { return }
-        ping.setInteger(ControlFrame.acknowledged, at: ping.readerIndex + FrameHeader.flagsPlace)
+        ping.setInteger(ControlFrame.acknowledged, at: ping.readerIndex + FrameHeader.flagsPosition)
         hasAnswered = false
         hasUnflushedPing = true
         context.write(wrapOutboundOut(ping), promise: nil)

@@ -5,7 +5,7 @@ internal import NIOCore
 /// The nine bytes in front of each HTTP/2 frame (RFC 9113 4.1).
 struct FrameHeader: Equatable {
     static let size = 9
-    static let flagsPlace = 4
+    static let flagsPosition = 4
 
     let length: Int
     let type: UInt8
@@ -22,12 +22,12 @@ struct FrameHeader: Equatable {
     var isWindowUpdate: Bool { type == 8 }
 
     /// Reads the header at a position; `nil` if it is incomplete.
-    init?(_ bytes: ByteBuffer, at place: Int? = nil) {
-        let place = place ?? bytes.readerIndex
-        guard bytes.writerIndex - place >= Self.size,
-            let start = bytes.getInteger(at: place, as: UInt32.self),
-            let flags = bytes.getInteger(at: place + Self.flagsPlace, as: UInt8.self),
-            let stream = bytes.getInteger(at: place + 5, as: UInt32.self)
+    init?(_ bytes: ByteBuffer, at index: Int? = nil) {
+        let index = index ?? bytes.readerIndex
+        guard bytes.writerIndex - index >= Self.size,
+            let start = bytes.getInteger(at: index, as: UInt32.self),
+            let flags = bytes.getInteger(at: index + Self.flagsPosition, as: UInt8.self),
+            let stream = bytes.getInteger(at: index + 5, as: UInt32.self)
         else { return nil }
         length = Int(start >> 8)
         type = UInt8(truncatingIfNeeded: start)

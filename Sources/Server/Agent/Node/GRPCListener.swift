@@ -15,13 +15,13 @@ struct GRPCListener: HTTP2ServerTransport.ListenerFactory {
     typealias Configurator = HTTP2ServerTransport.ConnectionConfigurator
 
     /// Where to listen.
-    enum Place: Sendable {
+    enum Location: Sendable {
         case address(ListenAddress)
         /// The path of a Unix socket; one that a killed server has left there is replaced.
         case socket(String)
     }
 
-    var place: Place
+    var location: Location
     /// `nil` for a port without TLS.
     var tls: TLSPort?
     var loops: MultiThreadedEventLoopGroup
@@ -48,7 +48,7 @@ struct GRPCListener: HTTP2ServerTransport.ListenerFactory {
                 return connection
             }
         }
-        switch place {
+        switch location {
         case .address(let address):
             return try await bootstrap.serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
                 .bind(

@@ -34,7 +34,7 @@ struct LocalServer: Sendable {
             transport: Node.Transport(
                 // Open at once: the administrator may have to repair what the others wait for.
                 listenerFactory: GRPCListener(
-                    place: .socket(socket.path), loops: loops, gate: ClientGate(isOpen: true)),
+                    location: .socket(socket.path), loops: loops, gate: ClientGate(isOpen: true)),
                 config: config),
             services: services.services, interceptors: services.interceptors)
         // Unstructured, as that of the port: clients are served before the node's `run` is called.

@@ -207,7 +207,7 @@ extension Node {
         tls: TLSPort?, loops: MultiThreadedEventLoopGroup, gate: ClientGate
     ) async throws(Fault) -> (server: Server, serving: Task<Void, any Error>, port: Int) {
         let listener = GRPCListener(
-            place: .address(address), tls: tls, loops: loops, gate: gate)
+            location: .address(address), tls: tls, loops: loops, gate: gate)
         let server = Server(
             transport: Transport(listenerFactory: listener, config: config),
             services: services.services, interceptors: services.interceptors)

@@ -23,12 +23,12 @@ public struct LoadedSettings: Sendable, Equatable {
 
     /// Lowers the default of `limits.record` to a small `limits.queue`, which must hold a record.
     mutating func fitRecordLimitToQueue() {
-        guard let place = entries.firstIndex(where: { $0.key == "limits.record" }),
-            entries[place].source == .defaults
+        guard let index = entries.firstIndex(where: { $0.key == "limits.record" }),
+            entries[index].source == .defaults
         else { return }
         let limits = settings.limits
         settings.limits.recordBytes = min(limits.recordBytes, max(limits.queueBytes, 4 << 20))
-        entries[place].value = SettingText.text(bytes: settings.limits.recordBytes)
+        entries[index].value = SettingText.text(bytes: settings.limits.recordBytes)
     }
 
     /// The limits that are no budgets, but whose defaults shrink with a small `memory.limit`.
@@ -74,10 +74,10 @@ public struct LoadedSettings: Sendable, Equatable {
         where definition.share != nil || definition.key == "memory.limit"
             || Self.cappedLimits.contains(where: { $0.key == definition.key })
         {
-            guard let place = entries.firstIndex(where: { $0.key == definition.key }) else {
+            guard let index = entries.firstIndex(where: { $0.key == definition.key }) else {
                 continue
             }
-            entries[place].value = definition.read(settings)
+            entries[index].value = definition.read(settings)
         }
     }
 

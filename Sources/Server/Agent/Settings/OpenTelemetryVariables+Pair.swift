@@ -20,10 +20,10 @@ extension OpenTelemetryVariables.Pair {
 
     /// Splits a text at its first separator; `nil` if there is none, or if the name is empty.
     init?(_ text: String.UTF8View, separator: Unicode.Scalar) {
-        guard let place = text.firstIndex(of: UInt8(ascii: separator)) else { return nil }
-        let name = String(trimming: text[..<place])
+        guard let index = text.firstIndex(of: UInt8(ascii: separator)) else { return nil }
+        let name = String(trimming: text[..<index])
         guard !name.isEmpty else { return nil }
-        self.init(name: name, value: String(trimming: text[place...].dropFirst()))
+        self.init(name: name, value: String(trimming: text[index...].dropFirst()))
     }
 
     /// The pair with the escapes of its value decoded; a `%` that begins no escape stays.

@@ -128,11 +128,11 @@ public struct StartCheck: Sendable {
             ("--schemas", addresses.schemas),
         ].compactMap { flag, address in address.map { (flag: flag, address: $0) } }
         ports += addresses.namedKafka.map { (flag: $0.key("address"), address: $0.address) }
-        for (place, (flag, address)) in ports.enumerated() {
+        for (location, (flag, address)) in ports.enumerated() {
             let fault: Fault
             // A server runs without its HTTP ports.
             var isWarning = flag == "--admin" || flag == "--schemas"
-            if let other = ports[..<place].first(where: { $0.address.overlaps(address) }) {
+            if let other = ports[..<location].first(where: { $0.address.overlaps(address) }) {
                 fault = Fault(
                     .addressInUse, "\(other.flag) and \(flag) both listen on \(address)",
                     hint: "Give each listener its own port.")
@@ -169,13 +169,13 @@ public struct StartCheck: Sendable {
     /// The socket never listens, so it keeps no server from its port.
     private static func errorOfBinding(to address: ListenAddress) -> Int32? {
         // The host was resolved, so only an address with a zone needs the lookup.
-        let place =
+        let location =
             (try? SocketAddress(ipAddress: address.host, port: address.port))
             ?? (try? .makeAddressResolvingHost(address.host, port: address.port))
-        guard let place else { return EADDRNOTAVAIL }
-        return place.withSockAddr { pointer, size in
+        guard let location else { return EADDRNOTAVAIL }
+        return location.withSockAddr { pointer, size in
             let type = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
-            let descriptor = socket(place.protocol.rawValue, type, 0)
+            let descriptor = socket(location.protocol.rawValue, type, 0)
             guard descriptor >= 0 else { return errno }
             defer { close(descriptor) }
             var isOn: Int32 = 1

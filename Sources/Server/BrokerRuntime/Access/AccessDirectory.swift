@@ -122,8 +122,8 @@ final class AccessDirectory: Sendable {
     ) {
         let added = rules.filter { rule in
             guard rule.effect == .deny else { return false }
-            let place = previous.partitionPoint { $0 < rule }
-            return place == previous.count || previous[place] != rule
+            let index = previous.partitionPoint { $0 < rule }
+            return index == previous.count || previous[index] != rule
         }
         guard !added.isEmpty else { return }
         for warning in review(topics: cluster.topics.map(\.name)).warnings(for: added) {

@@ -94,16 +94,16 @@ public struct PartitionQueries: Sendable {
         /// The servers that can still be asked about each partition.
         var sources = partitions.map { servers(among: reachable, toAskAbout: $0)[...] }
         while true {
-            var places: [UInt32: [Int]] = [:]
-            for (place, servers) in sources.enumerated() {
-                if let server = servers.first { places[server, default: []].append(place) }
+            var positions: [UInt32: [Int]] = [:]
+            for (index, servers) in sources.enumerated() {
+                if let server = servers.first { positions[server, default: []].append(index) }
             }
-            guard !places.isEmpty else { return descriptions }
-            for (place, description) in await ask(places, about: partitions) {
-                descriptions[place] = description
-                sources[place] = []
+            guard !positions.isEmpty else { return descriptions }
+            for (index, description) in await ask(positions, about: partitions) {
+                descriptions[index] = description
+                sources[index] = []
             }
-            for place in places.values.joined() { sources[place] = sources[place].dropFirst() }
+            for index in positions.values.joined() { sources[index] = sources[index].dropFirst() }
         }
     }
 
@@ -121,16 +121,17 @@ public struct PartitionQueries: Sendable {
     }
 
     private func ask(
-        _ places: [UInt32: [Int]], about partitions: [Partition]
+        _ positions: [UInt32: [Int]], about partitions: [Partition]
     ) async -> [(Int, PartitionDescription)] {
         await withTaskGroup(of: [(Int, PartitionDescription)].self) { group in
-            for (server, places) in places {
-                let call = DescribeCall(groups: places.map { partitions[$0].group })
+            for (server, positions) in positions {
+                let call = DescribeCall(groups: positions.map { partitions[$0].group })
                 group.addTask {
                     // Another server is asked instead.
                     let found = (try? await peers.call(server, call))?.partitions ?? []
-                    guard found.count == places.count else { return [] }
-                    return zip(places, found).compactMap { place, found in found.map { (place, $0) }
+                    guard found.count == positions.count else { return [] }
+                    return zip(positions, found).compactMap { index, found in
+                        found.map { (index, $0) }
                     }
                 }
             }

@@ -221,16 +221,16 @@ extension PositionsCall {
 extension PositionsCall.Response {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         positions = try reader.listToEnd { reader throws(ByteReader.Malformed) in
-            let (place, offset) = (try reader.group(), Offset(try reader.integer(Int64.self)))
+            let (index, offset) = (try reader.group(), Offset(try reader.integer(Int64.self)))
             let name = try reader.fixed(Int(reader.integer(UInt16.self)))
-            let number = place.partition & ~Self.finishedFlag
-            let finishedCount: Int64 = number == place.partition ? 0 : try reader.integer()
-            guard number == place.partition || finishedCount > 0 else {
+            let number = index.partition & ~Self.finishedFlag
+            let finishedCount: Int64 = number == index.partition ? 0 : try reader.integer()
+            guard number == index.partition || finishedCount > 0 else {
                 throw ByteReader.Malformed()
             }
             return GroupPosition(
                 group: String(decoding: name, as: UTF8.self),
-                partition: GroupID(high: place.high, low: place.low, partition: number),
+                partition: GroupID(high: index.high, low: index.low, partition: number),
                 offset: offset, finishedCount: finishedCount)
         }
     }
@@ -239,9 +239,9 @@ extension PositionsCall.Response {
         for position in positions {
             // Kafka's protocol and gRPC allow no longer ids.
             let name = position.group.utf8.prefix(Int(UInt16.max))
-            let (place, hasFinished) = (position.partition, position.finishedCount > 0)
-            let number = place.partition | (hasFinished ? Self.finishedFlag : 0)
-            bytes.append(GroupID(high: place.high, low: place.low, partition: number))
+            let (index, hasFinished) = (position.partition, position.finishedCount > 0)
+            let number = index.partition | (hasFinished ? Self.finishedFlag : 0)
+            bytes.append(GroupID(high: index.high, low: index.low, partition: number))
             bytes.appendBigEndian(position.offset.rawValue)
             bytes.appendBigEndian(UInt16(name.count))
             bytes += name

@@ -36,13 +36,13 @@ extension SchemaAccess {
             let schema = Result { () throws(RegistryError) in
                 try reader.parse(try reader.entry(tag).schema)
             }
-            for case (let place, let item?) in items.enumerated() where item.tag == tag {
+            for case (let index, let item?) in items.enumerated() where item.tag == tag {
                 do {
                     let json = try schema.get().decode(item, sizeMax: room)
-                    results[place]?.json = json
+                    results[index]?.json = json
                     room -= json.count
                 } catch {
-                    results[place]?.error = (error as? RegistryError)?.message ?? "\(error)"
+                    results[index]?.error = (error as? RegistryError)?.message ?? "\(error)"
                 }
             }
         }

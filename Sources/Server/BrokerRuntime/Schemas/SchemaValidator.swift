@@ -25,7 +25,7 @@ final class SchemaValidator: Sendable {
         _ strategy: SchemaValidation.Strategy
     ) -> SchemaRule.Verdict {
         let registry = view.read { $0.state.registry }
-        let isRegistered = registry.entry(tag)?.places.contains {
+        let isRegistered = registry.entry(tag)?.usages.contains {
             strategy.admits($0.subject, topic: topic, side: side.rawValue) && registry.isLive($0)
         }
         guard isRegistered != true else { return .registered }

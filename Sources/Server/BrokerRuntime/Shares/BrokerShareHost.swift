@@ -147,7 +147,7 @@ final class BrokerShareHost: ShareHost, NodeHost {
             return thread.returning(completion)(results)
         }
         let finish: Completion<[Result<FetchedBatches, Fault>]> = { all in
-            completion(reads.indices.map { place in all.flatMap { $0[place] } })
+            completion(reads.indices.map { index in all.flatMap { $0[index] } })
         }
         start(in: .reads, then: finish) { [router] () throws(Fault) in try await router.read(reads)
         }

@@ -56,10 +56,10 @@ struct TransactionRouter: Sendable {
                 let replies = try? await queries.peers.call(
                     route.server, TransactionStepsCall(calls: calls)
                 ).replies
-                for (place, call) in calls.enumerated() {
+                for (index, call) in calls.enumerated() {
                     reply(
                         call,
-                        (replies?.count == calls.count ? replies?[place] : nil)
+                        (replies?.count == calls.count ? replies?[index] : nil)
                             ?? .refused(.unavailable))
                 }
             }
@@ -163,10 +163,10 @@ struct TransactionRouter: Sendable {
         guard !calls.isEmpty else { return [] }
         let state = Mutex((replies: calls.map { _ in TransactionReply.done }, missing: calls.count))
         return await withUnsafeContinuation { continuation in
-            for (place, call) in calls.enumerated() {
+            for (index, call) in calls.enumerated() {
                 serve(call) { reply in
                     let all = state.withLock { state in
-                        state.replies[place] = reply
+                        state.replies[index] = reply
                         state.missing -= 1
                         return state.missing == 0 ? state.replies : nil
                     }

@@ -60,7 +60,7 @@ final class GroupLags: Sendable {
         // The sort is stable, so the positions of a group in a topic stay together.
         let positions = await positions(local: local).sorted { $0.group < $1.group }
         var wholes: [TopicID: [GroupLagFigure]] = [:]
-        for (place, position) in positions.enumerated() {
+        for (index, position) in positions.enumerated() {
             guard position.partition.partition == GroupPosition.uncommitted else {
                 if let figure = await figure(of: position), !body(figure) { return }
                 continue
@@ -68,7 +68,7 @@ final class GroupLags: Sendable {
             let topic = position.partition.topic
             if wholes[topic] == nil { wholes[topic] = await figuresFromStart(of: topic) }
             let committed = Set(
-                positions[..<place].reversed().prefix {
+                positions[..<index].reversed().prefix {
                     $0.partition.topic == topic && $0.group.utf8.elementsEqual(position.group.utf8)
                 }.map { Int($0.partition.partition) })
             for var figure in wholes[topic] ?? [] where !committed.contains(figure.partition) {

@@ -20,7 +20,7 @@ extension GroupCoordinator {
         }
 
         /// The logs that the server coordinates from its start, without an election.
-        var ownLogs: [Int: GroupStorage.Place] { self == .folder ? [0: .folder] : [:] }
+        var ownLogs: [Int: GroupStorage.Location] { self == .folder ? [0: .folder] : [:] }
 
         /// The error for a group that has no coordinator here.
         ///

@@ -95,11 +95,11 @@ extension GroupCoordinator {
         guard let topics else { return .init(error: stored.error ?? .coordinatorNotAvailable) }
         func current() -> OffsetFetch.Answer {
             var answer = stored
-            for (place, topic) in stored.topics.enumerated() {
+            for (index, topic) in stored.topics.enumerated() {
                 for (number, row) in topic.rows.enumerated() {
                     guard let committed = row.committed, !topics.isCurrent(committed, topic.name)
                     else { continue }
-                    answer.topics[place].rows[number].committed = nil
+                    answer.topics[index].rows[number].committed = nil
                 }
             }
             return answer
@@ -213,17 +213,18 @@ extension GroupCoordinator {
     private func performEach<Row>(
         _ groups: [String], request: ([String]) -> GroupRequest, rows: (GroupResponse) -> [Row]?
     ) async -> [Row] {
-        var places: [Int: [Int]] = [:]
-        for (place, group) in groups.enumerated() {
-            places[layout.part(of: group), default: []].append(place)
+        var positions: [Int: [Int]] = [:]
+        for (index, group) in groups.enumerated() {
+            positions[layout.part(of: group), default: []].append(index)
         }
-        var found: [(place: Int, row: Row)] = []
-        for places in places.values {
-            let response = await perform(request(places.map { groups[$0] }), of: groups[places[0]])
-            guard let rows = rows(response), rows.count == places.count else { mismatch() }
-            found += zip(places, rows).map { ($0, $1) }
+        var found: [(index: Int, row: Row)] = []
+        for positions in positions.values {
+            let response = await perform(
+                request(positions.map { groups[$0] }), of: groups[positions[0]])
+            guard let rows = rows(response), rows.count == positions.count else { mismatch() }
+            found += zip(positions, rows).map { ($0, $1) }
         }
-        return found.sorted { $0.place < $1.place }.map(\.row)
+        return found.sorted { $0.index < $1.index }.map(\.row)
     }
 
     func mismatch() -> Never { preconditionFailure("an answer to another kind of request") }

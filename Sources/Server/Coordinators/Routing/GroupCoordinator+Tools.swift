@@ -81,7 +81,7 @@ extension GroupCoordinator {
             resets.append(
                 OffsetReset(
                     topic: topic, partition: number, before: before?.committed.offset,
-                    after: try await Self.place(target, in: partition, of: topics)))
+                    after: try await Self.resolve(target, in: partition, of: topics)))
         }
         guard !validateOnly, !resets.isEmpty else { return resets }
         if overview?.isShare == true {
@@ -115,7 +115,7 @@ extension GroupCoordinator {
         if let error = await changeShares(request).error { throw Fault(error, group: group) }
     }
 
-    private static func place(
+    private static func resolve(
         _ target: OffsetQuery, in partition: Partition, of topics: TopicSource
     ) async throws(Fault) -> Offset {
         guard case .offset(let offset) = target else {

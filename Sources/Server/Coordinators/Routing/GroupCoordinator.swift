@@ -24,7 +24,7 @@ package import TransactionCore
 public final class GroupCoordinator: Sendable {
     /// A log that this server leads, and its coordinator.
     private struct Led {
-        var place: GroupStorage.Place
+        var location: GroupStorage.Location
         var coordinator: PartitionCoordinator?
     }
 
@@ -74,7 +74,7 @@ public final class GroupCoordinator: Sendable {
         self.settings = .init(
             groups: settings, transactions: transactions, snapshotSizeMin: snapshotSizeMin)
         self.logger = logger
-        state = Mutex(State(led: layout.ownLogs.mapValues { Led(place: $0) }))
+        state = Mutex(State(led: layout.ownLogs.mapValues { Led(location: $0) }))
     }
 
     // MARK: Lifecycle
@@ -100,8 +100,8 @@ public final class GroupCoordinator: Sendable {
         let former = state.withLock { state -> PartitionCoordinator? in
             let former = state.led[partition.number]
             // A partition that was opened again reports its own end only.
-            if term == nil, former?.place.sharedPartition !== partition { return nil }
-            state.led[partition.number] = term.map { Led(place: .partition(partition, $0)) }
+            if term == nil, former?.location.sharedPartition !== partition { return nil }
+            state.led[partition.number] = term.map { Led(location: .partition(partition, $0)) }
             state.retired.removeAll { $0.hasEnded }
             if let coordinator = former?.coordinator { state.retired.append(coordinator) }
             return former?.coordinator
@@ -116,7 +116,7 @@ public final class GroupCoordinator: Sendable {
             var new: [PartitionCoordinator] = []
             for (number, led) in state.led where led.coordinator == nil {
                 let coordinator = PartitionCoordinator(
-                    GroupStorage(replicas: context.replicas, place: led.place),
+                    GroupStorage(replicas: context.replicas, location: led.location),
                     topics: context.topics, settings: settings, counters: counters, logger: logger)
                 state.led[number]?.coordinator = coordinator
                 new.append(coordinator)
@@ -215,7 +215,7 @@ public final class GroupCoordinator: Sendable {
     /// Whether this server still coordinates a group, or never did.
     package func confirmCoordinator(of group: String) async -> Bool {
         let part = layout.part(of: group)
-        let partition = state.withLock { $0.led[part]?.place.sharedPartition }
+        let partition = state.withLock { $0.led[part]?.location.sharedPartition }
         do throws(Fault) {
             try await partition?.beginConfirmation().wait()
             return true

@@ -38,7 +38,8 @@ struct GroupMove: Sendable {
 
     /// Replays the old log and closes it; `nil` if it was renamed already.
     private func readFolder() throws(Fault) -> JointCore? {
-        guard let log = try GroupStorage(replicas: replicas, place: .folder).openExisting() else {
+        guard let log = try GroupStorage(replicas: replicas, location: .folder).openExisting()
+        else {
             return nil
         }
         defer {

@@ -11,7 +11,7 @@ internal import Threading
 /// Opens a log of consumer groups, and appends to it.
 struct GroupStorage: Sendable {
     /// Where the log is.
-    enum Place: Sendable {
+    enum Location: Sendable {
         /// A folder in the data directory, created with the first fact: for a standalone server.
         case folder
         /// A partition that this server leads in a term.
@@ -29,19 +29,19 @@ struct GroupStorage: Sendable {
     }
 
     let replicas: ReplicaManager
-    let place: Place
+    let location: Location
 
     private var folder: GroupFolder { GroupFolder(in: replicas.disk.directory) }
 
     /// Opens the log if it exists; blocks.
     func openExisting() throws(Fault) -> Partition? {
-        if let partition = place.sharedPartition { return partition }
+        if let partition = location.sharedPartition { return partition }
         return try folder.exists() ? try openFolder() : nil
     }
 
     /// Creates the folder and its log on a sync thread.
     func create(_ completion: @escaping @Sendable (Result<Partition, Fault>) -> Void) {
-        precondition(place.sharedPartition == nil, "a partition is there before its coordinator")
+        precondition(location.sharedPartition == nil, "a partition is there before its coordinator")
         let isTaken = replicas.disk.syncers.submit {
             completion(Result { () throws(Fault) in try createFolder() })
         }
@@ -60,7 +60,7 @@ struct GroupStorage: Sendable {
 
     /// Asks a majority whether this server still leads the log in the coordinator's term.
     func confirmLeadership(then completion: @escaping @Sendable (Bool) -> Void) {
-        guard case .partition(let partition, let term) = place else { return completion(true) }
+        guard case .partition(let partition, let term) = location else { return completion(true) }
         partition.confirmLeadership { result in
             guard case .success = result else { return completion(false) }
             completion(partition.term == term)
@@ -75,7 +75,7 @@ struct GroupStorage: Sendable {
         _ batch: BatchBuffer, to log: Partition, usesReserve: Bool,
         completion: @escaping @Sendable (AppendResult) -> Void
     ) {
-        log.append(batch, inTerm: place.term, usesReserve: usesReserve) { result in
+        log.append(batch, inTerm: location.term, usesReserve: usesReserve) { result in
             completion(
                 result.map {
                     $0.baseOffset..<Offset($0.baseOffset.rawValue + Int64($0.recordCount))

@@ -20,7 +20,7 @@ struct AppendSpans {
     private let followers: [UInt32]
     private(set) var records: [SpanRecord] = []
     /// The last sync, and its first span.
-    private var sync: (end: Moment, place: Int)?
+    private var sync: (end: Moment, index: Int)?
 
     init(topic: String, partition: Int, followers: [UInt32]) {
         self.topic = topic
@@ -51,8 +51,8 @@ struct AppendSpans {
         if let synced = times.synced {
             // One sync serves many requests: the span of the first one links to the others.
             if let sync, synced - sync.end == 0 {
-                if records[sync.place].links.count < Self.linksMax {
-                    records[sync.place].links.append(request)
+                if records[sync.index].links.count < Self.linksMax {
+                    records[sync.index].links.append(request)
                 }
             } else {
                 sync = (synced, records.count)

@@ -17,7 +17,7 @@ extension BackgroundJob {
 }
 
 /// The kinds of jobs; one of each runs at a time.
-enum JobKind: Sendable { case scrub, journal, places, arrivals }
+enum JobKind: Sendable { case scrub, journal, presence, arrivals }
 
 /// The background jobs of a shard that have not been applied yet.
 ///

@@ -11,7 +11,7 @@ internal import Replication
 /// Owned by the log thread; sync threads do the reading.
 struct Scrubber {
     /// The beginning of a stretch: a log, and a place in it unless that is its start.
-    struct Place: Sendable {
+    struct Location: Sendable {
         var group: GroupID
         var cursor: ScrubCursor?
     }
@@ -24,7 +24,7 @@ struct Scrubber {
     /// Bytes to read per second; 0 turns the scrubber off.
     let bytesPerSecond: UInt64
     /// `nil` before a pass.
-    private var next: Place?
+    private var next: Location?
     private var idleSteps = 0
 
     init(bytesPerSecond: UInt64) {
@@ -45,11 +45,11 @@ struct Scrubber {
         return ScrubJob(
             logs: chosen.map { ($0.partition, $0.log.snapshot) }, bytesMax: bytesPerSecond,
             first: next,
-            next: rest.dropFirst(Self.logsMax).first.map { Place(group: $0.partition.group) })
+            next: rest.dropFirst(Self.logsMax).first.map { Location(group: $0.partition.group) })
     }
 
     /// Records where the next stretch begins; `nil` after the last one of a pass.
-    mutating func end(reachedBy next: Place?) {
+    mutating func end(reachedBy next: Location?) {
         self.next = next
         if next == nil { idleSteps = Self.idleStepsMax }
     }
@@ -59,9 +59,9 @@ struct Scrubber {
 struct ScrubJob: BackgroundJob {
     let logs: [(partition: Partition, snapshot: LogSnapshot)]
     let bytesMax: UInt64
-    let first: Scrubber.Place?
+    let first: Scrubber.Location?
     /// The place after these logs; after the run, where the next stretch begins.
-    var next: Scrubber.Place?
+    var next: Scrubber.Location?
     /// The errors of the run.
     var findings: [(partition: Partition, error: LogError)] = []
 
@@ -72,7 +72,7 @@ struct ScrubJob: BackgroundJob {
         for (partition, snapshot) in logs {
             let group = partition.group
             guard byteCount < bytesMax else {
-                next = Scrubber.Place(group: group)
+                next = Scrubber.Location(group: group)
                 return
             }
             do throws(LogError) {
@@ -82,7 +82,7 @@ struct ScrubJob: BackgroundJob {
                 byteCount += step.byteCount
                 findings += step.damages.map { (partition, .damaged($0)) }
                 if let cursor = step.next {
-                    next = Scrubber.Place(group: group, cursor: cursor)
+                    next = Scrubber.Location(group: group, cursor: cursor)
                     return
                 }
             } catch {

@@ -148,7 +148,7 @@ package final class ReplicaManager: Sendable {
     }
 
     private func openReplicas(_ specs: [ReplicaSpec], areNew: Bool) {
-        let places = specs.map { spec -> ReplicaOpener.Place in
+        let openings = specs.map { spec -> ReplicaOpener.Opening in
             guard let settings = spec.topicSettings else {
                 preconditionFailure("\(spec.name) is an internal log, not a topic's partition")
             }
@@ -160,11 +160,11 @@ package final class ReplicaManager: Sendable {
             return (partition, spec)
         }
         if isClosed.load(ordering: .sequentiallyConsistent) {
-            for place in places { place.partition.end(because: .stopping) }
+            for opening in openings { opening.partition.end(because: .stopping) }
         } else {
-            ReplicaOpener(disk: disk).open(places, areNew: areNew)
+            ReplicaOpener(disk: disk).open(openings, areNew: areNew)
         }
-        for place in places { partitions.add(place.partition, isOfTopic: true) }
+        for opening in openings { partitions.add(opening.partition, isOfTopic: true) }
     }
 
     // MARK: Commands

@@ -10,7 +10,7 @@ internal import Threading
 /// Opens replicas on the calling thread and the sync threads, and hands them to their shards.
 struct ReplicaOpener: Sendable {
     /// A partition whose log is to be opened.
-    typealias Place = (partition: Partition, spec: ReplicaSpec)
+    typealias Opening = (partition: Partition, spec: ReplicaSpec)
 
     let disk: DiskContext
 
@@ -19,9 +19,9 @@ struct ReplicaOpener: Sendable {
     /// Calls to a partition whose log cannot be opened fail with the reason.
     ///
     /// - Parameter areNew: Whether to make the folders first, with one sync.
-    func open(_ places: [Place], areNew: Bool) {
-        var free: [Place] = []
-        for (partition, spec) in places {
+    func open(_ openings: [Opening], areNew: Bool) {
+        var free: [Opening] = []
+        for (partition, spec) in openings {
             if partition.shard.awaitRelease(of: spec.group) {
                 free.append((partition, spec))
             } else {
@@ -29,10 +29,10 @@ struct ReplicaOpener: Sendable {
                 openLater((partition, spec), after: nil)
             }
         }
-        for (place, result) in zip(free, openLogs(free, areNew: areNew)) {
+        for (opening, result) in zip(free, openLogs(free, areNew: areNew)) {
             switch result {
-            case .success(let handover): place.partition.shard.adopt(handover)
-            case .failure(let fault): openLater(place, after: fault)
+            case .success(let handover): opening.partition.shard.adopt(handover)
+            case .failure(let fault): openLater(opening, after: fault)
             }
         }
     }
@@ -45,25 +45,30 @@ struct ReplicaOpener: Sendable {
         partition.shard.adopt(try openLog((partition, spec)).get())
     }
 
-    private func openLogs(_ places: [Place], areNew: Bool) -> [Result<LogThread.Handover, Fault>] {
+    private func openLogs(_ openings: [Opening], areNew: Bool) -> [Result<
+        LogThread.Handover, Fault
+    >] {
         do throws(FileError) {
-            if areNew, !places.isEmpty { try disk.directory.make(places.compactMap(\.spec.folder)) }
+            if areNew, !openings.isEmpty {
+                try disk.directory.make(openings.compactMap(\.spec.folder))
+            }
         } catch {
-            return places.map { _ in .failure(Fault(error)) }
+            return openings.map { _ in .failure(Fault(error)) }
         }
-        return disk.syncers.map(places.count) { openLog(places[$0]) }
+        return disk.syncers.map(openings.count) { openLog(openings[$0]) }
     }
 
-    private func openLog(_ place: Place) -> Result<LogThread.Handover, Fault> {
-        let record = place.partition.shard.record(of: place.spec.group)
-        return LogThread.Handover.open(place.partition, by: place.spec, record: record)
+    private func openLog(_ opening: Opening) -> Result<LogThread.Handover, Fault> {
+        let record = opening.partition.shard.record(of: opening.spec.group)
+        return LogThread.Handover.open(opening.partition, by: opening.spec, record: record)
     }
 
     /// Leaves a log to its shard; calls fail with the fault until it is opened.
-    private func openLater(_ place: Place, after fault: Fault?) {
-        let refusal = fault ?? Fault(.notLeader, "\(place.partition.name) is not open yet")
-        if let fault { disk.observe(.openingFailed(place.partition, fault)) }
-        place.partition.withdraw(refusal, state: .failed)
-        place.partition.shard.submit(.order(.reopen(place.partition, place.spec, after: fault)))
+    private func openLater(_ opening: Opening, after fault: Fault?) {
+        let refusal = fault ?? Fault(.notLeader, "\(opening.partition.name) is not open yet")
+        if let fault { disk.observe(.openingFailed(opening.partition, fault)) }
+        opening.partition.withdraw(refusal, state: .failed)
+        opening.partition.shard.submit(
+            .order(.reopen(opening.partition, opening.spec, after: fault)))
     }
 }

@@ -9,32 +9,32 @@ package import Traces
 /// The caller of several appends, which needs no callback for each of them.
 package protocol AppendReceiver: AnyObject, Sendable {
     /// Takes the outcome of the batch at a place; called once for each, on any thread.
-    func complete(_ place: Int, with outcome: Result<Appended, Fault>)
+    func complete(_ index: Int, with outcome: Result<Appended, Fault>)
 }
 
 /// The destination of one batch's outcome.
 struct AppendReply: Sendable {
     let receiver: any AppendReceiver
-    let place: Int
+    let index: Int
     let pipeline: AppendPipeline?
     /// The pipeline's round when the batch was queued.
     let round: AppendPipeline.Round?
 
-    init(receiver: any AppendReceiver, place: Int = 0, pipeline: AppendPipeline? = nil) {
+    init(receiver: any AppendReceiver, index: Int = 0, pipeline: AppendPipeline? = nil) {
         self.receiver = receiver
-        self.place = place
+        self.index = index
         self.pipeline = pipeline
         round = pipeline?.round
     }
 
     func complete(_ outcome: Result<Appended, Fault>) {
         if case .failure(let fault) = outcome { pipeline?.note(fault) }
-        receiver.complete(place, with: outcome)
+        receiver.complete(index, with: outcome)
     }
 
     func refuseAsEarly() {
         pipeline?.noteEarlyBatch()
-        receiver.complete(place, with: .failure(.earlyBatch))
+        receiver.complete(index, with: .failure(.earlyBatch))
     }
 }
 
@@ -57,10 +57,10 @@ package struct AppendGroup: ~Copyable {
     /// Queues a batch like ``Partition/append(_:trace:completion:)``.
     package mutating func append(
         _ batch: BatchBuffer, to partition: Partition, trace: TraceContext?,
-        as part: TransactionPart?, for receiver: any AppendReceiver, place: Int
+        as part: TransactionPart?, for receiver: any AppendReceiver, index: Int
     ) {
         byteCount += batch.count
-        let reply = AppendReply(receiver: receiver, place: place, pipeline: pipeline)
+        let reply = AppendReply(receiver: receiver, index: index, pipeline: pipeline)
         if partition.queue(batch, inTerm: nil, trace: trace, as: part, reply: reply) {
             if let known = unannounced.firstIndex(where: { $0.shard === partition.shard }) {
                 unannounced[known].partitions.append(partition)

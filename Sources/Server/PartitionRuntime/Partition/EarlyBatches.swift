@@ -41,7 +41,7 @@ struct EarlyBatches {
         let isEarly = header.baseSequence > sequences[key] ?? 0
         if sequences[key] == nil, sequences.count == Self.countMax {
             // Half stay, so that any number of producers make progress.
-            for (place, old) in Array(sequences.keys).enumerated() where place % 2 == 0 {
+            for (index, old) in Array(sequences.keys).enumerated() where index % 2 == 0 {
                 sequences[old] = nil
             }
         }

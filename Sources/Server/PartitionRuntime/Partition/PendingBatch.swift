@@ -76,7 +76,7 @@ final class PendingBatch: AppendReceiver {
         for completion in others { completion(outcome) }
     }
 
-    func complete(_ place: Int, with outcome: Outcome) { complete(outcome) }
+    func complete(_ index: Int, with outcome: Outcome) { complete(outcome) }
 
     /// Calls back with the outcome, at once if it is known.
     func onCompletion(_ completion: @escaping Completion) {

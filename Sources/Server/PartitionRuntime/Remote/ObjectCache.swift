@@ -167,12 +167,12 @@ final class ObjectCache: ObjectSource {
         }
         for run in claimed.split(whereSeparator: { $0 == nil }) {
             for start in stride(from: run.startIndex, to: run.endIndex, by: Self.requestMax) {
-                let places = start..<min(start + Self.requestMax, run.endIndex)
-                inBackground(count: places.count) { [self] in
-                    let results = ObjectPart.read(Array(blocks[places]), from: bucket)
-                    for (place, result) in zip(places, results) {
-                        if let load = claimed[place] {
-                            end(load, of: blocks[place], with: result.map { $0 })
+                let positions = start..<min(start + Self.requestMax, run.endIndex)
+                inBackground(count: positions.count) { [self] in
+                    let results = ObjectPart.read(Array(blocks[positions]), from: bucket)
+                    for (index, result) in zip(positions, results) {
+                        if let load = claimed[index] {
+                            end(load, of: blocks[index], with: result.map { $0 })
                         }
                     }
                 }

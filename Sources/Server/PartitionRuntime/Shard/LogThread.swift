@@ -64,7 +64,7 @@ struct LogThread {
     var jobs: BackgroundJobs
     var wal: WALRunner
     var scrubber: Scrubber
-    var places = PlacesWatch()
+    var presence = PresenceWatch()
     /// `nil` in all shards but the first.
     private var chores: ServerChores?
     private var pace = Pace()
@@ -238,8 +238,8 @@ struct LogThread {
         let changes = chores?.look(at: node, isQuiet: active.isEmpty, jobs: &jobs) ?? []
         report(changes + host.takeReports())
         let logs = loop.replicas
-        if jobs.hasRoom(for: .places), !places.isDirectoryLost, !disk.isRetired {
-            jobs.add(places.plan(over: logs, active: active))
+        if jobs.hasRoom(for: .presence), !presence.isDirectoryLost, !disk.isRetired {
+            jobs.add(presence.plan(over: logs, active: active))
         }
         if jobs.hasRoom(for: .scrub), let job = scrubber.plan(over: logs) { jobs.add(job) }
     }

@@ -308,8 +308,8 @@ final class PartitionReplica: ShardReplica {
         var counts = PartitionTraffic.Counts()
         var traced: [(batch: Unanswered, times: AppendWatch.Times)] = []
         let isAlone = replica.isAlone
-        for place in 0..<count {
-            let batch = unanswered[place]
+        for index in 0..<count {
+            let batch = unanswered[index]
             if !batch.appended.isDuplicate {
                 counts.recordsIn += batch.appended.recordCount
                 counts.bytesIn += batch.byteCount

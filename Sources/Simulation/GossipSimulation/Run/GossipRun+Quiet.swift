@@ -86,7 +86,7 @@ extension GossipRun {
                 }
             }
         }
-        for (place, node) in nodes.enumerated() where part[place] == node && node != nodes[0] {
+        for (index, node) in nodes.enumerated() where part[index] == node && node != nodes[0] {
             world.marks.insert(.broughtTogether)
             world.note { "n\(nodes[0]) and n\(node) are brought together" }
             try world.join(node, [nodes[0]], replays: true, for: .rejoin(ignoresOld: false))

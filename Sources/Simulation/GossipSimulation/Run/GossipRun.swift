@@ -149,13 +149,13 @@ struct GossipRun {
                 isFailed[node] = world.nodes[node].isAwake && world.nodes[observer].isAwake
             }
             for node in 0..<count {
-                let place = observer * count + node
+                let index = observer * count + node
                 guard isFailed[node] else {
-                    falselySince[place] = nil
+                    falselySince[index] = nil
                     continue
                 }
-                let since = falselySince[place] ?? world.now
-                falselySince[place] = since
+                let since = falselySince[index] ?? world.now
+                falselySince[index] = since
                 let quiet = max(since, world.watch.disturbedUntil)
                 guard world.now - quiet <= limit else {
                     throw Violation(

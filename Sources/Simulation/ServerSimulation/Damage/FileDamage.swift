@@ -50,11 +50,11 @@ struct FileDamage {
         guard !replicas.isEmpty else { return false }
         let weighted = replicas.flatMap { Array(repeating: $0, count: weight(of: $0.log)) }
         var (harms, harmed) = (harms, [Replica]())
-        for place in harms.indices where FileHarm.Target.ofLog.contains(harms[place].target) {
+        for index in harms.indices where FileHarm.Target.ofLog.contains(harms[index].target) {
             let isSame = random.happens(percent: 85)
             let replica = harmed.first.flatMap { isSame ? $0 : nil } ?? random.pick(weighted)
             harmed.append(replica)
-            harms[place].folder = replica.log.directory
+            harms[index].folder = replica.log.directory
         }
         let isServerHarmed = harmed.count < harms.count
         if isServerHarmed { harmed = process.shards.replicas }

@@ -57,8 +57,8 @@ struct FileHarm: CustomStringConvertible {
         case .flipped:
             // Single bits seldom hit the small records of the write-ahead log.
             for _ in 0..<(target == .wal ? random.pick([1, 20, 200]) : 1) {
-                let place = position(in: path, on: disk, &random)
-                disk.flipBit(path, at: place, bit: random.pick(0...7))
+                let index = position(in: path, on: disk, &random)
+                disk.flipBit(path, at: index, bit: random.pick(0...7))
             }
         }
         return path

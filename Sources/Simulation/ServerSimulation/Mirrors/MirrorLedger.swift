@@ -19,7 +19,7 @@ final class MirrorLedger {
     static let local = "local"
 
     private typealias Entry = SourceLog.Entry
-    private struct Place: Hashable {
+    private struct Location: Hashable {
         var group: String
         var topic: UInt128
         var partition: Int32
@@ -35,7 +35,7 @@ final class MirrorLedger {
     private var written: Set<GroupID> = []
     private var acknowledged: [GroupID: [Entry]] = [:]
     private var localCommits: Set<TopicID> = []
-    private var imports: [Place: (term: Term, round: UInt64)] = [:]
+    private var imports: [Location: (term: Term, round: UInt64)] = [:]
 
     init(of source: SimulatedSource, in world: World) {
         (self.source, self.world) = (source, world)
@@ -85,9 +85,9 @@ final class MirrorLedger {
     // MARK: Offsets
 
     /// The offsets of the source's groups in the topics here, from each coordinator that serves them.
-    private var offsets: [(place: Place, term: Term, committed: CommittedOffset)] {
+    private var offsets: [(location: Location, term: Term, committed: CommittedOffset)] {
         SimulatedSource.groups.flatMap { group in
-            world.running.flatMap { process -> [(Place, Term, CommittedOffset)] in
+            world.running.flatMap { process -> [(Location, Term, CommittedOffset)] in
                 let log = CoordinatorHost.log(of: group, hasPeers: process.hasPeers)
                 guard process.hasPeers == (state.clusterID != nil),
                     let term = process.coordinators.term(serving: log)
@@ -96,7 +96,7 @@ final class MirrorLedger {
                     (process.coordinators.core(of: log)?.groups.overview(of: group)?.commits ?? [])
                     .map {
                         (
-                            Place(
+                            Location(
                                 group: group, topic: $0.committed.topicID,
                                 partition: $0.partition.partition), process.hasPeers ? term : .zero,
                             $0.committed
@@ -108,16 +108,16 @@ final class MirrorLedger {
 
     /// Checks that no import has replaced a later one, or a commit here.
     func checkImports() {
-        for (place, term, committed) in offsets
-        where !mayHaveLost && term >= imports[place]?.term ?? .zero {
+        for (location, term, committed) in offsets
+        where !mayHaveLost && term >= imports[location]?.term ?? .zero {
             let round = committed.importRound == 0 ? UInt64.max : committed.importRound
-            if round < imports[place]?.round ?? 0 {
-                world.timeline.fail("an import for \(place.group) replaces a later offset")
+            if round < imports[location]?.round ?? 0 {
+                world.timeline.fail("an import for \(location.group) replaces a later offset")
             }
             if committed.leaderEpoch != -1 {
                 world.timeline.fail("an import keeps the source's epoch")
             }
-            imports[place] = (term, round)
+            imports[location] = (term, round)
             world.timeline.mark(.offsetImported)
         }
     }
@@ -125,12 +125,12 @@ final class MirrorLedger {
     private func checkOffsets(of topic: ClusterState.Topic, _ original: SimulatedSource.Topic)
         throws(Convergence.Difference)
     {
-        let found = offsets.filter { $0.place.topic == topic.id.number }
+        let found = offsets.filter { $0.location.topic == topic.id.number }
         for group in SimulatedSource.groups {
             for (number, log) in original.logs.enumerated()
             where topic.mirror?.stop(of: number)?.kind != .diverged {
                 let committed = found.first {
-                    $0.place.group == group && $0.place.partition == number
+                    $0.location.group == group && $0.location.partition == number
                 }?.committed
                 guard committed?.metadata != Self.local else { continue }
                 let isMoved =
@@ -342,8 +342,8 @@ final class MirrorLedger {
                     text: "\(replica.name) has lost the new record at offset \(entry.offset)")
             }
             let isPassed = offsets.contains {
-                $0.place.topic == replica.group.topic.number
-                    && $0.place.partition == replica.group.partition
+                $0.location.topic == replica.group.topic.number
+                    && $0.location.partition == replica.group.partition
                     && $0.committed.importRound > 0 && $0.committed.offset.rawValue > entry.offset
             }
             guard isPassed else { continue }

@@ -65,12 +65,12 @@ final class RecordLedger {
         let entry = Entry(
             offset: appended.offsets.lowerBound, serial: serial, time: time, term: appended.term,
             unsyncedAt: appended.isRelaxed ? machine.index : nil)
-        let place = entries[group]?.lastIndex { $0.offset <= entry.offset }
-        if let place, let other = entries[group]?[place], other.offset == entry.offset {
+        let index = entries[group]?.lastIndex { $0.offset <= entry.offset }
+        if let index, let other = entries[group]?[index], other.offset == entry.offset {
             guard other.serial != serial else { return }
             return timeline.fail("two records are acknowledged at offset \(entry.offset)")
         }
-        entries[group, default: []].insert(entry, at: place.map { $0 + 1 } ?? 0)
+        entries[group, default: []].insert(entry, at: index.map { $0 + 1 } ?? 0)
         timeline.report.records += 1
     }
 

@@ -9,14 +9,14 @@ internal import Replication
 
 /// Checks the lives of replicas: their folders, and the terms of topics that share a name.
 final class ReplicaLedger {
-    private struct Place: Hashable {
+    private struct Location: Hashable {
         var store: StoreID
         var folder: ReplicaFolder
     }
 
     private let timeline: Timeline
     /// The replicas whose votes or files a server has begun to discard.
-    private var discarded: Set<Place> = []
+    private var discarded: Set<Location> = []
     private var rolledBack: Set<StoreID> = []
     /// The highest term in which a partition of each topic had a leader.
     private var terms: [TopicID: Term] = [:]
@@ -73,7 +73,7 @@ final class ReplicaLedger {
 
     func noteRelease(of folder: ReplicaFolder, at process: ServerProcess) {
         guard !process.machine.isLost else { return }
-        discarded.insert(Place(store: process.identity.store, folder: folder))
+        discarded.insert(Location(store: process.identity.store, folder: folder))
     }
 
     /// Lets a server open its discarded replicas again, since it returns to an earlier state.
@@ -102,7 +102,7 @@ final class ReplicaLedger {
 
     /// Checks that a replica does not come back under its id without its votes or records.
     func checkOpening(of folder: ReplicaFolder, _ name: String, at process: ServerProcess) {
-        guard discarded.contains(Place(store: process.identity.store, folder: folder)) else {
+        guard discarded.contains(Location(store: process.identity.store, folder: folder)) else {
             return
         }
         timeline.fail("\(process.name) opens \(name) again after it has discarded the replica")

@@ -89,9 +89,9 @@ final class TransactionLedger {
     }
 
     /// Takes a record or an offset that a reader of committed ones has seen.
-    func noteVisible(_ serial: UInt64, in place: @autoclosure () -> String) {
+    func noteVisible(_ serial: UInt64, in location: @autoclosure () -> String) {
         guard let entry = owners[serial] else { return }
-        expect(entry.mayCommit, "\(place()) shows a transaction that was not committed")
+        expect(entry.mayCommit, "\(location()) shows a transaction that was not committed")
         entry.isCommitted = entry.mayCommit
     }
 

@@ -103,7 +103,7 @@ final class ControlThread {
         return { [self] result in
             if isAnswered { process.timeline.fail("\(process.name) replies twice to \(name)") }
             isAnswered = true
-            if let place = unanswered.firstIndex(of: label) { unanswered.remove(at: place) }
+            if let index = unanswered.firstIndex(of: label) { unanswered.remove(at: index) }
             if case .failure(let fault) = result { process.trace("\(name) fails: \(fault)") }
             reply(result)
         }

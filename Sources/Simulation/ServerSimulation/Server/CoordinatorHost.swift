@@ -98,9 +98,9 @@ final class CoordinatorHost {
     }
 
     private func review(_ group: GroupID) {
-        if let place = serving.firstIndex(where: { $0.group == group }) {
-            guard serving[place].term != terms[group] else { return }
-            pass(.stop, to: serving.remove(at: place))
+        if let index = serving.firstIndex(where: { $0.group == group }) {
+            guard serving[index].term != terms[group] else { return }
+            pass(.stop, to: serving.remove(at: index))
         }
         guard !isMoving, !hasEnded, let term = terms[group],
             let log = process.shards.replica(of: group)?.log.snapshot

@@ -118,7 +118,7 @@ final class PeerPort {
     }
 
     private func finish(_ number: Int, _ result: Result<[UInt8], Fault>) {
-        guard let place = calls.firstIndex(where: { $0.number == number }) else { return }
-        calls.remove(at: place).completion(result)
+        guard let index = calls.firstIndex(where: { $0.number == number }) else { return }
+        calls.remove(at: index).completion(result)
     }
 }

@@ -108,12 +108,12 @@ final class ReplicaCallers: ShardReplica {
         let counts = appends.map { Int64(BatchHeader(reading: $0.buffer.bytes).recordCount) }
         do throws(ProposalRefusal) {
             let result = try admissions.append(appends, bytes: bytes, to: replica, of: node)
-            for (place, append) in appends.enumerated() {
-                guard place < result.outcomes.count else {
+            for (index, append) in appends.enumerated() {
+                guard index < result.outcomes.count else {
                     append.completion(.failure(Fault(result.failure ?? .closed, of: spec.name)))
                     continue
                 }
-                keep(append, result.outcomes[place], count: counts[place], of: node)
+                keep(append, result.outcomes[index], count: counts[index], of: node)
             }
         } catch {
             for append in appends { append.completion(.failure(Self.notLeader)) }
@@ -157,8 +157,8 @@ final class ReplicaCallers: ShardReplica {
     }
 
     func endConfirmation(_ id: ReadID, _ result: Result<Offset, Fault>) {
-        guard let place = confirmations.firstIndex(where: { $0.id == id }) else { return }
-        confirmations.remove(at: place).completion(result)
+        guard let index = confirmations.firstIndex(where: { $0.id == id }) else { return }
+        confirmations.remove(at: index).completion(result)
     }
 
     func refuseUnadmitted(_ fault: Fault) {

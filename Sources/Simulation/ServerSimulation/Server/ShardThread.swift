@@ -286,7 +286,7 @@ final class ShardThread {
                 abandon(callers)
             case .ended(let readers, nil, _, _): readers.refuseQueued(ReplicaCallers.notLeader)
             case .released(let group, let record):
-                if let place = releasing.firstIndex(of: group) { releasing.remove(at: place) }
+                if let index = releasing.firstIndex(of: group) { releasing.remove(at: index) }
                 records[group] = record?.isForgotten == false ? record : nil
             case .appendLast(let callers): callers.appendQueued(to: loop.node)
             case .needsPermit:

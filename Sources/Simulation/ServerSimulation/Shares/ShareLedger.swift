@@ -155,8 +155,8 @@ final class ShareLedger {
             case (nil, let lock?, .accept), (nil, let lock?, .reject):
                 finish(lock.entry, lock.resetCount)
             case (.invalidRecordState, let lock?, .accept):
-                if let place = lock.entry.settled.firstIndex(of: call.time) {
-                    lock.entry.settled.remove(at: place)
+                if let index = lock.entry.settled.firstIndex(of: call.time) {
+                    lock.entry.settled.remove(at: index)
                 }
             default: break
             }

@@ -67,11 +67,11 @@ final class PeerNetwork {
         paths = Array(repeating: Path(), count: machines.count * machines.count)
     }
 
-    private func place(_ one: Machine, _ other: Machine) -> Int {
+    private func index(_ one: Machine, _ other: Machine) -> Int {
         min(one.index, other.index) * machines.count + max(one.index, other.index)
     }
 
-    func isCut(_ one: Machine, _ other: Machine) -> Bool { paths[place(one, other)].cutCount > 0 }
+    func isCut(_ one: Machine, _ other: Machine) -> Bool { paths[index(one, other)].cutCount > 0 }
 
     // MARK: Connections
 
@@ -83,28 +83,28 @@ final class PeerNetwork {
     }
 
     private func review(_ one: Machine, _ other: Machine) {
-        let place = place(one, other)
-        if let connection = paths[place].connection {
+        let index = index(one, other)
+        if let connection = paths[index].connection {
             let (first, second) = (connection.first, connection.second)
             let isKept =
                 accepts(first, second, as: connection.peers.second)
                 && accepts(second, first, as: connection.peers.first)
                 && first.policy.dials(second) && second.policy.dials(first)
-            if !isKept { close(place, noticedAfter: 0...latency) }
+            if !isKept { close(index, noticedAfter: 0...latency) }
         }
-        guard paths[place].connection == nil, !paths[place].isDialing, ends(one, other) != nil
+        guard paths[index].connection == nil, !paths[index].isDialing, ends(one, other) != nil
         else {
             return
         }
-        paths[place].isDialing = true
+        paths[index].isDialing = true
         timeline.after(random.time(1...250)) { [self] in
-            paths[place].isDialing = false
+            paths[index].isDialing = false
             guard let (first, second) = ends(one, other) else { return }
             let connection = Connection(first, second)
             guard accepts(second, first, as: connection.peers.first),
                 accepts(first, second, as: connection.peers.second)
             else { return review(one, other) }
-            paths[place].connection = connection
+            paths[index].connection = connection
             first.peers.open(connection)
             second.peers.open(connection)
         }
@@ -146,13 +146,13 @@ final class PeerNetwork {
         }
     }
 
-    private func close(_ place: Int, noticedAfter delay: ClosedRange<Int64>) {
-        close(place, noticedAfter: (delay, delay))
+    private func close(_ index: Int, noticedAfter delay: ClosedRange<Int64>) {
+        close(index, noticedAfter: (delay, delay))
     }
 
-    private func close(_ place: Int, noticedAfter delays: Delays) {
-        guard let connection = paths[place].connection else { return }
-        paths[place].connection = nil
+    private func close(_ index: Int, noticedAfter delays: Delays) {
+        guard let connection = paths[index].connection else { return }
+        paths[index].connection = nil
         connection.isBroken = true
         for end in [connection.first, connection.second] {
             let delay = end === connection.first ? delays.dialer : delays.acceptor
@@ -165,7 +165,7 @@ final class PeerNetwork {
         let delay = isSilent ? Self.silence : 0...latency
         let delays = isSilent && waitsForKeepalive ? Self.keepalive : (delay, delay)
         for other in machines where other !== process.machine {
-            close(place(process.machine, other), noticedAfter: delays)
+            close(index(process.machine, other), noticedAfter: delays)
         }
     }
 
@@ -182,7 +182,7 @@ final class PeerNetwork {
         let receiver = connection.peer(of: sender)
         var time = max(
             timeline.now + random.exponential(mean: latency),
-            paths[place(sender.machine, receiver.machine)].delayedUntil)
+            paths[index(sender.machine, receiver.machine)].delayedUntil)
         if receiver === connection.first {
             time = max(time, connection.arrivals.first)
             connection.arrivals.first = time
@@ -196,22 +196,22 @@ final class PeerNetwork {
     // MARK: Faults
 
     func cut(_ one: Machine, _ other: Machine) {
-        paths[place(one, other)].cutCount += 1
-        close(place(one, other), noticedAfter: Self.silence)
+        paths[index(one, other)].cutCount += 1
+        close(index(one, other), noticedAfter: Self.silence)
     }
 
     /// Ends one cut of a path.
     func mend(_ one: Machine, _ other: Machine) {
-        paths[place(one, other)].cutCount -= 1
+        paths[index(one, other)].cutCount -= 1
         review()
     }
 
     func reset(_ one: Machine, _ other: Machine) {
-        close(place(one, other), noticedAfter: 0...20)
+        close(index(one, other), noticedAfter: 0...20)
         review()
     }
 
     func delay(_ one: Machine, _ other: Machine, until time: Int64) {
-        paths[place(one, other)].delayedUntil = time
+        paths[index(one, other)].delayedUntil = time
     }
 }

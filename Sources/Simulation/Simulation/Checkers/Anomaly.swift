@@ -84,8 +84,9 @@ extension History {
         let who = "\(operation.time.lowerBound)-\(until) client \(operation.client)"
         switch operation.kind {
         case .append(let values, let sequence, let outcome):
-            let place = sequence.map { " producer \($0.producer)/\($0.epoch)/\($0.first)" } ?? ""
-            return "\(who)\(place) appends \(values): \(outcome)"
+            let producerText =
+                sequence.map { " producer \($0.producer)/\($0.epoch)/\($0.first)" } ?? ""
+            return "\(who)\(producerText) appends \(values): \(outcome)"
         case .poll(let replica, let from, let isSeek, let range):
             let found = records[range].prefix(20).map { "\($0.offset)=\($0.value)" }
             let more = range.count > 20 ? " and \(range.count - 20) more" : ""

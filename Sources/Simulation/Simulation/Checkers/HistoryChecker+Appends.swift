@@ -12,8 +12,8 @@ extension HistoryChecker {
             guard case .append(let values, _, let outcome) = operation.kind else { continue }
             let base = bases[number]
             if case .acknowledged = outcome {
-                for (place, value) in values.enumerated() {
-                    let offset = Offset(base &+ Int64(place))
+                for (index, value) in values.enumerated() {
+                    let offset = Offset(base &+ Int64(index))
                     guard offset >= finalLog.start || offset < .zero,
                         finalLog.value(at: offset) != value
                     else { continue }
@@ -34,8 +34,8 @@ extension HistoryChecker {
         let start = finalLog?.start.rawValue ?? 0
         for (number, operation) in history.operations.enumerated() {
             guard case .append(let values, _, .acknowledged) = operation.kind else { continue }
-            for (place, value) in values.enumerated() {
-                let offset = bases[number] &+ Int64(place)
+            for (index, value) in values.enumerated() {
+                let offset = bases[number] &+ Int64(index)
                 let cell = table[table.number(of: offset)]
                 let wasPolled =
                     cell.acknowledgedValue == value

@@ -96,7 +96,7 @@ extension HistoryChecker {
             return
         }
         checkBegun(found.append, value, reader, event)
-        place(found.append, at: offset &- found.place, reader, offset)
+        place(found.append, at: offset &- found.index, reader, offset)
     }
 
     /// Checks that an append whose value was read has begun and has not failed.

@@ -124,9 +124,9 @@ public struct HistoryChecker {
     mutating func report(
         _ kind: Anomaly.Kind, _ operations: [Int32], offset: Int64? = nil, value: UInt64? = nil
     ) {
-        guard let place = Anomaly.Kind.allCases.firstIndex(of: kind), counts[place] < kindMax
+        guard let index = Anomaly.Kind.allCases.firstIndex(of: kind), counts[index] < kindMax
         else { return }
-        counts[place] += 1
+        counts[index] += 1
         anomalies.append(
             Anomaly(
                 kind, operations.filter { $0 >= 0 }.map { OperationID(Int($0)) },

@@ -84,7 +84,7 @@ struct ValueIndex {
     }
 
     /// Returns the number of the append that contains a value, and the value's position in it.
-    func find(_ value: UInt64) -> (append: Int32, place: Int64)? {
+    func find(_ value: UInt64) -> (append: Int32, index: Int64)? {
         var first = 0
         var last = lower.count
         while first < last {

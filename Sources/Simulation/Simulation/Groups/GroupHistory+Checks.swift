@@ -101,13 +101,13 @@ extension GroupHistory {
         }
         for entry in commit.entries {
             let partition = models[group].partitions[Int(entry.partition)]
-            let place = partition.candidates.firstIndex { $0.value == entry.offset.rawValue } ?? 0
-            let isDurable = place == 0 || partition.lastWritten == entry.offset.rawValue
+            let index = partition.candidates.firstIndex { $0.value == entry.offset.rawValue } ?? 0
+            let isDurable = index == 0 || partition.lastWritten == entry.offset.rawValue
             guard isDurable || sabotage == .answersBeforeDurable else {
                 throw Violation("\(entry.offset) was acknowledged before it was durable")
             }
             if sabotage == .answersBeforeDurable {
-                models[group].partitions[Int(entry.partition)].candidates.removeFirst(place)
+                models[group].partitions[Int(entry.partition)].candidates.removeFirst(index)
             }
         }
     }

@@ -150,9 +150,9 @@ extension GroupHistory {
                     models[number].unsettledRemoval = nil
                 }
             case .offset(let group, let partition, let committed):
-                let (number, place) = (Self.number(group), Int(partition.partition))
-                models[number].partitions[place].settle(append.token)
-                models[number].partitions[place].lastWritten = committed?.offset.rawValue
+                let (number, index) = (Self.number(group), Int(partition.partition))
+                models[number].partitions[index].settle(append.token)
+                models[number].partitions[index].lastWritten = committed?.offset.rawValue
             // These histories have no transactions, and only classic members.
             case .pending, .consumerGroup, .consumerMember, .shareState: break
             }

@@ -81,8 +81,8 @@ package struct ArchiveState: Sendable, Equatable {
         var state = self
         (state.end, state.tailEnd) = (min(end, position), min(tailEnd, position))
         state.start = min(start, position.offset)
-        for place in prefixes.indices {
-            state.prefixes[place].end = min(prefixes[place].end, position.offset)
+        for index in prefixes.indices {
+            state.prefixes[index].end = min(prefixes[index].end, position.offset)
         }
         return state
     }

@@ -31,10 +31,11 @@ package struct StoreSlice: Sendable {
     /// - Throws: ``LogError/damaged(_:)`` unless the frames are valid, and exactly the slice's entries.
     package func verify() throws(LogError) -> VerifiedSlice {
         let (store, header) = (segment.store, segment.header)
-        let place = try onDisk { () throws(FileError) in try segment.place(of: first.index) }
+        let location = try onDisk { () throws(FileError) in try segment.location(of: first.index) }
         let scanner = StoreScanner(
-            store, group: header.group, salt: header.salt, from: place.position, end: segment.size)
-        let interval = Int(max(4096, (segment.size - place.position) / Self.indexCountMax))
+            store, group: header.group, salt: header.salt, from: location.position,
+            end: segment.size)
+        let interval = Int(max(4096, (segment.size - location.position) / Self.indexCountMax))
         var writer: SliceDigest?
         var next = first
         while next < end {

@@ -66,9 +66,9 @@ extension Log {
         guard isTiering else { return 0..<0 }
         let first = untiered
         let limit = min(commitIndex.next, transactions.entries.first?.index ?? .max)
-        let places = closed.indices
-        let start = places.partitionPoint { header(after: $0).start <= first }
-        return start..<max(start, places.partitionPoint { nextBaseIndex($0) <= limit })
+        let positions = closed.indices
+        let start = positions.partitionPoint { header(after: $0).start <= first }
+        return start..<max(start, positions.partitionPoint { nextBaseIndex($0) <= limit })
     }
 
     /// Whether the manifest lists objects that retention or the settings have made obsolete.

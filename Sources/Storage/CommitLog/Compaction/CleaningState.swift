@@ -50,8 +50,8 @@ struct CleaningState: Sendable, Equatable {
 
     /// The version that the last pass has left of a store.
     func version(at baseOffset: Offset) -> StoreVersion? {
-        let place = stores.partitionPoint { $0.baseOffset < baseOffset }
-        return stores.dropFirst(place).first.flatMap { $0.baseOffset == baseOffset ? $0 : nil }
+        let index = stores.partitionPoint { $0.baseOffset < baseOffset }
+        return stores.dropFirst(index).first.flatMap { $0.baseOffset == baseOffset ? $0 : nil }
     }
 
     /// Reads the file; `nil` also if it does not describe these stores, as if some are of another copy.

@@ -29,7 +29,7 @@ struct Horizons: Sendable, Equatable {
 
     /// Lets time pass, and forgets horizons that a later one of sufficient age includes.
     mutating func age(by milliseconds: Int64, retention: Int64) {
-        for place in all.indices { all[place].age += min(milliseconds, .max - all[place].age) }
+        for index in all.indices { all[index].age += min(milliseconds, .max - all[index].age) }
         while all.count > 1, all[1].age >= retention { all.removeFirst() }
     }
 

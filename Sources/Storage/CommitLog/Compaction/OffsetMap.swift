@@ -37,34 +37,34 @@ struct OffsetMap {
         let base = base ?? offset.rawValue - 1
         self.base = base
         guard let distance = UInt32(exactly: offset.rawValue - base) else { return false }
-        let (place, slot) = unsafe find(key)
-        if slots[place].distance == 0 {
+        let (position, slot) = unsafe find(key)
+        if slots[position].distance == 0 {
             guard room > 0 else { return false }
             room -= 1
         }
-        slots[place] = Slot(hash: slot.hash, distance: distance)
+        slots[position] = Slot(hash: slot.hash, distance: distance)
         return true
     }
 
     /// Whether the table has a later record with a key.
     func supersedes(_ key: UnsafeRawBufferPointer, at offset: Offset) -> Bool {
         guard let base else { return false }
-        let distance = unsafe slots[find(key).place].distance
+        let distance = unsafe slots[find(key).position].distance
         return distance != 0 && base + Int64(distance) > offset.rawValue
     }
 
     /// The slot that has a key, or the free one that would get it.
-    private func find(_ key: UnsafeRawBufferPointer) -> (place: Int, wanted: Slot) {
+    private func find(_ key: UnsafeRawBufferPointer) -> (position: Int, wanted: Slot) {
         let (low, high) = unsafe hasher.hash(key)
         let wanted = Slot(
             hash: (
                 UInt32(truncatingIfNeeded: low), UInt32(low >> 32),
                 UInt32(truncatingIfNeeded: high), UInt32(high >> 32)
             ))
-        var place = Int(low.multipliedFullWidth(by: UInt64(slots.count)).high)
-        while slots[place].distance != 0, slots[place].hash != wanted.hash {
-            place = place + 1 == slots.count ? 0 : place + 1
+        var position = Int(low.multipliedFullWidth(by: UInt64(slots.count)).high)
+        while slots[position].distance != 0, slots[position].hash != wanted.hash {
+            position = position + 1 == slots.count ? 0 : position + 1
         }
-        return (place, wanted)
+        return (position, wanted)
     }
 }

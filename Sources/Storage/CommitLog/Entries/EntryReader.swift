@@ -57,7 +57,7 @@ public struct EntryReader: Sendable {
             let position: UInt64
             if row.entries.isEmpty {
                 position = try onDisk { () throws(FileError) in
-                    try segment.place(of: first).position
+                    try segment.location(of: first).position
                 }
             } else {
                 position = UInt64(StoreHeader.size)
@@ -190,8 +190,8 @@ public struct EntryReader: Sendable {
         _ index: LogIndex
     ) throws(LogError) -> (frame: FrameHeader, position: UInt64)? {
         let segment = segment(segmentNumber(of: index))
-        let place = try onDisk { () throws(FileError) in try segment.place(of: index) }
-        var walk = EnvelopeWalk(segment, from: place.position)
+        let location = try onDisk { () throws(FileError) in try segment.location(of: index) }
+        var walk = EnvelopeWalk(segment, from: location.position)
         while let frame = try walk.next() {
             if frame.kind.isEntry, frame.nextIndex > index {
                 return (frame, walk.position - UInt64(frame.frameLength))

@@ -139,7 +139,7 @@ struct IndexBuilder: Sendable {
     }
 
     private func write(
-        _ bytes: [UInt8], to path: String, at place: Int, on fileSystem: any FileSystem
+        _ bytes: [UInt8], to path: String, at start: Int, on fileSystem: any FileSystem
     ) throws(FileError) {
         let file: any File
         if try fileSystem.status(of: path) == nil {
@@ -148,7 +148,7 @@ struct IndexBuilder: Sendable {
             file = try fileSystem.open(path, .readWrite)
         }
         // Truncate stale entries after the saved ones.
-        let position = UInt64(place)
+        let position = UInt64(start)
         if try file.size() > position { try file.truncate(to: position) }
         try file.write(bytes, at: position)
     }

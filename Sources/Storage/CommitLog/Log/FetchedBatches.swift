@@ -118,15 +118,15 @@ public final class FetchedBatches: @unchecked Sendable {
                 of: snapshot)
         }
         var end = 0
-        let places = kept.map { slice in
-            let place = end..<(end + slice.count)
-            unsafe UnsafeMutableRawBufferPointer(rebasing: copy.bytes[place])
+        let positions = kept.map { slice in
+            let index = end..<(end + slice.count)
+            unsafe UnsafeMutableRawBufferPointer(rebasing: copy.bytes[index])
                 .copyMemory(from: UnsafeRawBufferPointer(rebasing: memory.bytes[slice]))
-            end = place.upperBound
-            return place
+            end = index.upperBound
+            return index
         }
         return FetchedBatches(
-            memory: copy, slices: places, nextOffset: header(last).endOffset,
+            memory: copy, slices: positions, nextOffset: header(last).endOffset,
             logStartOffset: snapshot.logStartOffset, highWatermark: snapshot.highWatermark,
             uncommittedEnd: snapshot.uncommittedEnd, aborted: aborted)
     }

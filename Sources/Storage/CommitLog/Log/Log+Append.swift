@@ -23,8 +23,8 @@ extension Log {
         public var outcomes: [AppendOutcome]
         /// Why the remaining batches have no outcome; none of them is in the log.
         public var failure: LogError?
-        /// The entries without records that were written, each before the outcome at a place.
-        package var controlEntries: [(place: Int, entry: LogEntry)] = []
+        /// The entries without records that were written, each before the outcome at a position.
+        package var controlEntries: [(position: Int, entry: LogEntry)] = []
     }
 
     /// Appends batches in order, each in its own frame.
@@ -59,7 +59,7 @@ extension Log {
         } catch {
             result.failure = error
             result.outcomes.removeLast(result.outcomes.count - settled)
-            result.controlEntries.removeAll { $0.place >= settled }
+            result.controlEntries.removeAll { $0.position >= settled }
         }
         if settings.commitRule == .whenWritten, state == .open { highWatermark = nextOffset }
         return result
@@ -81,11 +81,11 @@ extension Log {
         let isMirroring = isMirroring
         var run = FrameBatch(log: self)
         defer { extendLifetime(batches) }
-        for (place, batch) in batches.enumerated() {
+        for (position, batch) in batches.enumerated() {
             var header = unsafe BatchHeader(reading: batch.bytes)
             var begun: TransactionIdentity?
             if header.producerID >= 0 || isMirroring {
-                switch admission(of: batch, header, as: roles.isEmpty ? nil : roles[place]) {
+                switch admission(of: batch, header, as: roles.isEmpty ? nil : roles[position]) {
                 case .append: break
                 case .begin(let transaction): begun = transaction
                 case .confirm:
@@ -106,7 +106,7 @@ extension Log {
             let size = active.size + run.byteCount
             if shouldRoll(before: run.nextOffset, forSize: size + length, now: now) {
                 try write(run)
-                settled = place
+                settled = position
                 try roll(now: now)
                 run = FrameBatch(log: self)
             }

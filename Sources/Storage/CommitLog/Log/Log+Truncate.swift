@@ -15,7 +15,7 @@ extension Log {
         guard index < lastIndex else { return }
         precondition(index >= commitIndex, "entry \(index.next) is committed: \(commitIndex)")
         precondition(index.next >= firstIndex, "entry \(index.next) is gone")
-        let cut = try place(behind: index)
+        let cut = try cutPoint(behind: index)
         try requireEvidenceOfDamage(upTo: index)
         let header: StoreHeader
         do throws(FileError) {
@@ -90,7 +90,7 @@ extension Log {
     }
 
     /// Finds the start of the entry that follows an index.
-    private func place(behind index: LogIndex) throws(LogError) -> Cut {
+    private func cutPoint(behind index: LogIndex) throws(LogError) -> Cut {
         let reader = entryReader()
         let number = reader.segmentNumber(of: index.next)
         let segment = reader.segment(number)

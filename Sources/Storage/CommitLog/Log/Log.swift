@@ -280,8 +280,8 @@ public final class Log {
         let snapshot = snapshot
         guard offset >= snapshot.segment(0).baseOffset else { return .zero }
         let segment = snapshot.segment(snapshot.segmentNumber(of: offset))
-        let place = try onDisk { () throws(FileError) in try segment.place(of: offset) }
-        var walk = EnvelopeWalk(segment, from: place.position)
+        let location = try onDisk { () throws(FileError) in try segment.location(of: offset) }
+        var walk = EnvelopeWalk(segment, from: location.position)
         var index = LogIndex.zero
         while let frame = try walk.next(), frame.baseOffset <= offset {
             if frame.kind.isEntry { index = frame.nextIndex.previous }

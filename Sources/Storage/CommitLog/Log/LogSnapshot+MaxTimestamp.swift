@@ -71,10 +71,10 @@ extension LogSnapshot {
     private func batchWithMaxTimestamp(
         in segment: Segment, from start: Offset
     ) throws(LogError) -> Candidate? {
-        let place = try onDisk { () throws(FileError) in
-            try segment.place(of: segment.maxTimestamp)
+        let location = try onDisk { () throws(FileError) in
+            try segment.location(of: segment.maxTimestamp)
         }
-        let found = try highest(in: segment, from: place.position, start)
+        let found = try highest(in: segment, from: location.position, start)
         if let found, found.frame.maxTimestamp == segment.maxTimestamp { return found }
         return try highest(in: segment, from: UInt64(StoreHeader.size), start)
     }

@@ -15,10 +15,10 @@ extension LogSnapshot {
     public func term(at offset: Offset) throws(LogError) -> Term? {
         guard offset >= localStart, offset < highWatermark else { return nil }
         let segment = segment(segmentNumber(of: offset))
-        let place = try onDisk { () throws(FileError) in
-            try segment.place(of: max(offset, segment.baseOffset))
+        let location = try onDisk { () throws(FileError) in
+            try segment.location(of: max(offset, segment.baseOffset))
         }
-        var walk = EnvelopeWalk(segment, from: place.position)
+        var walk = EnvelopeWalk(segment, from: location.position)
         while let frame = try walk.nextWithOffsets(), frame.baseOffset <= offset {
             if frame.endOffset > offset { return frame.term }
         }
@@ -86,8 +86,8 @@ extension LogSnapshot {
     }
 
     private func walk(of offset: Offset, in segment: Segment) throws(LogError) -> EnvelopeWalk {
-        let place = try onDisk { () throws(FileError) in try segment.place(of: offset) }
-        return EnvelopeWalk(segment, from: place.position)
+        let location = try onDisk { () throws(FileError) in try segment.location(of: offset) }
+        return EnvelopeWalk(segment, from: location.position)
     }
 
     /// The offset after the last record of a segment.

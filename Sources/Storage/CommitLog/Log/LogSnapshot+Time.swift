@@ -27,10 +27,10 @@ extension LogSnapshot {
     private func firstRecord(
         atOrAfter timestamp: Timestamp, in segment: Segment, inflatedSizeMax: Int
     ) throws(LogError) -> (offset: Offset, timestamp: Timestamp)? {
-        let place = try onDisk { () throws(FileError) in try segment.place(of: timestamp) }
+        let location = try onDisk { () throws(FileError) in try segment.location(of: timestamp) }
         let scanner = StoreScanner(
             segment.store, group: segment.header.group, salt: segment.header.salt,
-            from: place.position, end: segment.size)
+            from: location.position, end: segment.size)
         while true {
             let item = try onDisk { () throws(FileError) in
                 try scanner.next(checkingPayloads: false)

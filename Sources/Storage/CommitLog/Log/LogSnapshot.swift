@@ -84,15 +84,15 @@ public struct LogSnapshot: Sendable {
         var number = segmentNumber(of: offset)
         while offset < highWatermark, number < segmentCount {
             let segment = segment(number)
-            let place: Segment.Place
+            let location: Segment.Location
             do throws(FileError) {
-                place = try segment.place(of: max(offset, segment.baseOffset))
+                location = try segment.location(of: max(offset, segment.baseOffset))
             } catch { throw .file(error) }
-            if place.indexIsDamaged { damagedIndex = segment.baseOffset }
+            if location.indexIsDamaged { damagedIndex = segment.baseOffset }
             var reader = BatchReader(
                 segment: segment, snapshot: self, wanted: offset, verifying: verifying,
                 memory: memory)
-            if let batches = try reader.read(from: place.position, bytesMax: bytesMax) {
+            if let batches = try reader.read(from: location.position, bytesMax: bytesMax) {
                 if !damages.isEmpty, let first = batches.slices.first {
                     try requireIntact(from: offset, to: batches.header(first).baseOffset)
                 }

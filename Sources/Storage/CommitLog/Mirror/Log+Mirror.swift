@@ -89,10 +89,10 @@ extension Log {
 
     /// The markers that abort all open transactions.
     package func abortMarkers(at time: Timestamp) -> [LogEntry] {
-        transactions.entries.filter { $0.end == nil }.enumerated().map { place, open in
+        transactions.entries.filter { $0.end == nil }.enumerated().map { index, open in
             entry(
                 copying: TransactionOutcome.abort.marker(of: open.transaction.producer, at: time),
-                at: nextOffset.advanced(by: place))
+                at: nextOffset.advanced(by: index))
         }
     }
 }

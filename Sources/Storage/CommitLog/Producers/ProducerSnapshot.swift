@@ -133,13 +133,13 @@ struct ProducerSnapshot: Sendable {
             table: ProducerTable(limits: limits))
         let producers = unsafe UnsafeRawBufferPointer(
             rebasing: raw[start..<(raw.count - 4)])
-        var place = 0
+        var index = 0
         for _ in 0..<(unsafe raw.bigEndian(at: 48, as: UInt32.self)) {
-            guard let length = unsafe snapshot.restore(producers, at: place) else { return nil }
-            place += length
+            guard let length = unsafe snapshot.restore(producers, at: index) else { return nil }
+            index += length
         }
-        guard version > 2 else { return place == producers.count ? snapshot : nil }
-        var reader = unsafe ByteReader(Array(producers[place...]))
+        guard version > 2 else { return index == producers.count ? snapshot : nil }
+        var reader = unsafe ByteReader(Array(producers[index...]))
         guard
             let transactions = try? TransactionTable(
                 &reader, before: (snapshot.nextIndex, snapshot.nextOffset)), reader.isAtEnd
@@ -161,11 +161,11 @@ struct ProducerSnapshot: Sendable {
             start + length <= raw.count
         else { return nil }
         var previous = Offset(-1)
-        for place in stride(from: start + 19, to: start + length, by: 16) {
+        for index in stride(from: start + 19, to: start + length, by: 16) {
             let batch = unsafe ProducerWindow.Batch(
-                firstSequence: raw.bigEndian(at: place),
-                lastSequence: raw.bigEndian(at: place + 4),
-                baseOffset: Offset(raw.bigEndian(at: place + 8, as: Int64.self)))
+                firstSequence: raw.bigEndian(at: index),
+                lastSequence: raw.bigEndian(at: index + 4),
+                baseOffset: Offset(raw.bigEndian(at: index + 8, as: Int64.self)))
             guard batch.firstSequence >= 0, batch.lastSequence >= 0, batch.baseOffset > previous,
                 batch.baseOffset < nextOffset
             else { return nil }

@@ -5,7 +5,7 @@ internal import Records
 /// The idempotent producers of a log.
 ///
 /// ```
-/// places: id ──▶ slot      linked slots:  oldest ⇄ … ⇄ newest      journal: previous slots
+/// slotIndices: id ──▶ slot      linked slots:  oldest ⇄ … ⇄ newest      journal: previous slots
 /// ```
 ///
 /// Owned by the log. When the table is full, the producer that has been idle the longest is
@@ -33,7 +33,7 @@ struct ProducerTable: Sendable {
     /// The state of a slot before a batch was recorded.
     private struct Entry: Sendable {
         var id: Int64
-        var place: Int32
+        var slotIndex: Int32
         /// `nil` if the producer was new.
         var window: ProducerWindow?
     }
@@ -48,7 +48,7 @@ struct ProducerTable: Sendable {
     private var slots: [Slot] = []
     private var free: [Int32] = []
     /// Used for look-ups only and never iterated, since its order is not deterministic.
-    private var places: [Int64: Int32] = [:]
+    private var slotIndices: [Int64: Int32] = [:]
     private var oldest = none
     private var newest = none
     private var journal: [Entry] = []
@@ -58,8 +58,8 @@ struct ProducerTable: Sendable {
         self.limits = limits
     }
 
-    var count: Int { places.count }
-    var isEmpty: Bool { places.isEmpty }
+    var count: Int { slotIndices.count }
+    var isEmpty: Bool { slotIndices.isEmpty }
 
     /// When a producer was last used; `nil` without producers.
     var latestUse: Timestamp? {
@@ -68,7 +68,7 @@ struct ProducerTable: Sendable {
 
     /// The state of a producer; `nil` if it is not known.
     func window(of id: Int64) -> ProducerWindow? {
-        places[id].map { slots[Int($0)].window }
+        slotIndices[id].map { slots[Int($0)].window }
     }
 
     /// Whether a producer has a batch at or after an offset.
@@ -93,8 +93,8 @@ struct ProducerTable: Sendable {
 
     /// Checks a batch; an unknown producer may start with any sequence number.
     func judge(_ header: BatchHeader) -> ProducerVerdict {
-        guard let place = places[header.producerID] else { return .new }
-        return slots[Int(place)].window.judge(header)
+        guard let slotIndex = slotIndices[header.producerID] else { return .new }
+        return slots[Int(slotIndex)].window.judge(header)
     }
 
     /// Records a batch that is about to be written.
@@ -104,23 +104,25 @@ struct ProducerTable: Sendable {
         _ header: BatchHeader, at baseOffset: Offset, now: Timestamp,
         keeping isKept: (Int64) -> Bool = { _ in false }
     ) {
-        let place: Int32
-        if let known = places[header.producerID] {
-            place = known
+        let slotIndex: Int32
+        if let known = slotIndices[header.producerID] {
+            slotIndex = known
             journal.append(
-                Entry(id: header.producerID, place: place, window: slots[Int(place)].window))
-            unlink(place)
+                Entry(
+                    id: header.producerID, slotIndex: slotIndex,
+                    window: slots[Int(slotIndex)].window))
+            unlink(slotIndex)
         } else {
-            while count >= limits.producersMax, let idle = oldestPlace(unless: isKept) {
+            while count >= limits.producersMax, let idle = oldestSlot(unless: isKept) {
                 remove(idle)
             }
-            place = insert(
+            slotIndex = insert(
                 header.producerID, ProducerWindow(epoch: header.producerEpoch, lastUse: now))
-            journal.append(Entry(id: header.producerID, place: place, window: nil))
+            journal.append(Entry(id: header.producerID, slotIndex: slotIndex, window: nil))
         }
-        slots[Int(place)].window.note(
+        slots[Int(slotIndex)].window.note(
             header, at: baseOffset, now: now, batchesMax: limits.batchesMax)
-        linkNewest(place)
+        linkNewest(slotIndex)
     }
 
     /// Confirms the recorded batches after they were written.
@@ -132,20 +134,20 @@ struct ProducerTable: Sendable {
     mutating func undo() {
         while let entry = journal.popLast() {
             // Another producer may have taken the slot since.
-            guard places[entry.id] == entry.place else { continue }
+            guard slotIndices[entry.id] == entry.slotIndex else { continue }
             if var window = entry.window {
                 // The producer is active, so its last use and its position in the list stay.
-                window.lastUse = slots[Int(entry.place)].window.lastUse
-                slots[Int(entry.place)].window = window
+                window.lastUse = slots[Int(entry.slotIndex)].window.lastUse
+                slots[Int(entry.slotIndex)].window = window
             } else {
-                remove(entry.place)
+                remove(entry.slotIndex)
             }
         }
     }
 
     /// Adds a producer from a snapshot as the newest one; returns false if it exists already.
     mutating func restore(_ id: Int64, _ window: ProducerWindow) -> Bool {
-        guard places[id] == nil else { return false }
+        guard slotIndices[id] == nil else { return false }
         while count >= limits.producersMax { removeOldest() }
         linkNewest(insert(id, window))
         return true
@@ -155,13 +157,15 @@ struct ProducerTable: Sendable {
     mutating func expire(
         now: Timestamp, idleMax: Int64 = .max, keeping isKept: (Int64) -> Bool = { _ in false }
     ) {
-        var place = oldest
-        while place != Self.none {
-            let (lastUse, next) = (slots[Int(place)].window.lastUse, slots[Int(place)].newer)
+        var slotIndex = oldest
+        while slotIndex != Self.none {
+            let (lastUse, next) = (
+                slots[Int(slotIndex)].window.lastUse, slots[Int(slotIndex)].newer
+            )
             if lastUse > now { return forgetFuture(now) }
             guard now.milliseconds(since: lastUse) > min(idleMax, limits.expiry) else { return }
-            if !isKept(slots[Int(place)].id) { remove(place) }
-            place = next
+            if !isKept(slots[Int(slotIndex)].id) { remove(slotIndex) }
+            slotIndex = next
         }
     }
 
@@ -173,25 +177,27 @@ struct ProducerTable: Sendable {
         self = table
     }
 
-    private func oldestPlace(unless isKept: (Int64) -> Bool) -> Int32? {
-        var place = oldest
-        while place != Self.none, isKept(slots[Int(place)].id) { place = slots[Int(place)].newer }
-        return place == Self.none ? nil : place
+    private func oldestSlot(unless isKept: (Int64) -> Bool) -> Int32? {
+        var slotIndex = oldest
+        while slotIndex != Self.none, isKept(slots[Int(slotIndex)].id) {
+            slotIndex = slots[Int(slotIndex)].newer
+        }
+        return slotIndex == Self.none ? nil : slotIndex
     }
 
     /// Resets last uses that lie in the future: earlier versions took them from the wall clock.
     private mutating func forgetFuture(_ now: Timestamp) {
-        for place in slots.indices {
-            slots[place].window.lastUse = min(slots[place].window.lastUse, now)
+        for slotIndex in slots.indices {
+            slots[slotIndex].window.lastUse = min(slots[slotIndex].window.lastUse, now)
         }
     }
 
     /// Calls `body` with each producer, starting with the one that has been idle the longest.
     func visit(_ body: (Int64, ProducerWindow) -> Void) {
-        var place = oldest
-        while place != Self.none {
-            body(slots[Int(place)].id, slots[Int(place)].window)
-            place = slots[Int(place)].newer
+        var slotIndex = oldest
+        while slotIndex != Self.none {
+            body(slots[Int(slotIndex)].id, slots[Int(slotIndex)].window)
+            slotIndex = slots[Int(slotIndex)].newer
         }
     }
 
@@ -199,18 +205,18 @@ struct ProducerTable: Sendable {
     func checkInvariants() {
         var seen = 0
         var previous = Self.none
-        var place = oldest
-        while place != Self.none {
-            let slot = slots[Int(place)]
+        var slotIndex = oldest
+        while slotIndex != Self.none {
+            let slot = slots[Int(slotIndex)]
             precondition(slot.older == previous, "a broken row of producers")
-            precondition(places[slot.id] == place, "a producer that cannot be found")
+            precondition(slotIndices[slot.id] == slotIndex, "a producer that cannot be found")
             precondition(slot.window.count > 0, "a producer without a batch")
             for number in 1..<slot.window.count {
                 let (before, after) = (slot.window.batch(number - 1), slot.window.batch(number))
                 precondition(before.baseOffset < after.baseOffset, "batches out of order")
             }
-            previous = place
-            place = slot.newer
+            previous = slotIndex
+            slotIndex = slot.newer
             seen += 1
         }
         precondition(previous == newest, "a row without its end")
@@ -223,36 +229,36 @@ struct ProducerTable: Sendable {
 
     private mutating func insert(_ id: Int64, _ window: ProducerWindow) -> Int32 {
         let slot = Slot(id: id, window: window, older: Self.none, newer: Self.none)
-        let place: Int32
+        let slotIndex: Int32
         if let reused = free.popLast() {
             slots[Int(reused)] = slot
-            place = reused
+            slotIndex = reused
         } else {
-            place = Int32(slots.count)
+            slotIndex = Int32(slots.count)
             slots.append(slot)
         }
-        places[id] = place
-        return place
+        slotIndices[id] = slotIndex
+        return slotIndex
     }
 
-    private mutating func unlink(_ place: Int32) {
-        let (older, newer) = (slots[Int(place)].older, slots[Int(place)].newer)
+    private mutating func unlink(_ slotIndex: Int32) {
+        let (older, newer) = (slots[Int(slotIndex)].older, slots[Int(slotIndex)].newer)
         if older == Self.none { oldest = newer } else { slots[Int(older)].newer = newer }
         if newer == Self.none { newest = older } else { slots[Int(newer)].older = older }
     }
 
-    private mutating func linkNewest(_ place: Int32) {
-        slots[Int(place)].older = newest
-        slots[Int(place)].newer = Self.none
-        if newest == Self.none { oldest = place } else { slots[Int(newest)].newer = place }
-        newest = place
+    private mutating func linkNewest(_ slotIndex: Int32) {
+        slots[Int(slotIndex)].older = newest
+        slots[Int(slotIndex)].newer = Self.none
+        if newest == Self.none { oldest = slotIndex } else { slots[Int(newest)].newer = slotIndex }
+        newest = slotIndex
     }
 
     private mutating func removeOldest() { remove(oldest) }
 
-    private mutating func remove(_ place: Int32) {
-        unlink(place)
-        places[slots[Int(place)].id] = nil
-        free.append(place)
+    private mutating func remove(_ slotIndex: Int32) {
+        unlink(slotIndex)
+        slotIndices[slots[Int(slotIndex)].id] = nil
+        free.append(slotIndex)
     }
 }

@@ -21,21 +21,21 @@ struct ProducerWindow: Sendable {
     private(set) var epoch: Int16
     /// The number of batches.
     private(set) var count = 0
-    private var places: InlineArray<5, Batch>
+    private var slots: InlineArray<5, Batch>
     /// The log's ``Log/producerTime`` at the producer's last append.
     var lastUse: Timestamp
 
     init(epoch: Int16, lastUse: Timestamp) {
         self.epoch = epoch
         self.lastUse = lastUse
-        places = InlineArray(
+        slots = InlineArray(
             repeating: Batch(firstSequence: 0, lastSequence: 0, baseOffset: .zero))
     }
 
     /// The batch with this number, counted from the oldest.
     func batch(_ number: Int) -> Batch {
         precondition(number < count, "batch \(number) of \(count)")
-        return places[number]
+        return slots[number]
     }
 
     /// The last batch.
@@ -43,7 +43,7 @@ struct ProducerWindow: Sendable {
 
     /// Whether the batch at an offset is one of these.
     func hasBatch(at offset: Offset) -> Bool {
-        (0..<count).contains { places[$0].baseOffset == offset }
+        (0..<count).contains { slots[$0].baseOffset == offset }
     }
 
     /// The next sequence number; wraps from 2^31 - 1 to 0.
@@ -53,7 +53,7 @@ struct ProducerWindow: Sendable {
     func isPast(_ header: BatchHeader) -> Bool {
         guard header.producerEpoch == epoch, count > 0 else { return false }
         // The numbers wrap, so half of them count as past.
-        return (places[count - 1].lastSequence &- header.baseSequence) & .max < 1 << 30
+        return (slots[count - 1].lastSequence &- header.baseSequence) & .max < 1 << 30
     }
 
     /// Checks a batch before it is appended.
@@ -68,11 +68,11 @@ struct ProducerWindow: Sendable {
         let last = header.lastSequence
         // Start with the newest batch, which is the most likely to be retried.
         for number in (0..<count).reversed()
-        where places[number].firstSequence == first && places[number].lastSequence == last {
-            return .duplicate(places[number].baseOffset)
+        where slots[number].firstSequence == first && slots[number].lastSequence == last {
+            return .duplicate(slots[number].baseOffset)
         }
         guard count > 0 else { return .new }
-        let expected = Self.next(places[count - 1].lastSequence)
+        let expected = Self.next(slots[count - 1].lastSequence)
         return first == expected ? .new : .refused(.outOfOrder(expected: expected, received: first))
     }
 
@@ -115,10 +115,10 @@ struct ProducerWindow: Sendable {
     mutating func add(_ batch: Batch, batchesMax: Int = Self.batchesMax) {
         precondition((1...Self.batchesMax).contains(batchesMax), "a window of \(batchesMax)")
         while count >= batchesMax {
-            for number in 1..<count { places[number - 1] = places[number] }
+            for number in 1..<count { slots[number - 1] = slots[number] }
             count -= 1
         }
-        places[count] = batch
+        slots[count] = batch
         count += 1
     }
 }

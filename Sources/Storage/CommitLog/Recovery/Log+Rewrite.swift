@@ -50,9 +50,9 @@ extension Log {
     public func rewrite(_ entry: LogEntry, at index: LogIndex) throws(LogError) {
         requireCaller()
         try requireWritable()
-        guard let place = regions.firstIndex(where: { $0.first <= index && index <= $0.last })
+        guard let position = regions.firstIndex(where: { $0.first <= index && index <= $0.last })
         else { return }
-        let region = regions[place]
+        let region = regions[position]
         let number = segments.firstIndex { $0.baseOffset == region.segment }
         guard let number, index == region.first, entry.baseOffset == region.offset,
             !entry.isCleaned, entry.endOffset <= region.endOffset,
@@ -65,10 +65,10 @@ extension Log {
                     "cannot restore entry \(index): it is out of order or does not fit the damaged range"
             )
         }
-        try rewriting { () throws(FileError) in try put(entry, into: place, number) }
-        regions[place].first = index.next
-        regions[place].offset = entry.endOffset
-        if index == region.last { try finish(place, number) }
+        try rewriting { () throws(FileError) in try put(entry, into: position, number) }
+        regions[position].first = index.next
+        regions[position].offset = entry.endOffset
+        if index == region.last { try finish(position, number) }
         noteDamages()
     }
 
@@ -97,8 +97,8 @@ extension Log {
     ///
     /// The last one replaces the rest of the region in the same step: after a crash, invalid bytes before
     /// later frames could pass for a torn tail.
-    private func put(_ entry: LogEntry, into place: Int, _ number: Int) throws(FileError) {
-        let region = regions[place]
+    private func put(_ entry: LogEntry, into position: Int, _ number: Int) throws(FileError) {
+        let region = regions[position]
         let segment = segments[number]
         let frame = FrameHeader(
             kind: entry.kind, payloadLength: entry.payload.count, recordCount: entry.recordCount,
@@ -117,20 +117,20 @@ extension Log {
             rest.start = min(end, region.end)
             // Marks keep the later frames in the positions that other files have recorded.
             if rest.holdsWholeMarks { bytes += marks(filling: rest, of: segment) }
-            return try replace(place, of: number, with: bytes)
+            return try replace(position, of: number, with: bytes)
         }
         if end > segment.size {
             try setSize(of: number, to: end)
-            regions[place].end = end
+            regions[position].end = end
         }
         try segment.store.write(bytes, at: region.start)
         try segment.store.sync()
-        regions[place].start = end
+        regions[position].start = end
     }
 
     /// Fills or removes the unused bytes of a region after its last entry was rewritten.
-    private func finish(_ place: Int, _ number: Int) throws(LogError) {
-        let region = regions.remove(at: place)
+    private func finish(_ index: Int, _ number: Int) throws(LogError) {
+        let region = regions.remove(at: index)
         let segment = segments[number]
         do throws(FileError) {
             if region.start < region.end, region.isLate {
@@ -178,8 +178,8 @@ extension Log {
     // MARK: Segments
 
     /// Replaces the bytes of a region, by syncing a modified copy and renaming it over the store.
-    private func replace(_ place: Int, of number: Int, with bytes: [UInt8]) throws(FileError) {
-        let (region, segment) = (regions[place], segments[number])
+    private func replace(_ index: Int, of number: Int, with bytes: [UInt8]) throws(FileError) {
+        let (region, segment) = (regions[index], segments[number])
         let behind = region.start + UInt64(bytes.count)
         let end = behind + segment.size - region.end
         let opened = try segment.store.renew(upTo: region.start, in: directory, on: fileSystem) {
@@ -203,8 +203,8 @@ extension Log {
                 builder: IndexBuilder(
                     baseOffset: active.baseOffset, baseIndex: active.header.baseIndex))
         }
-        (regions[place].start, regions[place].end) = (behind, behind)
-        for later in regions.indices.dropFirst(place + 1)
+        (regions[index].start, regions[index].end) = (behind, behind)
+        for later in regions.indices.dropFirst(index + 1)
         where regions[later].segment == region.segment && regions[later].start >= region.end {
             regions[later].start = behind + regions[later].start - region.end
             regions[later].end = behind + regions[later].end - region.end

@@ -492,20 +492,20 @@ extension LogRecovery {
 
     private mutating func note(_ gaps: [RecoveryVerdict.Gap]) {
         for gap in gaps {
-            let place: (path: String, position: UInt64)
+            let location: (path: String, position: UInt64)
             if gap.offsets.isEmpty, let run = gap.beforeRun {
-                place = (found[runs[run].firstSegment].store.path, runs[run].start)
+                location = (found[runs[run].firstSegment].store.path, runs[run].start)
             } else if gap.afterRun >= 0 {
                 let run = runs[gap.afterRun]
-                place = (found[run.lastSegment].store.path, run.end)
+                location = (found[run.lastSegment].store.path, run.end)
             } else if startSegment < found.count {
-                place = (found[startSegment].store.path, startPosition)
+                location = (found[startSegment].store.path, startPosition)
             } else {
-                place = (directory, 0)
+                location = (directory, 0)
             }
             report.damages.append(
                 Damage(
-                    offsets: gap.offsets, path: place.path, position: place.position,
+                    offsets: gap.offsets, path: location.path, position: location.position,
                     reason: gap.offsets.isEmpty
                         ? "data before this position is damaged"
                         : "acknowledged records are missing or damaged"))

@@ -24,29 +24,29 @@ extension LogSurvey {
                 ? try CleaningState.read(in: directory, group: group, on: fileSystem) : nil
         }
         let lastCleaned = stores.lastIndex { $0.header.isCleaned } ?? 0
-        for place in stores.indices.dropFirst(firstStore(from: start) ?? 0).reversed() {
-            let store = stores[place]
+        for index in stores.indices.dropFirst(firstStore(from: start) ?? 0).reversed() {
+            let store = stores[index]
             let isOlder =
-                place < lastCleaned && !store.header.isCleaned
+                index < lastCleaned && !store.header.isCleaned
                 || state?.version(at: store.header.baseOffset)?.replaces(store.header) == true
             guard isOlder, !store.headerIsRebuilt else { continue }
-            stores.remove(at: place)
+            stores.remove(at: index)
             damage(store.path, "the file is an older copy, which compaction has replaced")
         }
     }
 
     /// The loss of the store after the last cleaned one, which was durable before that was written.
     func damageAfterCleaned(from start: Offset) -> [Damage] {
-        guard let place = stores.lastIndex(where: { $0.header.cleaned != nil }),
-            let end = stores[place].header.cleaned
+        guard let index = stores.lastIndex(where: { $0.header.cleaned != nil }),
+            let end = stores[index].header.cleaned
         else { return [] }
-        let next = stores.dropFirst(place + 1).first?.header.baseOffset
+        let next = stores.dropFirst(index + 1).first?.header.baseOffset
         // Retention removes stores in any order.
         guard next.map({ $0 != end.nextOffset && $0 > start }) ?? true else { return [] }
         return [
             Damage(
                 offsets: end.nextOffset.rawValue..<(next ?? end.nextOffset).rawValue,
-                path: stores[place].path, position: end.size, reason: "the next segment is missing")
+                path: stores[index].path, position: end.size, reason: "the next segment is missing")
         ]
     }
 

@@ -89,11 +89,11 @@ extension LogSurvey {
     }
 
     /// Whether the store after one is known to be durable, so that its header tells where that one ends.
-    func isClosedDurably(_ place: Int, by checkpoint: Checkpoint?, _ vouched: DurableExtent) -> Bool
+    func isClosedDurably(_ index: Int, by checkpoint: Checkpoint?, _ vouched: DurableExtent) -> Bool
     {
-        guard place + 1 < stores.count else { return false }
-        return stores[place].header.baseOffset < checkpoint?.segment ?? .zero
-            || stores[place + 1].header.baseIndex <= vouched.index
+        guard index + 1 < stores.count else { return false }
+        return stores[index].header.baseOffset < checkpoint?.segment ?? .zero
+            || stores[index + 1].header.baseIndex <= vouched.index
     }
 
     /// The first store that may have entries which a truncation has replaced.
@@ -104,13 +104,13 @@ extension LogSurvey {
     func outdatedStore(
         from first: Int, by checkpoint: Checkpoint?, _ vouched: DurableExtent, hasGaps: Bool
     ) throws(FileError) -> String? {
-        for place in stores.indices.dropFirst(first) where !stores[place].header.isCleaned {
-            let (store, base) = (stores[place], stores[place].header.baseOffset)
-            let next = stores.dropFirst(place + 1).first?.header
+        for index in stores.indices.dropFirst(first) where !stores[index].header.isCleaned {
+            let (store, base) = (stores[index], stores[index].header.baseOffset)
+            let next = stores.dropFirst(index + 1).first?.header
             var ends: [(StatedEnd, isDurable: Bool)] = []
             // Until the next store is durable, a power failure may undo any write to a closed one.
             if let end = next.flatMap(store.header.end),
-                checkpoint == nil || isClosedDurably(place, by: checkpoint, vouched)
+                checkpoint == nil || isClosedDurably(index, by: checkpoint, vouched)
             {
                 if let checkpoint, checkpoint.segment == base, checkpoint.nextIndex > end.nextIndex
                 {

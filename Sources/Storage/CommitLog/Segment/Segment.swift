@@ -27,7 +27,7 @@ struct Segment: Sendable {
     var isCompacted: Bool { isCleaned && !header.isDownloaded }
 
     /// The result of a look-up.
-    struct Place {
+    struct Location {
         /// The position at which to start reading.
         var position: UInt64
         /// The index files are missing or damaged, so the position is the start of the store.
@@ -35,47 +35,47 @@ struct Segment: Sendable {
     }
 
     /// The position from which to search for the frame that contains an offset.
-    func place(of offset: Offset) throws(FileError) -> Place {
+    func location(of offset: Offset) throws(FileError) -> Location {
         let delta = offset.rawValue - baseOffset.rawValue
         if let sparseIndex {
-            return try place(sparseIndex.entry(atOrBefore: delta))
+            return try location(sparseIndex.entry(atOrBefore: delta))
         }
-        return try place(suffix: .offset) { entry in
+        return try location(suffix: .offset) { entry in
             Int64(IndexFile.integer(entry, at: 0, as: UInt32.self)) <= delta
         }
     }
 
     /// The position from which to search for an entry.
-    func place(of index: LogIndex) throws(FileError) -> Place {
+    func location(of index: LogIndex) throws(FileError) -> Location {
         let delta =
             index < header.baseIndex
             ? -1 : Int64(clamping: index.rawValue - header.baseIndex.rawValue)
         if let sparseIndex {
-            return try place(sparseIndex.entry(atOrBeforeIndex: delta))
+            return try location(sparseIndex.entry(atOrBeforeIndex: delta))
         }
-        return try place(suffix: .index) { entry in
+        return try location(suffix: .index) { entry in
             Int64(IndexFile.integer(entry, at: 4, as: UInt32.self)) <= delta
         }
     }
 
     /// The position from which to search for the first record at or after a time.
-    func place(of timestamp: Timestamp) throws(FileError) -> Place {
+    func location(of timestamp: Timestamp) throws(FileError) -> Location {
         if let sparseIndex {
-            return try place(sparseIndex.entry(beforeAll: timestamp))
+            return try location(sparseIndex.entry(beforeAll: timestamp))
         }
-        return try place(suffix: .time) { entry in
+        return try location(suffix: .time) { entry in
             IndexFile.integer(entry, at: 0, as: Int64.self) < timestamp.rawValue
         }
     }
 
-    private func place(_ hit: SparseIndexView.Hit?) throws(FileError) -> Place {
-        let start = Place(position: UInt64(StoreHeader.size))
+    private func location(_ hit: SparseIndexView.Hit?) throws(FileError) -> Location {
+        let start = Location(position: UInt64(StoreHeader.size))
         guard let hit else { return start }
         let entry = hit.entry
-        guard hit.isRestored else { return Place(position: UInt64(entry.position)) }
+        guard hit.isRestored else { return Location(position: UInt64(entry.position)) }
         let frame = try frame(at: UInt64(entry.position), offsetDelta: entry.offsetDelta)
         guard frame?.checksum == entry.frameChecksum else { return start }
-        return Place(position: UInt64(entry.position))
+        return Location(position: UInt64(entry.position))
     }
 
     private enum Key {
@@ -84,11 +84,11 @@ struct Segment: Sendable {
         case time
     }
 
-    private func place(
+    private func location(
         suffix key: Key, where isInRun: (ArraySlice<UInt8>) -> Bool
-    ) throws(FileError) -> Place {
-        let start = Place(position: UInt64(StoreHeader.size))
-        let damaged = Place(position: UInt64(StoreHeader.size), indexIsDamaged: true)
+    ) throws(FileError) -> Location {
+        let start = Location(position: UInt64(StoreHeader.size))
+        let damaged = Location(position: UInt64(StoreHeader.size), indexIsDamaged: true)
         let offsetSize = IndexFile.offsetEntrySize
         guard let offsets = try reader(SegmentName.index(baseOffset), offsetSize) else {
             return damaged
@@ -118,7 +118,7 @@ struct Segment: Sendable {
             checksum == nil || checksum == frame.checksum,
             key != .index || frame.index == header.baseIndex.advanced(by: Int(indexDelta))
         else { return damaged }
-        return Place(position: position)
+        return Location(position: position)
     }
 
     private func reader(

@@ -271,34 +271,34 @@ extension TermHistory {
         guard termCount <= Self.termsMax, configurationCount <= Self.configurationsMax,
             raw.count >= Self.headerSize + termCount * Self.termSize
         else { return false }
-        var place = Self.headerSize
+        var position = Self.headerSize
         for _ in 0..<termCount {
             let start = unsafe TermStart(
-                term: Term(raw.bigEndian(at: place, as: UInt64.self)),
-                index: LogIndex(raw.bigEndian(at: place + 8, as: UInt64.self)),
-                offset: Offset(raw.bigEndian(at: place + 16, as: Int64.self)))
+                term: Term(raw.bigEndian(at: position, as: UInt64.self)),
+                index: LogIndex(raw.bigEndian(at: position + 8, as: UInt64.self)),
+                offset: Offset(raw.bigEndian(at: position + 16, as: Int64.self)))
             if let last = terms.last {
                 guard last.term < start.term, last.index < start.index,
                     last.offset <= start.offset
                 else { return false }
             }
             terms.append(start)
-            place += Self.termSize
+            position += Self.termSize
         }
         for _ in 0..<configurationCount {
-            guard place + 12 <= raw.count else { return false }
-            let index = unsafe LogIndex(raw.bigEndian(at: place, as: UInt64.self))
-            let length = unsafe Int(raw.bigEndian(at: place + 8, as: UInt32.self))
-            place += 12
-            guard length <= Self.payloadSizeMax, place + length <= raw.count,
+            guard position + 12 <= raw.count else { return false }
+            let index = unsafe LogIndex(raw.bigEndian(at: position, as: UInt64.self))
+            let length = unsafe Int(raw.bigEndian(at: position + 8, as: UInt32.self))
+            position += 12
+            guard length <= Self.payloadSizeMax, position + length <= raw.count,
                 configurations.last.map({ $0.index < index }) ?? true
             else { return false }
-            let payload = unsafe [UInt8](raw[place..<(place + length)])
+            let payload = unsafe [UInt8](raw[position..<(position + length)])
             configurations.append(ConfigurationEntry(index: index, payload: payload))
-            place += length
+            position += length
         }
-        guard version >= Self.versionWithStarts else { return place == raw.count }
-        var reader = unsafe ByteReader([UInt8](raw[place...]))
+        guard version >= Self.versionWithStarts else { return position == raw.count }
+        var reader = unsafe ByteReader([UInt8](raw[position...]))
         do throws(ByteReader.Malformed) {
             try readStarts(&reader)
             if version == Self.versionWithStates { states = try reader.list(of: StateEntry.init) }

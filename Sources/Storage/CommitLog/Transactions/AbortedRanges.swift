@@ -86,8 +86,8 @@ struct AbortedRanges: Sendable, Equatable {
                 let ranges = ranges[header.producerID]
             else { return false }
             // The transactions of one producer do not overlap.
-            let place = ranges.partitionPoint { $0.end <= header.baseOffset }
-            return place < ranges.count && ranges[place].first <= header.baseOffset
+            let index = ranges.partitionPoint { $0.end <= header.baseOffset }
+            return index < ranges.count && ranges[index].first <= header.baseOffset
         }
     }
 }

@@ -47,10 +47,10 @@ struct TransactionTable: Sendable, Equatable {
 
     /// The open transaction of a producer.
     func openEntry(of producerID: Int64) -> Entry? {
-        open.isEmpty ? nil : open[producerID].map { entries[place(of: $0)] }
+        open.isEmpty ? nil : open[producerID].map { entries[position(of: $0)] }
     }
 
-    private func place(of index: LogIndex) -> Int { entries.partitionPoint { $0.index < index } }
+    private func position(of index: LogIndex) -> Int { entries.partitionPoint { $0.index < index } }
 
     // MARK: Entries of the log
 
@@ -76,7 +76,7 @@ struct TransactionTable: Sendable, Equatable {
     /// Notes a marker.
     mutating func end(_ producerID: Int64, _ end: End) {
         guard let index = open.removeValue(forKey: producerID) else { return }
-        entries[place(of: index)].end = end
+        entries[position(of: index)].end = end
         ended.append(index)
     }
 
@@ -101,9 +101,9 @@ struct TransactionTable: Sendable, Equatable {
     mutating func settle(through committed: LogIndex) {
         var count = 0
         for index in ended {
-            let place = place(of: index)
-            guard let end = entries[place].end, end.index <= committed else { break }
-            let entry = entries.remove(at: place)
+            let position = position(of: index)
+            guard let end = entries[position].end, end.index <= committed else { break }
+            let entry = entries.remove(at: position)
             count += 1
             guard end.outcome == .abort, entry.offset < end.offset else { continue }
             markersEnd = max(markersEnd, end.offset)
@@ -121,8 +121,8 @@ struct TransactionTable: Sendable, Equatable {
             return
         }
         entries.removeAll { $0.index > last }
-        for place in entries.indices where entries[place].end?.index ?? .zero > last {
-            entries[place].end = nil
+        for position in entries.indices where entries[position].end?.index ?? .zero > last {
+            entries[position].end = nil
         }
         index()
     }
@@ -209,7 +209,7 @@ extension TransactionTable {
             entries.allSatisfy({ max($0.index, $0.end?.index ?? .zero) < next.index })
         else { throw ByteReader.Malformed() }
         index()
-        let ends = [aborted.end] + ended.compactMap { entries[place(of: $0)].end?.offset }
+        let ends = [aborted.end] + ended.compactMap { entries[position(of: $0)].end?.offset }
         guard open.count + ended.count == entries.count,
             zip(ends, ends.dropFirst() + [next.offset]).allSatisfy(<=)
         else { throw ByteReader.Malformed() }

@@ -104,9 +104,9 @@ package final class WriteAheadLog {
     package func offer(_ log: Log, at now: Int64) -> Bool {
         guard let redo = log.redo else { return false }
         let id = ObjectIdentifier(redo)
-        if let place = activeLogs.firstIndex(of: id) ?? (activeLogs.count == 3 ? 2 : nil) {
-            activeLogs.remove(at: place)
-            activeTimes.remove(at: place)
+        if let index = activeLogs.firstIndex(of: id) ?? (activeLogs.count == 3 ? 2 : nil) {
+            activeLogs.remove(at: index)
+            activeTimes.remove(at: index)
         }
         activeLogs.insert(id, at: 0)
         activeTimes.insert(now, at: 0)

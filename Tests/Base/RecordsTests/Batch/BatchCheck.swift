@@ -28,8 +28,8 @@ enum BatchCheck {
     static func resealed(_ bytes: [UInt8]) -> [UInt8] {
         var bytes = bytes
         let sum = bytes.withUnsafeBytes { RecordBatch.checksum(of: $0) }
-        for place in 0..<4 {
-            bytes[17 + place] = UInt8(truncatingIfNeeded: sum >> (24 - 8 * place))
+        for index in 0..<4 {
+            bytes[17 + index] = UInt8(truncatingIfNeeded: sum >> (24 - 8 * index))
         }
         return bytes
     }

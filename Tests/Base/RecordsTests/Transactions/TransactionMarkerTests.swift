@@ -25,9 +25,9 @@ struct TransactionMarkerTests {
         for bytes in golden.truncations.dropFirst(BatchHeader.size) {
             #expect(bytes.withUnsafeBytes { TransactionOutcome(marker: $0) } == nil)
         }
-        for (place, value) in [(22, 0x10), (65, 6), (69, 2)] as [(Int, UInt8)] {
+        for (index, value) in [(22, 0x10), (65, 6), (69, 2)] as [(Int, UInt8)] {
             var bytes = golden.bytes
-            bytes[place] = value
+            bytes[index] = value
             #expect(bytes.withUnsafeBytes { TransactionOutcome(marker: $0) } == nil)
         }
         for bytes in golden.corruptions where bytes.count >= BatchHeader.size {

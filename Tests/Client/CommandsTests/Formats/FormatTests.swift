@@ -14,7 +14,7 @@ struct FormatTests {
         key: Array("u42".utf8), value: Array("{}".utf8),
         headers: [.init("type", Array("created".utf8)), .init("n", nil)],
         timestamp: now, offset: Offset(7))
-    private let place = RecordPlace(topic: "orders", partition: 3)
+    private let place = RecordLocation(topic: "orders", partition: 3)
 
     private func print(_ form: RecordPrinter.Form, _ records: [Record]) -> String {
         var printer = RecordPrinter(form)

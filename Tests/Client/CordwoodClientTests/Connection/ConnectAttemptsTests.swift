@@ -13,9 +13,9 @@ struct ConnectAttemptsTests {
         let attempts = ConnectAttempts()
         let (connecting, connected) = (EmbeddedChannel(), EmbeddedChannel())
         var closed: [Bool] = [false, false]
-        for (place, socket) in [connecting, connected].enumerated() {
+        for (index, socket) in [connecting, connected].enumerated() {
             try attempts.tracking(nil)(socket).wait()
-            socket.closeFuture.assumeIsolated().whenComplete { _ in closed[place] = true }
+            socket.closeFuture.assumeIsolated().whenComplete { _ in closed[index] = true }
         }
         try connected.connect(to: SocketAddress(ipAddress: "127.0.0.1", port: 1)).wait()
         attempts.abandon()

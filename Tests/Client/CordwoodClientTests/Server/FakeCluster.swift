@@ -38,7 +38,7 @@ final class FakeCluster: Sendable {
 }
 
 /// A server's place in a cluster; its address is known once it listens.
-final class FakePlace: Sendable {
+final class FakeNode: Sendable {
     let cluster: FakeCluster
     let address = Mutex("")
 
@@ -74,13 +74,13 @@ struct FakeProducerService: Cordwood_V1_ProducerService.SimpleServiceProtocol {
 
 /// The log.v1.Log of a cluster, which only names the servers.
 struct FakeBookService: Log_V1_Log.SimpleServiceProtocol {
-    let place: FakePlace
+    let node: FakeNode
 
     func getServers(
         request: Log_V1_GetServersRequest, context: ServerContext
     ) async throws -> Log_V1_GetServersResponse {
         var response = Log_V1_GetServersResponse()
-        response.servers = place.cluster.addresses.map { address in
+        response.servers = node.cluster.addresses.map { address in
             var server = Log_V1_Server()
             server.rpcAddr = address
             return server
@@ -119,7 +119,7 @@ func withFakeCluster(
     let result: Result<Void, any Error>
     do {
         for _ in 0..<3 {
-            let server = try await FakeServer(log, place: FakePlace(cluster))
+            let server = try await FakeServer(log, node: FakeNode(cluster))
             cluster.add(port: server.port)
             servers.append(server)
         }

@@ -11,13 +11,13 @@ import Synchronization
 /// The cordwood.v1.LogService of a ``FakeLog``.
 struct FakeLogService: Cordwood_V1_LogService.SimpleServiceProtocol {
     let log: FakeLog
-    let place: FakePlace?
+    let node: FakeNode?
 
     func produce(
         request: Cordwood_V1_ProduceRequest, context: ServerContext
     ) async throws -> Cordwood_V1_ProduceResponse {
         try log.check(request.partition.topic)
-        try place?.check([request.partition.partition])
+        try node?.check([request.partition.partition])
         let (base, count) = log.append(
             request.encodedBatch, to: Int(request.partition.partition))
         var response = Cordwood_V1_ProduceResponse()
@@ -34,7 +34,7 @@ struct FakeLogService: Cordwood_V1_LogService.SimpleServiceProtocol {
         for try await message in request {
             try log.check(message.partition.topic)
             var answer = Cordwood_V1_ProduceStreamResponse()
-            if let leader = place?.otherLeader(of: message.partition.partition) {
+            if let leader = node?.otherLeader(of: message.partition.partition) {
                 answer.baseOffset = -1
                 answer.error.code = CordwoodError.Code.notLeader.description
                 answer.error.retryable = true
@@ -70,7 +70,7 @@ struct FakeLogService: Cordwood_V1_LogService.SimpleServiceProtocol {
         response: RPCWriter<Cordwood_V1_ConsumeResponse>, context: ServerContext
     ) async throws {
         log.state.withLock { $0.consumeRequests.append(request) }
-        try place?.check(request.positions.map(\.partition.partition))
+        try node?.check(request.positions.map(\.partition.partition))
         var sent = 0
         let bell = log.bell()
         for position in request.positions {
@@ -116,7 +116,7 @@ struct FakeLogService: Cordwood_V1_LogService.SimpleServiceProtocol {
     func listOffsets(
         request: Cordwood_V1_ListOffsetsRequest, context: ServerContext
     ) async throws -> Cordwood_V1_ListOffsetsResponse {
-        try place?.check(request.positions.map(\.partition.partition))
+        try node?.check(request.positions.map(\.partition.partition))
         var response = Cordwood_V1_ListOffsetsResponse()
         for position in request.positions {
             try log.check(position.partition.topic)

@@ -17,22 +17,22 @@ final class FakeServer: Sendable {
     /// Starts a server; the default is any free port.
     init(
         _ log: FakeLog, port: Int = 0, groups: FakeGroupService = FakeGroupService(),
-        place: FakePlace? = nil, interceptors: [any ServerInterceptor] = []
+        node: FakeNode? = nil, interceptors: [any ServerInterceptor] = []
     ) async throws {
         let transport = HTTP2ServerTransport.Posix(
             address: .ipv4(host: "127.0.0.1", port: port), transportSecurity: .plaintext)
         var services: [any RegistrableRPCService] = [
-            FakeLogService(log: log, place: place), FakeTopicService(log: log, place: place),
+            FakeLogService(log: log, node: node), FakeTopicService(log: log, node: node),
             groups,
         ]
-        if let place { services += [FakeProducerService(), FakeBookService(place: place)] }
+        if let node { services += [FakeProducerService(), FakeBookService(node: node)] }
         let server = GRPCServer(
             transport: transport, services: services, interceptors: interceptors)
         self.server = server
         task = Task { try await server.serve() }
         let port = try await transport.listeningAddress.ipv4?.port ?? 0
         self.port = port
-        place?.address.withLock { $0 = "127.0.0.1:\(port)" }
+        node?.address.withLock { $0 = "127.0.0.1:\(port)" }
     }
 
     /// Drops all connections, like a crash.

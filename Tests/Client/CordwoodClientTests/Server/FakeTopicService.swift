@@ -9,7 +9,7 @@ import Synchronization
 /// The cordwood.v1.TopicService of a ``FakeLog``, which has one topic.
 struct FakeTopicService: Cordwood_V1_TopicService.SimpleServiceProtocol {
     let log: FakeLog
-    let place: FakePlace?
+    let node: FakeNode?
 
     private var topic: Cordwood_V1_Topic {
         var topic = Cordwood_V1_Topic()
@@ -43,7 +43,7 @@ struct FakeTopicService: Cordwood_V1_TopicService.SimpleServiceProtocol {
         try log.check(request.name)
         var response = Cordwood_V1_DescribeTopicResponse()
         response.topic = topic
-        guard let cluster = place?.cluster else { return response }
+        guard let cluster = node?.cluster else { return response }
         response.partitions = (0..<topic.partitionCount).map { number in
             var partition = Cordwood_V1_Partition()
             partition.number = number

@@ -134,7 +134,7 @@ struct ClusterVerbTests {
         try await withCluster(of: 2) { server in
             _ = try await server.client.createTopic(
                 "orders", partitions: 4, settings: ["replicas": "1"])
-            func places() async throws -> [String] {
+            func replicas() async throws -> [String] {
                 try await server.client.describeTopic("orders").partitions.flatMap(\.replicas)
             }
             for partition in 0..<4 {
@@ -154,9 +154,10 @@ struct ClusterVerbTests {
                 rows = try #require(try dry.captured.json() as? [[String: Any]])
             }
             #expect(rows.allSatisfy { $0["topic"] as? String == "orders" && $0["to"] as? Int == 2 })
-            #expect(try await places().allSatisfy { $0 == "server-1" })
+            #expect(try await replicas().allSatisfy { $0 == "server-1" })
             #expect(await run(server, "balance").status == .success)
-            while try await places().sorted() != ["server-1", "server-1", "server-2", "server-2"] {
+            while try await replicas().sorted() != ["server-1", "server-1", "server-2", "server-2"]
+            {
                 try await Task.sleep(for: .milliseconds(50))
             }
         }
@@ -176,8 +177,8 @@ struct ClusterVerbTests {
             }
             let result = await run(server, "balance", "--wait")
             #expect(result.status == .success, "\(result.captured.console)")
-            let places = try await server.client.describeTopic("orders").partitions
-            #expect(places.count { $0.replicas.contains("server-2") } == 2)
+            let replicas = try await server.client.describeTopic("orders").partitions
+            #expect(replicas.count { $0.replicas.contains("server-2") } == 2)
         }
     }
 

@@ -35,9 +35,9 @@ struct ClientReportTests {
     func malformed() {
         let bytes = report.encoded
         for count in bytes.indices { #expect(ClientReport(Array(bytes.prefix(count))) == nil) }
-        for place in bytes.indices {
+        for index in bytes.indices {
             var damaged = bytes
-            damaged[place] = 255
+            damaged[index] = 255
             _ = ClientReport(damaged)
         }
     }

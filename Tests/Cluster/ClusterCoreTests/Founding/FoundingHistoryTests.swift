@@ -58,7 +58,7 @@ private struct FoundingHistory {
 
     private func founding(_ server: Int) -> Founding {
         Founding(
-            seeds: seeds, list: "l", place: server, store: disks[server].store,
+            seeds: seeds, list: "l", position: server, store: disks[server].store,
             promise: disks[server].promise)
     }
 

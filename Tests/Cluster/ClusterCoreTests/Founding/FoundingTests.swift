@@ -8,9 +8,9 @@ struct FoundingTests {
     private static func store(_ number: Int) -> StoreID { StoreID(rawValue: UInt128(number)) }
 
     /// A server with a store of its own at a place of the list `a, b, c`.
-    private func server(_ place: Int?, store: Int, promise: Int? = nil) -> Founding {
+    private func server(_ position: Int?, store: Int, promise: Int? = nil) -> Founding {
         Founding(
-            seeds: ["a", "b", "c"], list: "l", place: place, store: Self.store(store),
+            seeds: ["a", "b", "c"], list: "l", position: position, store: Self.store(store),
             promise: promise.map(Self.store))
     }
 
@@ -30,8 +30,8 @@ struct FoundingTests {
 
     @Test("of the servers that answer to the name of an only seed, one founds")
     func onlySeed() {
-        let servers = [(0, 1), (0, 2), (nil, 3)].map { (place: Int?, store: Int) in
-            Founding(seeds: ["a"], list: "l", place: place, store: Self.store(store))
+        let servers = [(0, 1), (0, 2), (nil, 3)].map { (position: Int?, store: Int) in
+            Founding(seeds: ["a"], list: "l", position: position, store: Self.store(store))
         }
         let steps = servers.map { own in own.step(servers.filter { $0 != own }.map { seen($0) }) }
         #expect(steps.map { $0 == .found } == [true, false, false])
@@ -127,7 +127,7 @@ struct FoundingTests {
     @Test("a notice is read as it was written")
     func text() {
         for promise in [nil, Self.store(4)] {
-            let notice = SeedNotice(list: "ab", place: 2, store: Self.store(3), promise: promise)
+            let notice = SeedNotice(list: "ab", position: 2, store: Self.store(3), promise: promise)
             #expect(SeedNotice(text: notice.text) == notice)
         }
         let id = Self.store(3).text

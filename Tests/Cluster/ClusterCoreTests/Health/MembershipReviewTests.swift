@@ -59,7 +59,7 @@ struct MembershipReviewTests {
         #expect(problems(.notAdmitted, cluster(of: 2), [founder]).map(\.isWarning) == [false])
         #expect(problems(.notAdmitted, cluster(of: 3), [founder]).isEmpty)
         let notice = SeedNotice(
-            list: "l", place: 1, store: StoreID(rawValue: 102), promise: Self.id)
+            list: "l", position: 1, store: StoreID(rawValue: 102), promise: Self.id)
         let seed = member("b", ["seed": notice.text])
         #expect(problems(.notAdmitted, cluster(of: 1), [seed]).map(\.isWarning) == [false])
         #expect(problems(.notAdmitted, cluster(of: 2), [seed]).isEmpty)

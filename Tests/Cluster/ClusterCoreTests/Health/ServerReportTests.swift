@@ -54,9 +54,9 @@ struct ServerReportTests {
         for count in bytes.indices where !Self.laterCounts.contains(bytes.count - count) {
             #expect(ServerReport(Array(bytes.prefix(count))) == nil)
         }
-        for place in bytes.indices {
+        for index in bytes.indices {
             var damaged = bytes
-            damaged[place] = 255
+            damaged[index] = 255
             _ = ServerReport(damaged)
         }
         // Such a time would overflow the sums of a survey.

@@ -51,15 +51,15 @@ struct BalancePlanTests {
 
     @Test("exchange large partitions for small ones where the numbers are even")
     func exchanges() {
-        let places = [1, 1, 2, 2].map { ReplicaSet(voters: [$0]) }
-        var state = state(servers: 2, places)
+        let placements = [1, 1, 2, 2].map { ReplicaSet(voters: [$0]) }
+        var state = state(servers: 2, placements)
         let sizes = [8 << 30, 8 << 30, 1 << 30, 1 << 30]
         let moves = moves(state, sizes)
         #expect(moves.count == 2 && moves.map(\.bytes).sorted() == [1 << 30, 8 << 30])
         carryOut(moves, in: &state)
         #expect(state.loads.map(\.replicaCount) == [2, 2])
         #expect(self.moves(state, sizes).isEmpty)
-        #expect(self.moves(self.state(servers: 2, places), [9, 9, 1, 1]).isEmpty, "too little")
+        #expect(self.moves(self.state(servers: 2, positions), [9, 9, 1, 1]).isEmpty, "too little")
     }
 
     @Test("avoid servers without space, those that do not answer, and those out of use")

@@ -75,7 +75,7 @@ struct ControllerMembersTests {
     @Test("come from different racks, and answer if possible")
     func racks() {
         var load = servers([1, 2, 3, 4, 5])
-        for (place, rack) in ["a", "a", "b", "b", "c"].enumerated() { load[place].rack = rack }
+        for (index, rack) in ["a", "a", "b", "b", "c"].enumerated() { load[index].rack = rack }
         #expect(ControllerMembers.choose(from: load, voters: [1]).voters == [1, 2, 3, 4, 5])
         load[3].mode = .draining
         #expect(ControllerMembers.choose(from: load, voters: [1]).voters == [1, 3, 5])

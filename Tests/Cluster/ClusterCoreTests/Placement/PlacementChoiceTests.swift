@@ -67,7 +67,7 @@ struct PlacementChoiceTests {
     @Test("go to full disks where all are full")
     func fullDisks() throws {
         var load = servers(3)
-        for place in load.indices { (load[place].totalBytes, load[place].freeBytes) = (1000, 10) }
+        for index in load.indices { (load[index].totalBytes, load[index].freeBytes) = (1000, 10) }
         #expect(try choose(1, .auto, on: load)[0].voters.count == 3)
         load[0].mode = .maintenance
         load[1].mode = .maintenance
@@ -77,7 +77,7 @@ struct PlacementChoiceTests {
     @Test("prefer other racks, then servers that answer, have few replicas, few bytes, much space")
     func order() throws {
         var load = servers(4)
-        for (place, rack) in ["a", "a", "a", "b"].enumerated() { load[place].rack = rack }
+        for (index, rack) in ["a", "a", "a", "b"].enumerated() { load[index].rack = rack }
         load[3].replicaCount = 100
         load[0].replicaCount = 1
         #expect(try choose(1, .fixed(2), on: load)[0].servers.sorted() == [2, 4])
@@ -122,10 +122,10 @@ struct PlacementChoiceTests {
         var generator = SplitMix64(seed: 3)
         for _ in 0..<300 {
             var load = servers(Int.random(in: 3...12, using: &generator))
-            for place in load.indices {
-                load[place].rack = ["a", "b", "c", "d"].randomElement(using: &generator)!
-                load[place].replicaCount = Int.random(in: 0...20, using: &generator)
-                load[place].isSilent = Bool.random(using: &generator)
+            for index in load.indices {
+                load[index].rack = ["a", "b", "c", "d"].randomElement(using: &generator)!
+                load[index].replicaCount = Int.random(in: 0...20, using: &generator)
+                load[index].isSilent = Bool.random(using: &generator)
             }
             let replicas = Int.random(in: 1...min(7, load.count), using: &generator)
             let racks = Set(load.map(\.rack)).count

@@ -216,8 +216,8 @@ struct HandshakeTests {
         try whole.run()
         for (number, frame) in whole.toListener.enumerated() {
             let bytes = frame.payload.array
-            for place in bytes.indices {
-                for changed in [Array(bytes[..<place]), bytes.turned(at: place)] {
+            for index in bytes.indices {
+                for changed in [Array(bytes[..<index]), bytes.turned(at: index)] {
                     var listener = Self.pair().listener
                     #expect(throws: Handshake.Refusal.self) {
                         for earlier in whole.toListener[..<number] {
@@ -253,9 +253,9 @@ extension Frame {
 
 extension [UInt8] {
     /// The bytes with one changed.
-    fileprivate func turned(at place: Int) -> [UInt8] {
+    fileprivate func turned(at index: Int) -> [UInt8] {
         var bytes = self
-        bytes[place] ^= 0x41
+        bytes[index] ^= 0x41
         return bytes
     }
 }

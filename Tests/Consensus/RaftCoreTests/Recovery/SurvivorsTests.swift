@@ -79,7 +79,7 @@ struct SurvivorsTests {
         (first.canLead, first.votes) = (false, false)
         #expect(Survivors.outlook(of: [first, second]) == .damage(first.id))
         var three = (1...3).map { Self.survivor($0, last: 9, voters: [1, 2, 3]) }
-        for place in 0..<2 { (three[place].canLead, three[place].votes) = (false, false) }
+        for index in 0..<2 { (three[index].canLead, three[index].votes) = (false, false) }
         #expect(Survivors.outlook(of: three) == .damage(three[0].id))
         three.remove(at: 1)
         #expect(Survivors.outlook(of: three) == .restoration(three[1].id))

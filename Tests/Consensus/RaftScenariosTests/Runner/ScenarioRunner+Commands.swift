@@ -42,8 +42,8 @@ extension ScenarioRunner {
         }
     }
 
-    private func id(_ words: [String], _ place: Int) -> UInt64 {
-        words.indices.contains(place) ? UInt64(words[place]) ?? 0 : 0
+    private func id(_ words: [String], _ index: Int) -> UInt64 {
+        words.indices.contains(index) ? UInt64(words[index]) ?? 0 : 0
     }
 
     private mutating func withNumber(
@@ -170,20 +170,20 @@ extension ScenarioRunner {
 
     /// `deliver`: the oldest message; `deliver all`; `deliver A B`: all from A to B.
     private mutating func move(_ words: [String], isLost: Bool) {
-        var places: [Int] = []
+        var positions: [Int] = []
         if words.count == 2 {
-            places = network.indices.filter {
+            positions = network.indices.filter {
                 network[$0].message.from.node == id(words, 0)
                     && network[$0].message.to.node == id(words, 1)
             }
         } else if words.first == "all" {
-            places = Array(network.indices)
+            positions = Array(network.indices)
         } else if !network.isEmpty {
-            places = [0]
+            positions = [0]
         }
         // New messages go to the end, so positions shift only by the messages already removed.
-        for (gone, place) in places.enumerated() {
-            if isLost { network.remove(at: place - gone) } else { deliver(place - gone) }
+        for (gone, index) in positions.enumerated() {
+            if isLost { network.remove(at: index - gone) } else { deliver(index - gone) }
         }
     }
 

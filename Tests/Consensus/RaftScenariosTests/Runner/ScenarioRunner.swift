@@ -168,8 +168,8 @@ struct ScenarioRunner {
     }
 
     /// Delivers a message, unless its link is cut or its receiver is down.
-    mutating func deliver(_ place: Int) {
-        let (message, names) = network.remove(at: place)
+    mutating func deliver(_ index: Int) {
+        let (message, names) = network.remove(at: index)
         guard !isCut(message), let number = number(of: message.to.node), nodes[number].isRunning
         else {
             output.append("lost: \(text(of: message))")
@@ -187,23 +187,23 @@ struct ScenarioRunner {
     private mutating func commit(_ index: LogIndex, of number: Int) {
         let node = nodes[number]
         output.append("\(node.raft.id) commits \(index)")
-        var place = node.start
-        while place < index {
-            place = place.next
-            guard let entry = node[place] else {
-                return violate("\(node.raft.id) has committed \(place) and has it not")
+        var slot = node.start
+        while slot < index {
+            slot = slot.next
+            guard let entry = node[slot] else {
+                return violate("\(node.raft.id) has committed \(slot) and has it not")
             }
-            let position = Int(place.rawValue) - 1
+            let position = Int(slot.rawValue) - 1
             if position < committed.count {
                 let known = committed[position]
                 if known.term != entry.info.term || known.name != entry.name {
                     violate(
-                        "\(place) was committed as \(known.term):\(known.name), and "
+                        "\(slot) was committed as \(known.term):\(known.name), and "
                             + "\(node.raft.id) has \(entry.info.term):\(entry.name)")
                 }
             } else if position == committed.count {
                 committed.append((entry.info.term, entry.name))
-                checkDurable(place, entry)
+                checkDurable(slot, entry)
             }
         }
     }

@@ -56,18 +56,18 @@ struct HardStateDamageTests {
         let model = try journal()
         let bytes = try #require(model.disk.contents(JournalModel.path))
         #expect(try open(bytes, model) == .opened(9))
-        for place in bytes.indices {
-            for mask in [0x01, 0x80, 0xff, bytes[place]] where mask != 0 {
+        for index in bytes.indices {
+            for mask in [0x01, 0x80, 0xff, bytes[index]] where mask != 0 {
                 var changed = bytes
-                changed[place] ^= mask
+                changed[index] ^= mask
                 switch try open(changed, model) {
-                case .promiseLost(let record): #expect(record == UInt64(place / Self.recordSize))
+                case .promiseLost(let record): #expect(record == UInt64(index / Self.recordSize))
                 case .opened(9): break
                 case .opened(let count?):
                     // Only a record that no other states as synced may be taken for a torn write,
                     // and only if its last byte is damaged.
-                    #expect(place % Self.recordSize == Self.recordSize - 1 && count >= 7)
-                default: Issue.record("byte \(place) with \(mask)")
+                    #expect(index % Self.recordSize == Self.recordSize - 1 && count >= 7)
+                default: Issue.record("byte \(index) with \(mask)")
                 }
             }
         }
@@ -125,12 +125,12 @@ struct HardStateDamageTests {
         #expect(try model.reopen() == 9)
         model.disk.crash()
         let bytes = try #require(model.disk.contents(JournalModel.path))
-        for place in stride(from: 0, to: bytes.count, by: Self.recordSize) {
+        for index in stride(from: 0, to: bytes.count, by: Self.recordSize) {
             var changed = bytes
             changed.replaceSubrange(
-                place..<(place + Self.recordSize),
+                index..<(index + Self.recordSize),
                 with: repeatElement(0, count: Self.recordSize))
-            #expect(try open(changed, model) == .promiseLost(UInt64(place / Self.recordSize)))
+            #expect(try open(changed, model) == .promiseLost(UInt64(index / Self.recordSize)))
         }
     }
 }

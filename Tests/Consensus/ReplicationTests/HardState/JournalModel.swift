@@ -24,7 +24,7 @@ final class JournalModel {
     /// Records refused by a full disk, and the number of records before them.
     ///
     /// They were truncated, but a power cut before the next sync may restore them.
-    private var refused: [(place: Int, records: [HardStateRecord])] = []
+    private var refused: [(index: Int, records: [HardStateRecord])] = []
     private var random: SplitMix64
     private var highestTerm: UInt64 = 0
 
@@ -93,8 +93,8 @@ final class JournalModel {
             directory: Self.directory, on: disk, sizeMax: sizeMax, reserve: reserve)
         let words = Self.groups.map { journal.record(of: $0, life: 3) }
         var possible = (syncedCount...history.count).map { Array(history.prefix($0)) }
-        for (place, records) in refused where place >= syncedCount {
-            possible += (1...records.count).map { Array(history[..<place] + records[..<$0]) }
+        for (index, records) in refused where index >= syncedCount {
+            possible += (1...records.count).map { Array(history[..<index] + records[..<$0]) }
         }
         refused = []
         guard let found = possible.first(where: { Self.words($0) == words }) else { return nil }

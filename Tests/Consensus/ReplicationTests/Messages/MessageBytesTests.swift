@@ -200,10 +200,10 @@ struct MessageBytesTests {
     @Test("with any bit turned, or any bytes at all, are a message or refused")
     func fuzzed() {
         let bytes = Self.envelope.encoded
-        for place in bytes.indices {
+        for index in bytes.indices {
             for bit in 0..<8 {
                 var changed = bytes
-                changed[place] ^= 1 << UInt8(bit)
+                changed[index] ^= 1 << UInt8(bit)
                 decode(changed)
             }
         }
@@ -211,11 +211,11 @@ struct MessageBytesTests {
         for _ in 0..<20_000 {
             var changed = bytes
             for _ in 0..<Int.random(in: 1...6, using: &random) {
-                let place = Int.random(in: 0..<changed.count, using: &random)
+                let index = Int.random(in: 0..<changed.count, using: &random)
                 switch Int.random(in: 0..<3, using: &random) {
-                case 0: changed[place] = UInt8.random(in: 0...255, using: &random)
-                case 1: changed.remove(at: place)
-                default: changed.insert(UInt8.random(in: 0...255, using: &random), at: place)
+                case 0: changed[index] = UInt8.random(in: 0...255, using: &random)
+                case 1: changed.remove(at: index)
+                default: changed.insert(UInt8.random(in: 0...255, using: &random), at: index)
                 }
             }
             decode(changed)

@@ -157,7 +157,7 @@ final class Fleet {
     func elect() {
         for number in ids.indices {
             turn(number) { node in
-                for (place, group) in groups.enumerated() where place % ids.count == number {
+                for (index, group) in groups.enumerated() where index % ids.count == number {
                     node.perform(.campaign, of: group)
                 }
             }

@@ -25,9 +25,9 @@ import Testing
         var isDialled: Bool { direction.contains("dialled") }
         var isVersion0: Bool { name.contains("-v0-") }
         /// The position of the version, after label, type and length.
-        var versionPlace: Int { headerSize + (transport == "tcp" ? 5 : 0) }
+        var versionIndex: Int { headerSize + (transport == "tcp" ? 5 : 0) }
         var headerSize: Int { isLabelled ? 2 + label.count : 0 }
-        var nonce: [UInt8] { Array(bytes[(versionPlace + 1)..<(versionPlace + 13)]) }
+        var nonce: [UInt8] { Array(bytes[(versionIndex + 1)..<(versionIndex + 13)]) }
         var isLabelled: Bool { hex.hasPrefix("f4") }
     }
 
@@ -96,10 +96,10 @@ import Testing
         let bytes = capture.bytes
         // The label of a stream is checked separately, and the version byte is not authenticated.
         let first = capture.transport == "tcp" ? capture.headerSize : 0
-        let version = capture.versionPlace
-        for place in first..<bytes.count where place != version {
+        let version = capture.versionIndex
+        for index in first..<bytes.count where index != version {
             var damaged = bytes
-            damaged[place] ^= 1 << UInt8.random(in: 0..<8, using: &generator)
+            damaged[index] ^= 1 << UInt8.random(in: 0..<8, using: &generator)
             #expect(throws: (any Error).self) { try opened(capture, seal, bytes: damaged) }
         }
         for count in 0..<bytes.count {

@@ -51,12 +51,12 @@ import Testing
     @Test("a node does not ask itself, and all may have the same seeds") func ownAddress()
         async throws
     {
-        let places = [OwnAddress.next(), OwnAddress.next()]
-        let seeds = places.map(\.description)
+        let locations = [OwnAddress.next(), OwnAddress.next()]
+        let seeds = locations.map(\.description)
         var one = testSettings("one", seeds: seeds)
-        one.bind(to: places[0])
+        one.bind(to: locations[0])
         var two = testSettings("two", seeds: seeds)
-        two.bind(to: places[1])
+        two.bind(to: locations[1])
         try await withNode(one) { one in
             try await withNode(two) { two in
                 try await eventuallySeen(one, two)

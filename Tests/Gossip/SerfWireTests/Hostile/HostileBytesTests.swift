@@ -188,15 +188,15 @@ extension RandomMessages {
     fileprivate mutating func mutated(_ original: [UInt8]) -> [UInt8] {
         var bytes = original
         for _ in 0..<number(1...4) where !bytes.isEmpty {
-            let place = number(0...bytes.count - 1)
-            let end = min(bytes.count, place + number(1...8))
+            let index = number(0...bytes.count - 1)
+            let end = min(bytes.count, index + number(1...8))
             switch number(0...5) {
-            case 0: bytes[place] = wide()
-            case 1: bytes[place] ^= 1 << UInt8(number(0...7))
-            case 2: bytes.removeSubrange(place..<end)
-            case 3: bytes.insert(contentsOf: bytes[place..<end], at: place)
-            case 4: bytes.replaceSubrange(place..<end, with: [0xdb, 0xff, 0xff, 0xff, 0xff])
-            default: bytes.removeLast(bytes.count - place)
+            case 0: bytes[index] = wide()
+            case 1: bytes[index] ^= 1 << UInt8(number(0...7))
+            case 2: bytes.removeSubrange(index..<end)
+            case 3: bytes.insert(contentsOf: bytes[index..<end], at: index)
+            case 4: bytes.replaceSubrange(index..<end, with: [0xdb, 0xff, 0xff, 0xff, 0xff])
+            default: bytes.removeLast(bytes.count - index)
             }
         }
         return bytes

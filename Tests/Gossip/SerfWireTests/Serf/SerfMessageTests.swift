@@ -118,8 +118,8 @@ struct SerfMessageTests {
             try SerfMessage.decode(left)
         }
         // Two event times with 40,000 events each.
-        let place = hexBytes("81 a64576656e7473 dc 9c40") + [UInt8](repeating: 0x80, count: 40_000)
-        let events = hexBytes("02 81 a64576656e7473 92") + place + place
+        let slot = hexBytes("81 a64576656e7473 dc 9c40") + [UInt8](repeating: 0x80, count: 40_000)
+        let events = hexBytes("02 81 a64576656e7473 92") + slot + slot
         #expect(throws: WireError.tooLong(limit: SerfState.eventsMax)) {
             try SerfMessage.decode(events)
         }

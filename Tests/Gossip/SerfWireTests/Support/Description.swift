@@ -190,11 +190,11 @@ extension SerfState {
 
     /// The events of each time, in their order.
     var describedEvents: [JSONValue] {
-        events.map { place in
-            let events = place.events.map {
+        events.map { slot in
+            let events = slot.events.map {
                 JSONValue.map(["Name": .text($0.name), "Payload": .bytes($0.payload)])
             }
-            return .map(["Events": .list(events), "LTime": place.time.described])
+            return .map(["Events": .list(events), "LTime": slot.time.described])
         }
     }
 }

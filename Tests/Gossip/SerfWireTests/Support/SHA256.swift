@@ -21,22 +21,22 @@ private func compress(_ block: ArraySlice<UInt8>, _ constants: [UInt32], into st
     var words = stride(from: block.startIndex, to: block.endIndex, by: 4).map { start in
         block[start..<start + 4].reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
     }
-    for place in 16..<64 {
-        let (old, new) = (words[place - 15], words[place - 2])
+    for index in 16..<64 {
+        let (old, new) = (words[index - 15], words[index - 2])
         let first = rotate(old, 7) ^ rotate(old, 18) ^ old >> 3
         let second = rotate(new, 17) ^ rotate(new, 19) ^ new >> 10
-        words.append(words[place - 16] &+ first &+ words[place - 7] &+ second)
+        words.append(words[index - 16] &+ first &+ words[index - 7] &+ second)
     }
     var now = state
-    for place in 0..<64 {
+    for index in 0..<64 {
         let sum1 = rotate(now[4], 6) ^ rotate(now[4], 11) ^ rotate(now[4], 25)
         let choice = now[4] & now[5] ^ ~now[4] & now[6]
-        let first = now[7] &+ sum1 &+ choice &+ constants[place] &+ words[place]
+        let first = now[7] &+ sum1 &+ choice &+ constants[index] &+ words[index]
         let sum0 = rotate(now[0], 2) ^ rotate(now[0], 13) ^ rotate(now[0], 22)
         let majority = now[0] & now[1] ^ now[0] & now[2] ^ now[1] & now[2]
         now = [first &+ sum0 &+ majority] + now[0..<3] + [now[3] &+ first] + now[4..<7]
     }
-    for place in 0..<8 { state[place] = state[place] &+ now[place] }
+    for index in 0..<8 { state[index] = state[index] &+ now[index] }
 }
 
 private func primes(_ count: Int) -> [Int] {

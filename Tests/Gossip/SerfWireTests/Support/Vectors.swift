@@ -26,10 +26,10 @@ struct Vector: Decodable, Sendable, CustomTestStringConvertible {
 
     static let all: [Vector] = {
         struct File: Decodable { let vectors: [Vector] }
-        let place = URL(filePath: #filePath).deletingLastPathComponent()
+        let location = URL(filePath: #filePath).deletingLastPathComponent()
             .appending(path: "../Golden/serf-vectors.json")
         do {
-            return try JSONDecoder().decode(File.self, from: Data(contentsOf: place)).vectors
+            return try JSONDecoder().decode(File.self, from: Data(contentsOf: location)).vectors
         } catch {
             preconditionFailure("the golden vectors cannot be read: \(error)")
         }

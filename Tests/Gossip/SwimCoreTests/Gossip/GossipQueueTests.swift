@@ -116,11 +116,11 @@ struct GossipQueueTests {
                     let drawn = queue.draw(overhead: 2, budget: room, limit: 3, countMax: 5)
                     model.sort { ($0.sent, -$0.length, -$0.mark) < ($1.sent, -$1.length, -$1.mark) }
                     var expected: [[UInt8]] = []
-                    for place in model.indices
-                    where model[place].length + 2 <= room && expected.count < 5 {
-                        room -= model[place].length + 2
-                        expected.append(model[place].bytes)
-                        model[place].sent += 1
+                    for index in model.indices
+                    where model[index].length + 2 <= room && expected.count < 5 {
+                        room -= model[index].length + 2
+                        expected.append(model[index].bytes)
+                        model[index].sent += 1
                     }
                     model.removeAll { $0.sent == 3 }
                     #expect(drawn == expected)

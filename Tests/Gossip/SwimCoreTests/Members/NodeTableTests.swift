@@ -26,10 +26,10 @@ struct NodeTableTests {
                     table.beginRound(using: &random) { $0.node.state == .dead }
                 case 1, 2:
                     guard table.count > 0 else { continue }
-                    let place = Int.random(in: 0..<table.count, using: &random)
+                    let index = Int.random(in: 0..<table.count, using: &random)
                     let state = Liveness.allCases.randomElement(using: &random) ?? .alive
                     let other = endpoint(of: "m\(Int.random(in: 0..<5, using: &random))")
-                    table.change(table.records[place].node.name) { record in
+                    table.change(table.records[index].node.name) { record in
                         record.node.state = state
                         record.node.endpoint = other
                     }
@@ -44,14 +44,14 @@ struct NodeTableTests {
 
     @Test("puts new nodes anywhere in the order")
     func anywhere() {
-        var places: Set<Int> = []
+        var positions: Set<Int> = []
         for seed in 0..<200 as Range<UInt64> {
             var random = SplitMix64(seed: seed)
             var table = NodeTable()
             for number in 0..<4 { table.insert(node(number), using: &random) }
-            places.insert(table.records.firstIndex { $0.node.name == "n3" } ?? -1)
+            positions.insert(table.records.firstIndex { $0.node.name == "n3" } ?? -1)
         }
-        #expect(places == [0, 1, 2, 3])
+        #expect(positions == [0, 1, 2, 3])
     }
 
     @Test("draws all that are wanted if they are few, none twice, and nobody else")

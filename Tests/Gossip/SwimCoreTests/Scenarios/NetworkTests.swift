@@ -34,8 +34,8 @@ private struct Network {
 
     init(_ names: [String], settings: SwimSettings = .plain, seed: UInt64 = 1) {
         self.names = names
-        for (place, name) in names.enumerated() {
-            subjects[name] = Subject(name, settings: settings, seed: seed + UInt64(place) * 1000)
+        for (index, name) in names.enumerated() {
+            subjects[name] = Subject(name, settings: settings, seed: seed + UInt64(index) * 1000)
         }
     }
 
@@ -93,10 +93,10 @@ private struct Network {
     }
 
     private mutating func step() {
-        if let place = pending.indices.min(by: { pending[$0].at < pending[$1].at }),
-            pending[place].at <= now
+        if let index = pending.indices.min(by: { pending[$0].at < pending[$1].at }),
+            pending[index].at <= now
         {
-            deliver(pending.remove(at: place))
+            deliver(pending.remove(at: index))
             return
         }
         for name in names where !stopped.contains(name) {

@@ -46,8 +46,8 @@ struct HostileMessageTests {
             for _ in 0..<40 {
                 var bytes = golden.bytes
                 for _ in 0..<Int.random(in: 1...3, using: &random) {
-                    let place = Int.random(in: bytes.indices, using: &random)
-                    bytes[place] ^= 1 << UInt8.random(in: 0..<8, using: &random)
+                    let index = Int.random(in: bytes.indices, using: &random)
+                    bytes[index] ^= 1 << UInt8.random(in: 0..<8, using: &random)
                 }
                 if try attempt(bytes, as: golden) { accepted += 1 }
             }
@@ -69,10 +69,10 @@ struct HostileMessageTests {
             [0xff, 0xff, 0xff, 0xff, 0x1f], [0x80, 0x80, 0x80, 0x80, 0x80, 0x01],
         ]
         for golden in try messages(of: key) where golden.isRequest {
-            for place in golden.bytes.indices {
+            for index in golden.bytes.indices {
                 for lie in lies {
-                    let rest = golden.bytes.dropFirst(place + lie.count)
-                    _ = try attempt(golden.bytes[..<place] + lie + rest, as: golden)
+                    let rest = golden.bytes.dropFirst(index + lie.count)
+                    _ = try attempt(golden.bytes[..<index] + lie + rest, as: golden)
                 }
             }
         }

@@ -25,10 +25,10 @@ struct FetchSessionTests {
 
     /// Does to the due rows what a look does to those without records.
     private static func visit(_ session: FetchSession) throws {
-        for place in session.due {
-            session.rows[place].version = try #require(session.rows[place].partition).readState
+        for index in session.due {
+            session.rows[index].version = try #require(session.rows[index].partition).readState
                 .version
-            session.rows[place].isIdle = true
+            session.rows[index].isIdle = true
         }
     }
 

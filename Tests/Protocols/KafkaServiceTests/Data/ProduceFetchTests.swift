@@ -250,9 +250,9 @@ struct ProduceFetchTests {
                     return try Self.row(response).errorCode
                 }
                 let good = batch(["a"])
-                func changed(_ place: Int, _ byte: UInt8) -> [UInt8] {
+                func changed(_ index: Int, _ byte: UInt8) -> [UInt8] {
                     var bytes = good
-                    bytes[place] = byte
+                    bytes[index] = byte
                     return bytes
                 }
                 let empty = try await code([])

@@ -151,8 +151,10 @@ struct StoredBatchTests {
                     ProduceResponse.self)
                 let name = "\(topic.topicID.text)-0/00000000000000000000.store"
                 let bytes = try #require(disk.contents("/data/partitions/" + name))
-                let place = bytes.indices.first { bytes[$0...].starts(with: Array("damaged".utf8)) }
-                #expect(disk.flipBit("/data/partitions/" + name, at: try #require(place)))
+                let position = bytes.indices.first {
+                    bytes[$0...].starts(with: Array("damaged".utf8))
+                }
+                #expect(disk.flipBit("/data/partitions/" + name, at: try #require(position)))
                 let fetched: FetchResponse = try await session.ask(
                     .fetch, 11, ProduceFetchTests.fetch("t", from: 0))
                 #expect(try ProduceFetchTests.row(fetched).errorCode == .corruptMessage)

@@ -95,7 +95,7 @@ struct BrokerFixture: Sendable {
         var request = Cordwood_V1_ProduceRequest()
         request.partition = .named(topic, partition)
         request.records = values.map { value in .with { $0.value = .init(value.utf8) } }
-        for (place, time) in times.enumerated() { request.records[place].timestampMs = time }
+        for (index, time) in times.enumerated() { request.records[index].timestampMs = time }
         _ = try await log.produce(request)
     }
 }

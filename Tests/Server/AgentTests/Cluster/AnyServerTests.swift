@@ -69,10 +69,10 @@ struct AnyServerTests {
             try await atEach(of: cluster, "ProduceStream") { number, client in
                 let log = Cordwood_V1_LogService.Client(wrapping: client)
                 let offsets = try await log.produceStream { writer in
-                    for place in 0..<30 {
+                    for index in 0..<30 {
                         try await writer.write(
                             .with {
-                                $0.partition = Self.partitions[place % 3]
+                                $0.partition = Self.partitions[index % 3]
                                 $0.records = [.with { $0.value = .init("s\(number)".utf8) }]
                             })
                     }

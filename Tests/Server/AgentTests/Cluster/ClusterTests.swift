@@ -22,9 +22,9 @@ struct ClusterTests {
                     try await cluster.wait("server \(number) knows the leader of \(topic)") {
                         let broker = try await $0.node(number).broker
                         guard let id = try? broker.topic(topic).topicID else { return false }
-                        let place = broker.leadership(of: id, partition: partition)
-                        return place?.leader == UInt32(leader)
-                            && place?.inSync.sorted() == [1, 2, 3]
+                        let leadership = broker.leadership(of: id, partition: partition)
+                        return leadership?.leader == UInt32(leader)
+                            && leadership?.inSync.sorted() == [1, 2, 3]
                     }
                 }
             }

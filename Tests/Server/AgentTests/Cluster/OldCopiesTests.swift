@@ -51,23 +51,23 @@ struct OldCopiesTests {
 
         init(seed: UInt64) {
             random = SplitMix64(seed: seed)
-            for place in judges.indices { judges[place].learn(recorded, upTo: 0) }
+            for index in judges.indices { judges[index].learn(recorded, upTo: 0) }
         }
 
         mutating func step() {
-            let place = Int.random(in: directories.indices, using: &random)
+            let index = Int.random(in: directories.indices, using: &random)
             switch Int.random(in: 0..<8, using: &random) {
-            case 0, 1: start(place)
+            case 0, 1: start(index)
             case 2:
-                start(place)
-                record(place, tells: true)
+                start(index)
+                record(index, tells: true)
             case 3:
-                start(place)
-                record(place, tells: false)
-            case 4 where directories.count < 6: directories.append(copy(of: place))
+                start(index)
+                record(index, tells: false)
+            case 4 where directories.count < 6: directories.append(copy(of: index))
             case 5:
                 let other = Int.random(in: directories.indices, using: &random)
-                directories[place] = copy(of: other)
+                directories[index] = copy(of: other)
             case 6:
                 let judge = Int.random(in: judges.indices, using: &random)
                 let known = Int.random(in: judges[judge].known..<recorded.count, using: &random)
@@ -81,35 +81,35 @@ struct OldCopiesTests {
             }
         }
 
-        private mutating func copy(of place: Int) -> Directory {
+        private mutating func copy(of index: Int) -> Directory {
             copyCount += 1
-            var copy = directories[place]
+            var copy = directories[index]
             copy.copy = copyCount
             return copy
         }
 
         /// Starts a server on a directory; it may crash at once.
-        private mutating func start(_ place: Int) {
-            let incarnation = directories[place].present.incarnation + 1
+        private mutating func start(_ index: Int) {
+            let incarnation = directories[index].present.incarnation + 1
             let start = StartID(incarnation: incarnation, mark: random.next())
-            directories[place].present = start
-            directories[place].starts.insert(start)
+            directories[index].present = start
+            directories[index].starts.insert(start)
         }
 
         /// Asks the controller to record the present start.
         ///
         /// - Parameter tells: Whether the server lives to see the outcome.
-        private mutating func record(_ place: Int, tells: Bool) {
-            directories[place].lineage.add(directories[place].present)
+        private mutating func record(_ index: Int, tells: Bool) {
+            directories[index].lineage.add(directories[index].present)
             var controller = Judge()
             controller.learn(recorded, upTo: recorded.count - 1)
-            guard controller.judge.judge(directories[place].identity) == nil else { return }
+            guard controller.judge.judge(directories[index].identity) == nil else { return }
             // Some requests are lost.
             guard tells || Bool.random(using: &random) else { return }
             let last = recorded[recorded.count - 1].incarnation
-            check(directories[place].present.incarnation > last, "a start is not the latest")
-            recorded.append(directories[place].present)
-            if tells { directories[place].lineage.confirm(directories[place].present) }
+            check(directories[index].present.incarnation > last, "a start is not the latest")
+            recorded.append(directories[index].present)
+            if tells { directories[index].lineage.confirm(directories[index].present) }
         }
 
         private mutating func check(_ holds: Bool, _ mistake: String) {
@@ -117,27 +117,27 @@ struct OldCopiesTests {
         }
 
         mutating func check() {
-            for place in judges.indices {
+            for index in judges.indices {
                 for directory in directories.shuffled(using: &random) {
-                    let known = recorded[judges[place].known]
+                    let known = recorded[judges[index].known]
                     let isOld = !directory.starts.contains(known)
                     let other = directory.identity
-                    let isDismissed = judges[place].judge.dismissal(of: other) != nil
+                    let isDismissed = judges[index].judge.dismissal(of: other) != nil
                     check(isDismissed || !isOld, "an old copy is not told to stop")
                     check(!isDismissed || isOld, "a directory with all starts is told to stop")
-                    let refusal = judges[place].judge.judge(other)
+                    let refusal = judges[index].judge.judge(other)
                     check(refusal != nil || !isOld, "an old copy may connect")
                     if isOld { refusalCount += 1 }
                     let isLatest = directory.starts.contains(recorded[recorded.count - 1])
                     // Only another copy can keep the latest one out, until the state is newer.
-                    let others = judges[place].accepted.subtracting([directory.copy])
+                    let others = judges[index].accepted.subtracting([directory.copy])
                     check(
                         refusal == nil || !isLatest || !others.isEmpty,
                         "the latest directory may not connect")
                     guard refusal == nil else { continue }
-                    judges[place].accepted.insert(directory.copy)
-                    judges[place].judge.opened(to: other)
-                    judges[place].judge.closed(to: other)
+                    judges[index].accepted.insert(directory.copy)
+                    judges[index].judge.opened(to: other)
+                    judges[index].judge.closed(to: other)
                 }
             }
         }

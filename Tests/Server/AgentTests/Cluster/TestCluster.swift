@@ -16,7 +16,7 @@ import Testing
 /// Servers are numbered from 1. Each keeps its disk and its addresses when it ends, so that it can
 /// start again.
 actor TestCluster {
-    private struct Place {
+    private struct Location {
         let disk = SimulatedFileSystem(modelsPowerCuts: false)
         let log = LogLines(level: .debug)
         var running: RunningNode?
@@ -24,7 +24,7 @@ actor TestCluster {
         var peers: ListenAddress?
     }
 
-    private var places: [Int: Place] = [:]
+    private var locations: [Int: Location] = [:]
     private let change: @Sendable (inout Settings) -> Void
 
     private init(_ change: @escaping @Sendable (inout Settings) -> Void) { self.change = change }
@@ -63,57 +63,57 @@ actor TestCluster {
     /// - Parameter isMoved: Whether a server that starts again gets another address for the others.
     @discardableResult
     func start(_ number: Int, isMoved: Bool = false) async throws -> Node {
-        let place = places[number] ?? Place()
-        places[number] = place
+        let location = locations[number] ?? Location()
+        locations[number] = location
         // A server that starts again needs a seed to be seen by gossip at once.
-        let seeds = places.values.compactMap(\.running)
+        let seeds = locations.values.compactMap(\.running)
         let change = change
         let running = try await RunningNode(
-            "server-\(number)", seeds: seeds, on: place.disk, logger: place.log.logger
+            "server-\(number)", seeds: seeds, on: location.disk, logger: location.log.logger
         ) { settings in
-            if let gossip = place.gossip { settings.gossip.bind = gossip }
+            if let gossip = location.gossip { settings.gossip.bind = gossip }
             let host = settings.gossip.bind?.host ?? "127.0.0.1"
             settings.listen.peersAddress =
-                isMoved ? nil : place.peers
+                isMoved ? nil : location.peers
             if settings.listen.peersAddress == nil {
                 settings.listen.peersAddress = ListenAddress(host: host, port: 0)
             }
             change(&settings)
         }
-        places[number]?.running = running
-        places[number]?.gossip = running.node.gossipAddress
-        places[number]?.peers = running.node.peersAddress
+        locations[number]?.running = running
+        locations[number]?.gossip = running.node.gossipAddress
+        locations[number]?.peers = running.node.peersAddress
         #expect(running.node.broker.serverNumber == UInt32(number))
         return running.node
     }
 
     /// Ends a server as the death of its process does: the others lose their connections to it.
     func crash(_ number: Int) async {
-        let running = places[number]?.running
-        places[number]?.running = nil
+        let running = locations[number]?.running
+        locations[number]?.running = nil
         await running?.cut()
     }
 
     /// Shuts a server down as SIGTERM does.
     func stop(_ number: Int) async throws {
-        let running = places[number]?.running
-        places[number]?.running = nil
+        let running = locations[number]?.running
+        locations[number]?.running = nil
         try await running?.stop()
     }
 
     private func end() async {
-        let running = places.values.compactMap(\.running)
-        places = [:]
+        let running = locations.values.compactMap(\.running)
+        locations = [:]
         await withTaskGroup { group in
             for node in running { group.addTask { await node.cut() } }
         }
     }
 
     /// A running server.
-    func node(_ number: Int) throws -> Node { try #require(places[number]?.running?.node) }
+    func node(_ number: Int) throws -> Node { try #require(locations[number]?.running?.node) }
 
     /// The numbers of the running servers, ascending.
-    var running: [Int] { places.filter { $0.value.running != nil }.keys.sorted() }
+    var running: [Int] { locations.filter { $0.value.running != nil }.keys.sorted() }
 
     // MARK: Waiting
 
@@ -123,8 +123,8 @@ actor TestCluster {
     }
 
     private var logs: String {
-        places.sorted { $0.key < $1.key }.map { number, place in
-            "the log of server \(number): \(place.log.tail(40))"
+        locations.sorted { $0.key < $1.key }.map { number, location in
+            "the log of server \(number): \(location.log.tail(40))"
         }.joined(separator: "; ")
     }
 

@@ -79,9 +79,10 @@ struct BrokerClusterTests {
                 for number in 1...UInt32(3) {
                     let broker = try cluster.broker(number)
                     try await eventually("server \(number) knows the leader and its followers") {
-                        let place = broker.leadership(of: topic.topicID, partition: partition)
-                        return place?.leader == leader && place?.inSync.sorted() == [1, 2, 3]
-                            && place?.replicas.sorted() == [1, 2, 3]
+                        let leadership = broker.leadership(of: topic.topicID, partition: partition)
+                        return leadership?.leader == leader
+                            && leadership?.inSync.sorted() == [1, 2, 3]
+                            && leadership?.replicas.sorted() == [1, 2, 3]
                     }
                 }
             }

@@ -20,8 +20,9 @@ struct ElectionTests {
             _ = try await cluster.broker(1).createTopic("a", partitionCount: 1, settings: [:])
             let partition = try cluster.broker(1).partition("a", 0)
             let id = TopicID(high: partition.group.high, low: partition.group.low)
-            let places = try #require(cluster.broker(1).leadership(of: id, partition: 0)?.replicas)
-            let (preferred, other) = (places[0], places[1])
+            let replicas = try #require(
+                cluster.broker(1).leadership(of: id, partition: 0)?.replicas)
+            let (preferred, other) = (replicas[0], replicas[1])
             func wait(for leader: UInt32) async throws {
                 try await eventually("server \(leader) leads, and all know it") {
                     try (1...3).allSatisfy { server in
@@ -43,7 +44,7 @@ struct ElectionTests {
                 return false
             }
             try await wait(for: other)
-            #expect(try await cluster.broker(places[2]).electPreferredLeader(of: "a", 0))
+            #expect(try await cluster.broker(replicas[2]).electPreferredLeader(of: "a", 0))
             try await wait(for: preferred)
             #expect(try await !cluster.broker(other).electPreferredLeader(of: "a", 0))
             let missing = await #expect(throws: Fault.self) {

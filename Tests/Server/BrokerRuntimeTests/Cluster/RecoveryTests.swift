@@ -159,13 +159,13 @@ struct RecoveryTests {
             let broker = try cluster.broker(1)
             _ = try await broker.createTopic(
                 "t", partitionCount: 3, settings: ["replicas": "1"])
-            let places = try #require(
+            let replicas = try #require(
                 broker.clusterState.topic("t")?.placements.map(\.wanted.voters))
             try await cluster.crash(2)
             try await cluster.crash(3)
             let losses = try await broker.recover(without: [2, 3])
             let gone = losses.partitions.filter { $0.topic == "t" }
-            #expect(gone.map(\.number) == places.indices.filter { places[$0] != [1] })
+            #expect(gone.map(\.number) == replicas.indices.filter { replicas[$0] != [1] })
             #expect(gone.allSatisfy { $0.source == nil })
             for number in 0..<3 {
                 try await eventually("t-\(number) takes records") {

@@ -184,8 +184,8 @@ struct GroupCoordinatorTests {
         await broker.close()
         // Damage a record, not one of the marks that a slow machine writes between records.
         disk.mutate("/data/groups/00000000000000000000.store") { bytes in
-            guard let place = bytes.firstRange(of: Array("readers".utf8)) else { return }
-            bytes[place.lowerBound] ^= 1
+            guard let name = bytes.firstRange(of: Array("readers".utf8)) else { return }
+            bytes[name.lowerBound] ^= 1
         }
         let again = try BrokerFixture.open(disk)
         await #expect(throws: Fault.self) { try await again.groups.describeGroup("readers") }

@@ -15,9 +15,9 @@ struct AppendGroupTests {
     private final class Receiver: AppendReceiver {
         let refusals = Mutex<[Int: ErrorCode]>([:])
 
-        func complete(_ place: Int, with outcome: Result<Appended, Fault>) {
+        func complete(_ index: Int, with outcome: Result<Appended, Fault>) {
             guard case .failure(let fault) = outcome else { return }
-            refusals.withLock { $0[place] = fault.code }
+            refusals.withLock { $0[index] = fault.code }
         }
     }
 
@@ -41,10 +41,10 @@ struct AppendGroupTests {
         beforeEnd: () -> Void = {}
     ) {
         var group = AppendGroup()
-        for (place, partition) in partitions.enumerated() {
+        for (index, partition) in partitions.enumerated() {
             group.append(
                 Samples.batch(0..<1, size: size), to: partition, trace: nil, as: nil,
-                for: receiver, place: place)
+                for: receiver, index: index)
         }
         beforeEnd()
         _ = consume group

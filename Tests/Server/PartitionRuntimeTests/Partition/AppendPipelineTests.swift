@@ -193,8 +193,8 @@ struct AppendPipelineTests {
     private final class Receiver: AppendReceiver {
         let (outcomes, continuation) = AsyncStream<(Int, Outcome)>.makeStream()
 
-        func complete(_ place: Int, with result: Result<Appended, Fault>) {
-            continuation.yield((place, outcome(result)))
+        func complete(_ index: Int, with result: Result<Appended, Fault>) {
+            continuation.yield((index, outcome(result)))
         }
     }
 
@@ -204,9 +204,9 @@ struct AppendPipelineTests {
     {
         let receiver = Receiver()
         var group = AppendGroup(in: pipeline)
-        for (place, sequence) in sequences.enumerated() {
+        for (index, sequence) in sequences.enumerated() {
             group.append(
-                batch(sequence), to: partition, trace: nil, as: nil, for: receiver, place: place)
+                batch(sequence), to: partition, trace: nil, as: nil, for: receiver, index: index)
         }
         beforeEnd()
         _ = consume group

@@ -12,24 +12,24 @@ extension HistoryScript {
         case 0, 1, 2: mutateFinalLog(&generator)
         case 3: moveEvent(&generator)
         default:
-            let place = kinds.indices.randomElement(using: &generator) ?? 0
-            kinds[place] = Self.mutated(kinds[place], &generator)
+            let index = kinds.indices.randomElement(using: &generator) ?? 0
+            kinds[index] = Self.mutated(kinds[index], &generator)
         }
     }
 
     private mutating func mutateFinalLog(_ generator: inout SplitMix64) {
         guard let log = finalLog, !log.values.isEmpty else { return }
         var values = log.values
-        let place = values.indices.randomElement(using: &generator) ?? 0
+        let index = values.indices.randomElement(using: &generator) ?? 0
         let other = values.indices.randomElement(using: &generator) ?? 0
         switch Int.random(in: 0..<7, using: &generator) {
-        case 0: values.remove(at: place)
-        case 6: values.removeAll { wholeAppend(of: log.values[place]).contains($0) }
-        case 1: values.removeLast(min(values.count, 1 + place % 3))
-        case 2: values.swapAt(place, other)
-        case 3: values.insert(values[other], at: place)
-        case 4: values[place] = 7
-        default: values[place] = values[other]
+        case 0: values.remove(at: index)
+        case 6: values.removeAll { wholeAppend(of: log.values[index]).contains($0) }
+        case 1: values.removeLast(min(values.count, 1 + index % 3))
+        case 2: values.swapAt(index, other)
+        case 3: values.insert(values[other], at: index)
+        case 4: values[index] = 7
+        default: values[index] = values[other]
         }
         finalLog = FinalLog(start: log.start, values: values)
     }
@@ -88,15 +88,15 @@ extension HistoryScript {
         _ old: [SeenRecord], _ delta: Int64, _ generator: inout SplitMix64
     ) -> [SeenRecord] {
         var records = old
-        guard let place = records.indices.randomElement(using: &generator) else {
+        guard let index = records.indices.randomElement(using: &generator) else {
             return [SeenRecord(Offset(max(0, delta)), 100)]
         }
         switch Int.random(in: 0..<6, using: &generator) {
-        case 0: records[place].offset = Offset(records[place].offset.rawValue + delta)
-        case 1: records[place].value = UInt64(Int64(records[place].value) + delta)
-        case 2: records[place].value = 8
-        case 3: records.remove(at: place)
-        case 4: records.append(records[place])
+        case 0: records[index].offset = Offset(records[index].offset.rawValue + delta)
+        case 1: records[index].value = UInt64(Int64(records[index].value) + delta)
+        case 2: records[index].value = 8
+        case 3: records.remove(at: index)
+        case 4: records.append(records[index])
         default: records.shuffle(using: &generator)
         }
         return records

@@ -186,8 +186,8 @@ struct ReferenceLog {
     }
 
     private mutating func endAppend() {
-        guard let place = openAppends.indices.randomElement(using: &generator) else { return }
-        let operation = openAppends.remove(at: place)
+        guard let index = openAppends.indices.randomElement(using: &generator) else { return }
+        let operation = openAppends.remove(at: index)
         guard case .append(let values, let sequence, _) = script.kinds[operation] else { return }
         var outcome = AppendOutcome.unknown
         if let (base, term) = committed[operation] {
@@ -208,12 +208,12 @@ struct ReferenceLog {
     }
 
     private mutating func endRead() {
-        guard let place = openReads.indices.randomElement(using: &generator),
-            case .endRead(let isLinearizable, let known) = script.kinds[openReads[place]]
+        guard let index = openReads.indices.randomElement(using: &generator),
+            case .endRead(let isLinearizable, let known) = script.kinds[openReads[index]]
         else { return }
         let end = isLinearizable ? border(Int(known)...log.count) : border(0...log.count)
         script.end(
-            openReads.remove(at: place),
+            openReads.remove(at: index),
             .endRead(isLinearizable: isLinearizable, end: Int64(end)))
     }
 

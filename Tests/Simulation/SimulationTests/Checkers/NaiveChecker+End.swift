@@ -17,10 +17,10 @@ extension NaiveChecker {
         let start = finalLog.start.rawValue
         for append in appends {
             guard let base = append.base else { continue }
-            let places = append.values.enumerated().map { (offset: base + Int64($0), value: $1) }
+            let positions = append.values.enumerated().map { (offset: base + Int64($0), value: $1) }
                 .filter { $0.offset >= start || $0.offset < 0 }
             if append.acknowledged != nil {
-                if places.contains(where: { finalValue($0.offset) != $0.value }) {
+                if positions.contains(where: { finalValue($0.offset) != $0.value }) {
                     found(.lostWrite, operation: append.number)
                 }
             } else if finalCount(append) > 0,
@@ -54,9 +54,9 @@ extension NaiveChecker {
         let start = finalLog?.start.rawValue ?? 0
         for append in appends {
             guard let base = append.acknowledged?.base else { continue }
-            for (place, value) in append.values.enumerated() where base + Int64(place) >= start {
+            for (index, value) in append.values.enumerated() where base + Int64(index) >= start {
                 let isRead = readings.contains {
-                    $0.reader >= 0 && $0.offset == base + Int64(place) && $0.value == value
+                    $0.reader >= 0 && $0.offset == base + Int64(index) && $0.value == value
                 }
                 if !isRead { found(.unseen, operation: append.number) }
             }

@@ -91,10 +91,10 @@ struct NaiveChecker {
     }
 
     private mutating func gather() {
-        for (place, value) in (finalLog?.values ?? []).enumerated() {
+        for (index, value) in (finalLog?.values ?? []).enumerated() {
             readings.append(
                 Reading(
-                    offset: (finalLog?.start.rawValue ?? 0) + Int64(place), value: value,
+                    offset: (finalLog?.start.rawValue ?? 0) + Int64(index), value: value,
                     reader: -1, end: .max))
         }
         for (number, operation) in history.operations.enumerated() where operation.isComplete {
@@ -123,8 +123,8 @@ struct NaiveChecker {
 
     private mutating func checkOffsets() {
         let claims = appends.flatMap { append in
-            append.values.enumerated().compactMap { place, value in
-                append.acknowledged.map { (offset: $0.base + Int64(place), value: value) }
+            append.values.enumerated().compactMap { index, value in
+                append.acknowledged.map { (offset: $0.base + Int64(index), value: value) }
             }
         }
         for offset in Set(claims.map(\.offset) + readings.map(\.offset)) {
@@ -147,8 +147,8 @@ struct NaiveChecker {
                 found(.phantomRead, operation: append.number)
             }
             if append.outcome == .failed { found(.abortedRead, operation: append.number) }
-            let place = Int64(reading.value - append.values.lowerBound)
-            if append.base != reading.offset - place { found(.duplicate, operation: append.number) }
+            let index = Int64(reading.value - append.values.lowerBound)
+            if append.base != reading.offset - index { found(.duplicate, operation: append.number) }
         }
     }
 

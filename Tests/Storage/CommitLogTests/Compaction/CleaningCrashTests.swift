@@ -101,13 +101,13 @@ struct CleaningCrashTests {
 
     @Test("are damaged if any store is missing, and a repair gives up only its records")
     func missingStore() throws {
-        for place in 0..<3 {
+        for index in 0..<3 {
             let harness = try makeLog(seed: 1)
             harness.settings.isMended = true
             try harness.clean()
             let stores = try harness.stores()
             try #require(stores.count >= 3)
-            let path = [stores[0], stores[1], stores[stores.count - 1]][place]
+            let path = [stores[0], stores[1], stores[stores.count - 1]][index]
             try harness.disk.remove(path)
             try harness.reopen()
             #expect(harness.log.isReadOnly, "\(path)")

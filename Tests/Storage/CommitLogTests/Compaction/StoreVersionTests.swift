@@ -72,12 +72,12 @@ struct StoreVersionTests {
     }
 
     @Test("of any store are noticed if they come from another copy of the log", arguments: [0, 1])
-    func foreignStore(place: Int) throws {
+    func foreignStore(index: Int) throws {
         let recorded = harness.log.purgeExtent
         let state = try CleaningState.read(
             in: LogHarness.directory, group: LogHarness.group, on: harness.disk)
         var other = try #require(state)
-        other.stores[place].salt ^= 1 << 63
+        other.stores[index].salt ^= 1 << 63
         harness.disk.mutate(cleaned) { $0 = other.encoded(group: LogHarness.group) }
         let report = try LogVerifier.verify(
             directory: LogHarness.directory, group: LogHarness.group, on: harness.disk,

@@ -208,12 +208,12 @@ struct ProducerSnapshotTests {
                 harness.appendProduced(batch(sequence: 19))
                     == [.gap(expected: 14, received: 19)], "\(what)")
         }
-        for place in good.indices {
+        for index in good.indices {
             for bit in [UInt8(0x01), 0x80] {
                 var bytes = good
-                bytes[place] ^= bit
+                bytes[index] ^= bit
                 #expect(ProducerSnapshot(bytes, group: LogHarness.group) == nil)
-                if bit == 1 { try check(bytes, "byte \(place) flipped") }
+                if bit == 1 { try check(bytes, "byte \(index) flipped") }
             }
         }
         for count in stride(from: 0, to: good.count, by: 7) {

@@ -78,8 +78,8 @@ struct ProducerTableTests {
 
         mutating func note(_ header: BatchHeader, at offset: Offset) {
             var state = Producer(epoch: header.producerEpoch)
-            if let place = producers.firstIndex(where: { $0.id == header.producerID }) {
-                let known = producers.remove(at: place).state
+            if let index = producers.firstIndex(where: { $0.id == header.producerID }) {
+                let known = producers.remove(at: index).state
                 if known.epoch == state.epoch { state = known }
             }
             let last = Self.last(header.baseSequence, header.recordCount)

@@ -95,8 +95,8 @@ struct RecoveryTests {
         // Damage a record well below the last durable index.
         let path = LogHarness.store(0)
         let content = try #require(harness.disk.contents(path))
-        let place = try #require(position(of: "record 12 ", in: content))
-        harness.disk.mutate(path) { $0[place] ^= 0x20 }
+        let replica = try #require(position(of: "record 12 ", in: content))
+        harness.disk.mutate(path) { $0[replica] ^= 0x20 }
         let again = try reopen(harness)
         #expect(again.log.isReadOnly)
         #expect(again.log.recovery.damages.map(\.offsets) == [12..<13])
@@ -117,8 +117,8 @@ struct RecoveryTests {
         let harness = try killed(10)
         let path = LogHarness.store(0)
         let content = try #require(harness.disk.contents(path))
-        let place = try #require(position(of: "record 9 ", in: content))
-        harness.disk.mutate(path) { $0[place] ^= 1 }
+        let replica = try #require(position(of: "record 9 ", in: content))
+        harness.disk.mutate(path) { $0[replica] ^= 1 }
         let again = try reopen(harness)
         #expect(again.log.recovery.damages.map(\.offsets) == [9..<10])
         #expect(again.log.nextOffset == Offset(10), "its offset is not given again")
@@ -301,8 +301,8 @@ struct RecoveryTests {
         let harness = try killed(60)
         let path = LogHarness.store(0)
         let content = try #require(harness.disk.contents(path))
-        let place = try #require(position(of: "record 5 ", in: content))
-        harness.disk.mutate(path) { $0[place] ^= 1 }
+        let replica = try #require(position(of: "record 5 ", in: content))
+        harness.disk.mutate(path) { $0[replica] ^= 1 }
         _ = try reopen(harness)
         let before = try LogVerifier.verify(directory: LogHarness.directory, on: harness.disk)
         #expect(before.damages.map(\.offsets) == [5..<6])

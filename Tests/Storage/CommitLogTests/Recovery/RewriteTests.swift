@@ -43,8 +43,8 @@ struct RewriteTests {
     @Test("are named, are not cut, and stop nothing else")
     func flippedBit() throws {
         let (harness, entries) = try killed()
-        let place = try position(12, in: harness.disk)
-        harness.disk.flipBit(LogHarness.store(0), at: place)
+        let byteOffset = try position(12, in: harness.disk)
+        harness.disk.flipBit(LogHarness.store(0), at: byteOffset)
         let again = try harness.reopened()
         #expect(!again.log.isReadOnly)
         #expect(
@@ -116,8 +116,8 @@ struct RewriteTests {
         let file = LogHarness.store(0)
         // Remove everything after the tenth record, although a checkpoint covers it.
         try harness.reopened().log.close()
-        let place = try position(10, in: harness.disk)
-        harness.disk.truncate(file, to: place)
+        let byteOffset = try position(10, in: harness.disk)
+        harness.disk.truncate(file, to: byteOffset)
         let again = try harness.reopened()
         let damaged = again.log.damagedEntries
         #expect(damaged.map(\.first) == [LogIndex(12)])
@@ -152,8 +152,8 @@ struct RewriteTests {
     @Test("that another entry cannot be are not taken for it")
     func wrongEntry() throws {
         let (harness, entries) = try killed()
-        let place = try position(12, in: harness.disk)
-        harness.disk.flipBit(LogHarness.store(0), at: place)
+        let byteOffset = try position(12, in: harness.disk)
+        harness.disk.flipBit(LogHarness.store(0), at: byteOffset)
         let again = try harness.reopened()
         #expect(throws: LogError.self) {
             try again.log.rewrite(entries[14], at: LogIndex(14))
@@ -177,7 +177,7 @@ struct RewriteTests {
             guard size > 400 else { continue }
             let low = Int.random(in: 100..<(size - 10), using: &generator)
             let high = min(size, low + Int.random(in: 1...500, using: &generator))
-            harness.disk.mutate(store) { for place in low..<high { $0[place] ^= 0x55 } }
+            harness.disk.mutate(store) { for byteOffset in low..<high { $0[byteOffset] ^= 0x55 } }
         }
         harness = try harness.reopened(seed: seed)
         #expect(harness.log.lastIndex <= LogIndex(31))

@@ -120,9 +120,9 @@ struct TermHistoryTests {
         try harness.log.close()
         let path = LogHarness.directory + "/" + TermHistoryRecovery.name
         let size = try #require(harness.disk.contents(path)).count
-        for place in 0..<size {
+        for index in 0..<size {
             let copy = harness.disk.copy(seed: 1)
-            copy.flipBit(path, at: place)
+            copy.flipBit(path, at: index)
             let again = try ReplicaHarness(disk: copy, seed: 9) { $0.segmentSizeMax = 600 }
             #expect(again.log.termHistory == termHistory)
         }

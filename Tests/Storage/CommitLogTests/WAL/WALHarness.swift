@@ -145,8 +145,8 @@ final class WALHarness {
 
     private var recording: [Log] = []
 
-    func run(_ place: Int = 0) {
-        switch pending.remove(at: place) {
+    func run(_ index: Int = 0) {
+        switch pending.remove(at: index) {
         case .batch(let batch):
             let result = batch.run()
             endings.append { [unowned self] in
@@ -168,7 +168,7 @@ final class WALHarness {
         }
     }
 
-    func end(_ place: Int = 0) { endings.remove(at: place)() }
+    func end(_ index: Int = 0) { endings.remove(at: index)() }
 
     /// Does all work that is due.
     func settle() {

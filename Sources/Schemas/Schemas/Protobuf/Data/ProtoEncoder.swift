@@ -20,19 +20,19 @@ struct ProtoEncoder {
         }
         var (values, oneofs) = ([Int: JSON.Member](), Set<Int>())
         for member in members {
-            guard let place = message.byName[member.name] else {
+            guard let index = message.byName[member.name] else {
                 throw walk.error("\(name.quoted) has no such field", at: member.name)
             }
             guard member.value != .null else { continue }
-            guard values.updateValue(member, forKey: place) == nil,
-                message.fields[place].oneof.map({ oneofs.insert($0).inserted }) ?? true
+            guard values.updateValue(member, forKey: index) == nil,
+                message.fields[index].oneof.map({ oneofs.insert($0).inserted }) ?? true
             else { throw walk.error("the field or its oneof is set twice", at: member.name) }
         }
         var bytes: [UInt8] = []
-        for (place, field) in message.fields.enumerated().sorted(by: {
+        for (index, field) in message.fields.enumerated().sorted(by: {
             $0.element.number < $1.element.number
         }) {
-            guard let member = values[place] else {
+            guard let member = values[index] else {
                 guard field.label == .required else { continue }
                 throw walk.error("the required field is missing", at: field.name)
             }

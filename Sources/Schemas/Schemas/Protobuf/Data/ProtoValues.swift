@@ -15,14 +15,14 @@ enum ProtoValues {
         guard let message = pool.messages[name] else { return [] }
         var (wire, found, chosen) = (ProtobufFields(bytes), [Int: [Value]](), [Int: Int]())
         while let (number, value) = wire.next() {
-            guard let place = message.byNumber[Int(clamping: number)] else { continue }
-            let field = message.fields[place]
-            if let oneof = field.oneof, let other = chosen.updateValue(place, forKey: oneof),
-                other != place
+            guard let index = message.byNumber[Int(clamping: number)] else { continue }
+            let field = message.fields[index]
+            if let oneof = field.oneof, let other = chosen.updateValue(index, forKey: oneof),
+                other != index
             {
                 found[other] = nil
             }
-            try add(value, of: field, to: &found[place, default: []], &budget)
+            try add(value, of: field, to: &found[index, default: []], &budget)
         }
         guard !wire.isMalformed else {
             throw SchemaError("the data of \(name.quoted) is malformed")

@@ -21,8 +21,8 @@ struct DescriptorWriter {
         for service in file.services { bytes.append(field: 6, bytes: Self.bytes(of: service)) }
         for field in file.body.extensions { bytes.append(field: 7, bytes: writer.bytes(of: field)) }
         bytes.append(field: 8, options: file.body.options)
-        for (place, item) in file.imports.enumerated() where !item.kind.isEmpty {
-            bytes.append(field: item.kind == "public" ? 10 : 11, integer: place)
+        for (index, item) in file.imports.enumerated() where !item.kind.isEmpty {
+            bytes.append(field: item.kind == "public" ? 10 : 11, integer: index)
         }
         if file.isProto3 { bytes.append(field: 12, bytes: "proto3".utf8) }
         return bytes
@@ -97,9 +97,9 @@ struct DescriptorWriter {
         var bytes = named(service.name)
         for method in service.methods {
             var own = named(method.name)
-            for (place, type) in method.types.enumerated() {
-                own.append(field: 2 + place, bytes: type.name.utf8)
-                if type.isStream { own.append(field: 5 + place, integer: 1) }
+            for (index, type) in method.types.enumerated() {
+                own.append(field: 2 + index, bytes: type.name.utf8)
+                if type.isStream { own.append(field: 5 + index, integer: 1) }
             }
             own.append(field: 4, options: method.options)
             bytes.append(field: 2, bytes: own)

@@ -64,9 +64,9 @@ struct ProtoChecks {
             guard names.insert(name).inserted else {
                 throw SchemaError("the name \(name.quoted) is in use or reserved", offset: offset)
             }
-            let place = reserved.partitionPoint { $0.lowerBound <= number }
+            let index = reserved.partitionPoint { $0.lowerBound <= number }
             guard numbers.insert(number).inserted || allowsAlias,
-                reserved[..<place].last?.contains(number) != true
+                reserved[..<index].last?.contains(number) != true
             else {
                 throw SchemaError(
                     "the number \(number) of \(name.quoted) is in use or reserved", offset: offset)

@@ -139,10 +139,10 @@ extension ProtoFile {
 
     mutating func changeOptions(_ change: OptionChange) throws(SchemaError) {
         try body.changeOptions(named: "FileOptions", in: package, change)
-        for place in services.indices {
-            try change(&services[place].options, "ServiceOptions", package)
-            for method in services[place].methods.indices {
-                try change(&services[place].methods[method].options, "MethodOptions", package)
+        for index in services.indices {
+            try change(&services[index].options, "ServiceOptions", package)
+            for method in services[index].methods.indices {
+                try change(&services[index].methods[method].options, "MethodOptions", package)
             }
         }
     }
@@ -153,20 +153,20 @@ extension ProtoMessage {
         named kind: String, in scope: String, _ change: ProtoFile.OptionChange
     ) throws(SchemaError) {
         try change(&options, kind, scope)
-        for place in fields.indices { try change(&fields[place].options, "FieldOptions", scope) }
-        for place in oneofs.indices { try change(&oneofs[place].options, "OneofOptions", scope) }
-        for place in extensions.indices {
-            try change(&extensions[place].options, "FieldOptions", scope)
+        for index in fields.indices { try change(&fields[index].options, "FieldOptions", scope) }
+        for index in oneofs.indices { try change(&oneofs[index].options, "OneofOptions", scope) }
+        for index in extensions.indices {
+            try change(&extensions[index].options, "FieldOptions", scope)
         }
-        for place in enums.indices {
-            try change(&enums[place].options, "EnumOptions", scope)
-            for value in enums[place].values.indices {
-                try change(&enums[place].values[value].options, "EnumValueOptions", scope)
+        for index in enums.indices {
+            try change(&enums[index].options, "EnumOptions", scope)
+            for value in enums[index].values.indices {
+                try change(&enums[index].values[value].options, "EnumValueOptions", scope)
             }
         }
-        for place in messages.indices {
-            let inner = scope.qualifying(messages[place].name)
-            try messages[place].changeOptions(named: "MessageOptions", in: inner, change)
+        for index in messages.indices {
+            let inner = scope.qualifying(messages[index].name)
+            try messages[index].changeOptions(named: "MessageOptions", in: inner, change)
         }
     }
 }

@@ -61,9 +61,9 @@ struct ProtoLinker: Sendable {
         try declare(file.body, in: file.package, builtIn)
         try link(&file.body, in: file.package)
         for service in file.services.indices {
-            for place in file.services[service].methods.indices {
-                let method = file.services[service].methods[place]
-                file.services[service].methods[place].types = try method.types.map {
+            for index in file.services[service].methods.indices {
+                let method = file.services[service].methods[index]
+                file.services[service].methods[index].types = try method.types.map {
                     type throws(SchemaError) in
                     (try message(type.name, in: file.package, at: method.offset), type.isStream)
                 }
@@ -131,20 +131,20 @@ struct ProtoLinker: Sendable {
     }
 
     private func link(_ message: inout ProtoMessage, in scope: String) throws(SchemaError) {
-        for place in message.fields.indices {
-            message.fields[place].extendee = ""
-            try link(&message.fields[place], in: scope)
+        for index in message.fields.indices {
+            message.fields[index].extendee = ""
+            try link(&message.fields[index], in: scope)
         }
-        for place in message.extensions.indices {
-            let field = message.extensions[place]
-            message.extensions[place].oneof = nil
-            message.extensions[place].extendee = try self.message(
+        for index in message.extensions.indices {
+            let field = message.extensions[index]
+            message.extensions[index].oneof = nil
+            message.extensions[index].extendee = try self.message(
                 field.extendee, in: scope, at: field.offset)
-            try link(&message.extensions[place], in: scope)
+            try link(&message.extensions[index], in: scope)
         }
-        for place in message.messages.indices {
-            let inner = scope.qualifying(message.messages[place].name)
-            try link(&message.messages[place], in: inner)
+        for index in message.messages.indices {
+            let inner = scope.qualifying(message.messages[index].name)
+            try link(&message.messages[index], in: inner)
         }
     }
 

@@ -187,7 +187,7 @@ struct ProtoParser {
         parts.append(try typed(name: "value", number: 2))
         try lexer.expect(">")
         try complete(&field)
-        for place in parts.indices where !file.isProto3 { parts[place].label = .optional }
+        for index in parts.indices where !file.isProto3 { parts[index].label = .optional }
         field.typeName = field.entryName
         message.fields.append(field)
         message.messages.append(

@@ -41,8 +41,8 @@ struct CoreManners {
     mutating func diskHasMoved() { diskMovedAt = ticks }
 
     mutating func hear(_ id: ReplicaID) {
-        if let place = peers.firstIndex(where: { $0.id == id }) {
-            peers[place].heardAt = ticks
+        if let index = peers.firstIndex(where: { $0.id == id }) {
+            peers[index].heardAt = ticks
         } else {
             peers.append(Peer(id: id, heardAt: ticks))
         }
@@ -56,16 +56,16 @@ struct CoreManners {
         if raft.role == .leader, role != .leader || raft.term != term || isQuiet {
             // A new or woken leader needs time to hear from the others.
             diskMovedAt = ticks
-            for place in peers.indices {
-                peers[place].heardAt = ticks
-                peers[place].match =
-                    raft.followers.first { $0.id == peers[place].id }?.match ?? .zero
+            for index in peers.indices {
+                peers[index].heardAt = ticks
+                peers[index].match =
+                    raft.followers.first { $0.id == peers[index].id }?.match ?? .zero
             }
         }
         if raft.configuration != configuration {
             // The new voters may not have been heard recently.
             configuration = raft.configuration
-            for place in peers.indices { peers[place].heardAt = ticks }
+            for index in peers.indices { peers[index].heardAt = ticks }
         }
         try checkPatience(raft, after: input)
         try checkVouched(raft, after: input)
@@ -134,22 +134,22 @@ struct CoreManners {
     private mutating func checkLeader(_ raft: Raft, after input: Input) throws(Violation) {
         let followers = raft.followers
         // A member that was removed and added again is treated as new.
-        for place in peers.indices where !followers.contains(where: { $0.id == peers[place].id }) {
-            peers[place].match = .zero
-            peers[place].heardAt = ticks
+        for index in peers.indices where !followers.contains(where: { $0.id == peers[index].id }) {
+            peers[index].match = .zero
+            peers[index].heardAt = ticks
         }
         for follower in followers {
-            guard let place = peers.firstIndex(where: { $0.id == follower.id }) else { continue }
-            guard follower.match >= peers[place].match else {
+            guard let index = peers.firstIndex(where: { $0.id == follower.id }) else { continue }
+            guard follower.match >= peers[index].match else {
                 throw Violation(
-                    "the leader takes back that \(follower.id) has \(peers[place].match)")
+                    "the leader takes back that \(follower.id) has \(peers[index].match)")
             }
-            guard follower.match == peers[place].match || input.isMessage(of: raft.term) else {
+            guard follower.match == peers[index].match || input.isMessage(of: raft.term) else {
                 throw Violation(
                     "the leader counts \(follower.match) of \(follower.id), "
                         + "which was not acknowledged in term \(raft.term)")
             }
-            peers[place].match = follower.match
+            peers[index].match = follower.match
         }
         guard case .tick = input, !raft.isQuiet else { return }
         let limit = 2 * raft.settings.electionTicks + 1

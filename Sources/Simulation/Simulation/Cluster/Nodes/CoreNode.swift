@@ -284,11 +284,11 @@ struct CoreNode: SimulatedNode {
             manners.diskHasMoved()
             try step(.hardStateSaved(version: version), nil, &outputs)
         case .read:
-            guard let place = reads.firstIndex(where: { $0.number == operation.number }) else {
+            guard let index = reads.firstIndex(where: { $0.number == operation.number }) else {
                 return
             }
             tracedFrom = outputs.count
-            try sendStored(reads.remove(at: place).request, &outputs)
+            try sendStored(reads.remove(at: index).request, &outputs)
         case .install:
             guard let (snapshot, start) = installing else { return }
             installing = nil

@@ -333,8 +333,8 @@ struct FullNode: SimulatedNode {
     mutating func complete(
         _ operation: DiskOperation, fails: Bool, _ outputs: inout [NodeOutput<Packet>]
     ) throws(Violation) {
-        if let place = reads.firstIndex(where: { $0.number == operation.number }) {
-            let read = reads.remove(at: place).read
+        if let index = reads.firstIndex(where: { $0.number == operation.number }) {
+            let read = reads.remove(at: index).read
             node?.endRead(read, read.run())
         } else if let round {
             self.round = nil

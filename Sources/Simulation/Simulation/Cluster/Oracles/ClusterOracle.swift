@@ -8,7 +8,7 @@ internal import RaftCore
 /// Each event is reported when it happens; a forbidden one throws. Hash tables are only used for
 /// lookups, never iterated.
 struct ClusterOracle {
-    private struct Place: Hashable {
+    private struct Location: Hashable {
         var index: LogIndex
         var term: Term
     }
@@ -36,7 +36,7 @@ struct ClusterOracle {
     private var commitTerms: [(term: Term, first: LogIndex)] = []
     /// The chain hash of the first entry seen at each index, and of entries with other terms.
     private var firstSeen: [(term: Term, chain: UInt64)] = []
-    private var otherSeen: [Place: UInt64] = [:]
+    private var otherSeen: [Location: UInt64] = [:]
     private var leaders: [Term: ReplicaID] = [:]
     private var votes: [Ballot: ReplicaID] = [:]
     private var preVotes: Set<PreVote> = []
@@ -113,7 +113,7 @@ struct ClusterOracle {
         if number < firstSeen.count, firstSeen[number].term == term {
             known = firstSeen[number].chain
         } else {
-            known = otherSeen.updateValue(chain, forKey: Place(index: index, term: term))
+            known = otherSeen.updateValue(chain, forKey: Location(index: index, term: term))
         }
         guard known == nil || known == chain else {
             throw Violation("two logs differ at or before entry \(index) of term \(term)")
@@ -284,11 +284,11 @@ struct ClusterOracle {
         _ slot: Int, on index: LogIndex, in term: Term
     ) throws(Violation) {
         guard let leader = leaders[term] else { return }
-        let place = Int(leader.node) - 1
-        guard place != slot, logs[place].leads, logs[place].report.term == term,
-            index > logs[place].start.index, index > logs[slot].start.index
+        let location = Int(leader.node) - 1
+        guard location != slot, logs[location].leads, logs[location].report.term == term,
+            index > logs[location].start.index, index > logs[slot].start.index
         else { return }
-        guard logs[slot].chain(at: index) == logs[place].chain(at: index) else {
+        guard logs[slot].chain(at: index) == logs[location].chain(at: index) else {
             throw Violation("\(index) is acknowledged, and the leader has another entry there")
         }
     }

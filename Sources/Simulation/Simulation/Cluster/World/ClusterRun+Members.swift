@@ -43,10 +43,10 @@ extension ClusterRun {
             }
         case 4:
             guard voters.count > 1 else { return }
-            let place = random.pick(0...(voters.count - 1))
+            let index = random.pick(0...(voters.count - 1))
             // Some removed voters stay as learners.
-            if random.happens(percent: 30) { learners.append(voters[place]) }
-            voters.remove(at: place)
+            if random.happens(percent: 30) { learners.append(voters[index]) }
+            voters.remove(at: index)
             marks.insert(.memberRemoved)
         default:
             guard !learners.isEmpty else { return }

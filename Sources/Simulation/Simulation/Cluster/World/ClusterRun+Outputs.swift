@@ -158,10 +158,10 @@ extension ClusterRun {
         guard oracle.logs[slot].leads else { return }
         let term = oracle.logs[slot].report.term
         for (id, match) in slots[slot].node.believedMatches {
-            let place = Int(id.node) - 1
+            let index = Int(id.node) - 1
             // Skip followers in another term, whose entries may differ.
-            guard slots[place].node.id == id, slots[place].node.isUp,
-                slots[place].node.state.term == term,
+            guard slots[index].node.id == id, slots[index].node.isUp,
+                slots[index].node.state.term == term,
                 let chain = oracle.logs[slot].chain(at: match),
                 match > oracle.logs[slot].start.index
             else { continue }
@@ -173,10 +173,10 @@ extension ClusterRun {
 
     /// Whether a voter has an entry on its disk.
     private func isDurable(_ index: LogIndex, _ chain: UInt64, at id: ReplicaID) -> Bool {
-        let place = Int(id.node) - 1
-        guard slots[place].node.id == id else { return oracle.hadDurable(id, index, chain) }
-        guard index <= slots[place].node.durableIndex else { return false }
-        return index < oracle.logs[place].start.index
-            || oracle.logs[place].chain(at: index) == chain
+        let position = Int(id.node) - 1
+        guard slots[position].node.id == id else { return oracle.hadDurable(id, index, chain) }
+        guard index <= slots[position].node.durableIndex else { return false }
+        return index < oracle.logs[position].start.index
+            || oracle.logs[position].chain(at: index) == chain
     }
 }

@@ -64,8 +64,8 @@ struct WALBatch: Sendable {
         bytes += table
         bytes += previous
         let checksum = bytes[8...].checksum
-        for place in 0..<4 {
-            bytes[4 + place] = UInt8(truncatingIfNeeded: checksum >> (24 - 8 * place))
+        for index in 0..<4 {
+            bytes[4 + index] = UInt8(truncatingIfNeeded: checksum >> (24 - 8 * index))
         }
         return bytes
     }

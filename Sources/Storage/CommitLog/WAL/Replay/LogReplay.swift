@@ -39,8 +39,8 @@ package struct LogReplay: Sendable {
     ) {
         var stores = try stores(.readWrite, guessing: acceptsLoss)
         var lost: WALRecord?
-        for place in stores.indices {
-            let missing = try stores[place].apply(in: directory, on: folder.fileSystem)
+        for index in stores.indices {
+            let missing = try stores[index].apply(in: directory, on: folder.fileSystem)
             lost = lost ?? missing.first
         }
         // Also for a store that seems to be gone, which a power cut could bring back.

@@ -71,18 +71,18 @@ struct StoreReplay {
 
     private var runs: [Run] {
         var runs: [Run] = []
-        for (place, found) in records.enumerated() {
+        for (index, found) in records.enumerated() {
             let record = found.record
             if let last = runs.last, last.position + UInt64(last.length) == record.position,
                 last.length < Self.runSizeMax
             {
                 runs[runs.count - 1].length += record.length
-                runs[runs.count - 1].records = records[last.records.startIndex...place]
+                runs[runs.count - 1].records = records[last.records.startIndex...index]
             } else {
                 runs.append(
                     Run(
                         position: record.position, length: record.length,
-                        records: records[place...place]))
+                        records: records[index...index]))
             }
         }
         return runs

@@ -93,8 +93,8 @@ final class LogRedo {
         if isEnabled { share.writtenBytes += frames.byteCount }
         guard takes(frames.byteCount, at: position) else { return dropCopy() }
         copy.reserveCapacity(copy.count + Int(frames.byteCount))
-        for place in unsafe frames.pieces.indices {
-            unsafe copy.append(contentsOf: frames.pieces[place])
+        for index in unsafe frames.pieces.indices {
+            unsafe copy.append(contentsOf: frames.pieces[index])
         }
         share.copiedBytes += Int(frames.byteCount)
     }

@@ -90,8 +90,8 @@ struct WALFiles {
     }
 
     private mutating func close(through last: Int, _ nextSequence: UInt64) {
-        for place in 0...last where live[place].end == nil {
-            live[place].end = nextSequence
+        for index in 0...last where live[index].end == nil {
+            live[index].end = nextSequence
             position = 0
         }
     }
@@ -129,8 +129,8 @@ struct WALFiles {
         // A file that is nearly old would be closed while it is in use.
         let isObsolete = { (member: Member) in now - (member.usedSince ?? now) >= age / 10 * 9 }
         let lacksFile = isWanted && live.count { $0.end == nil } < 2
-        if lacksFile, let place = free.lastIndex(where: { !isObsolete($0) }) {
-            joining = free.remove(at: place)
+        if lacksFile, let index = free.lastIndex(where: { !isObsolete($0) }) {
+            joining = free.remove(at: index)
             joining?.nonce = nonces.next()
             joining?.end = nil
         }
@@ -145,8 +145,8 @@ struct WALFiles {
             return .publish(changed, to: manifestFile)
         }
         let hasTooMany = live.count + free.count > countMax
-        if let place = free.firstIndex(where: { hasTooMany || isObsolete($0) }) {
-            return .delete(number: free.remove(at: place).number)
+        if let index = free.firstIndex(where: { hasTooMany || isObsolete($0) }) {
+            return .delete(number: free.remove(at: index).number)
         }
         if lacksFile, now >= retryTime, let number = unusedNumber {
             return .fill(number: number, size: settings.fileSize)

@@ -97,9 +97,10 @@ struct WALSequencer {
         guard let room = files.room(atLeast: size, nextSequence: nextSequence), size <= room else {
             return false
         }
-        let place = files.take(WALBatch.padded(size), at: now)
+        let location = files.take(WALBatch.padded(size), at: now)
         var batch = WALBatch(
-            file: place.file, position: place.position, nonce: place.nonce, sequence: nextSequence,
+            file: location.file, position: location.position, nonce: location.nonce,
+            sequence: nextSequence,
             table: [], previousTable: previous, contents: [])
         // It is likely to have as many records as the one before.
         batch.table.reserveCapacity(previous.count)

@@ -10,7 +10,7 @@ internal import Replication
 /// A file that was removed, or hidden by a newly mounted volume, still accepts writes and syncs, but
 /// its data is lost at the next start. Each second the logs in use are checked, and a few idle ones,
 /// since many partitions would keep a server busy.
-struct PlacesWatch {
+struct PresenceWatch {
     /// The most logs in use, and idle ones, that are checked each time.
     private static let (activeMax, idleMax) = (256, 32)
 
@@ -23,11 +23,11 @@ struct PlacesWatch {
     /// Plans the next check.
     ///
     /// - Parameter active: The logs to which something has happened lately.
-    mutating func plan(over logs: [PartitionReplica], active: [PartitionReplica]) -> PlacesJob {
+    mutating func plan(over logs: [PartitionReplica], active: [PartitionReplica]) -> PresenceJob {
         let chosen =
             Self.next(Self.activeMax, of: active, from: &watched.active)
             + Self.next(Self.idleMax, of: logs, from: &watched.idle)
-        return PlacesJob(
+        return PresenceJob(
             files: chosen.filter { $0.log.failure == nil }
                 .map { ($0.partition.group, $0.log.activeFile) })
     }
@@ -43,11 +43,11 @@ struct PlacesWatch {
 }
 
 /// Checks whether the data directory and some logs' files are in place.
-struct PlacesJob: BackgroundJob {
+struct PresenceJob: BackgroundJob {
     /// The files to check; after the run, those that are lost.
     var files: [(group: GroupID, file: any File)]
     var isDirectoryLost = false
-    var kind: JobKind { .places }
+    var kind: JobKind { .presence }
 
     mutating func run(on disk: DiskContext) {
         // Another shard may have noticed it.
@@ -57,7 +57,7 @@ struct PlacesJob: BackgroundJob {
 
     func apply(to thread: inout LogThread) {
         if isDirectoryLost {
-            thread.places.isDirectoryLost = true
+            thread.presence.isDirectoryLost = true
             thread.report([.failed(thread.disk.loseDirectory())])
             for log in thread.loop.replicas { lose(log, in: thread.node) }
         }

@@ -5,7 +5,7 @@ internal import CordwoodClient
 internal import Faults
 
 /// The position at which an input has failed, and the way to resume from it.
-struct StoppingPlace: Equatable {
+struct StoppingPoint: Equatable {
     /// The number of records before the failed one; all of them are stored.
     var before: Int
     /// The number of stored records after the failed one, which went to other partitions.
@@ -37,9 +37,9 @@ struct StoppingPlace: Equatable {
 
 extension Fault {
     /// Adds the position in the input to the hint.
-    func stopping(at place: StoppingPlace) -> Fault {
+    func stopping(at point: StoppingPoint) -> Fault {
         var fault = self
-        fault.hint = "\(hint ?? code.remedy) \(place.text)"
+        fault.hint = "\(hint ?? code.remedy) \(point.text)"
         return fault
     }
 }
@@ -48,11 +48,11 @@ extension CordwoodError {
     /// Adds the record's position in the input to the message.
     ///
     /// - Parameter input: The input's name.
-    func stopping(at place: StoppingPlace, of input: String) -> CordwoodError {
+    func stopping(at point: StoppingPoint, of input: String) -> CordwoodError {
         var error = self
-        let outcome = place.mayBeStored ? "may not have been stored" : "was not stored"
-        error.message = "record \(place.before + 1) of \(input) \(outcome): \(message)"
-        error.hint = [hint, place.text].filter { !$0.isEmpty }.joined(separator: " ")
+        let outcome = point.mayBeStored ? "may not have been stored" : "was not stored"
+        error.message = "record \(point.before + 1) of \(input) \(outcome): \(message)"
+        error.hint = [hint, point.text].filter { !$0.isEmpty }.joined(separator: " ")
         return error
     }
 }

@@ -8,7 +8,7 @@ internal import KafkaProtocol
 internal import Records
 
 /// A partition's leader and replicas, with Kafka's broker ids.
-struct PartitionPlaces: Sendable, Equatable {
+struct PartitionBrokers: Sendable, Equatable {
     /// The leader; -1 if clients can reach none.
     var leader: Int32 = -1
     /// The leader's term, even if clients cannot reach it; 0 if this server knows no leader.
@@ -40,18 +40,18 @@ extension RequestHandlers {
     /// Returns a partition's leader and replicas.
     ///
     /// - Parameter endpoints: The servers that clients can connect to.
-    func places(
+    func brokers(
         of topic: TopicDescription, _ number: Int, among endpoints: [Endpoint]
-    ) -> PartitionPlaces {
+    ) -> PartitionBrokers {
         // The topic was deleted meanwhile: clients ask again, and learn of it.
-        guard let known = leadership(of: topic.topicID, number) else { return PartitionPlaces() }
-        var places = PartitionPlaces(
+        guard let known = leadership(of: topic.topicID, number) else { return PartitionBrokers() }
+        var brokers = PartitionBrokers(
             replicas: known.replicas.map { Int32(clamping: $0) },
             inSync: known.inSync.map { Int32(clamping: $0) })
-        guard let leader = known.leader.map({ Int32(clamping: $0) }) else { return places }
-        places.leaderEpoch = Int32(clamping: known.term.rawValue)
-        if endpoints.contains(where: { $0.id == leader }) { places.leader = leader }
-        return places
+        guard let leader = known.leader.map({ Int32(clamping: $0) }) else { return brokers }
+        brokers.leaderEpoch = Int32(clamping: known.term.rawValue)
+        if endpoints.contains(where: { $0.id == leader }) { brokers.leader = leader }
+        return brokers
     }
 
     /// Returns this server's part in a partition.
