@@ -12,8 +12,9 @@ enum DevelopmentData {
     private static let mark = "store.id"
     /// The entries of a data directory, without their suffixes and the lock.
     private static let ownNames = [
-        mark, "cluster.id", "cluster.lost", "cluster.promise", "deletions", "hardstate", "wal",
-        "admin", "arrivals", "reserve", "meta", "groups", "partitions", "restoring",
+        mark, "cluster.bucket", "cluster.id", "cluster.lost", "cluster.promise", "deletions",
+        "topic.defaults", "hardstate", "wal", "admin", "arrivals", "reserve", "meta", "groups",
+        "partitions", "restoring",
     ]
     private static let ownSuffixes = ["", ".new", ".damaged", ".moved"]
 

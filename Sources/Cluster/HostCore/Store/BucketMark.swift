@@ -7,7 +7,7 @@ package import ClusterCore
 package import Disk
 package import Faults
 
-/// The content of the file `bucket`: the cluster's identity token, and where this server last found it.
+/// The content of the file `cluster.bucket`: the cluster's identity token, and where this server last found it.
 ///
 /// The file distinguishes an emptied bucket from wrong settings, and `cordwood remote check` reads
 /// it. Earlier releases ignore it.
@@ -30,7 +30,7 @@ package struct BucketMark: Sendable, Equatable {
     package var isDisputed: Bool
     package var sighting: Sighting?
 
-    private static let fileName = "bucket"
+    private static let fileName = "cluster.bucket"
     private static let header = "cordwood-bucket-mark-1"
 
     package init(of cluster: StoreID, _ remote: RemoteState, sighting: Sighting?) {

@@ -121,6 +121,22 @@ struct ServerVerbTests {
 
     // MARK: - Data
 
+    @Test("wiping removes every entry that formats.md lists for a data directory")
+    func wipeKnowsAllEntries() async throws {
+        let page = URL(filePath: #filePath + "/../../../../../docs/internals/formats.md")
+        let rows = try String(contentsOf: page.standardized, encoding: .utf8)
+            .split(separator: "\n").drop { !$0.hasPrefix("| `lock`") }.prefix { $0.hasPrefix("|") }
+        let names = rows.map { $0.dropFirst("| `".count).prefix { !"`/".contains($0) } }
+            .map { $0.replacing("STORE_ID", with: "0f") }
+        try #require(names.contains("store.id") && names.contains("partitions"))
+        try await withFolder { folder in
+            for name in names { try Data().write(to: URL(filePath: folder + "/" + name)) }
+            try DevelopmentData.wipe(folder)
+            let left = try FileManager.default.contentsOfDirectory(atPath: folder)
+            #expect(left == ["lock"])
+        }
+    }
+
     @Test("wiping removes a server's data, and nobody else's")
     func wipe() async throws {
         try await withFolder { folder in
