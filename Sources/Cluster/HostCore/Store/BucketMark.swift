@@ -7,7 +7,7 @@ package import ClusterCore
 package import Disk
 package import Faults
 
-/// The content of the file `cluster.bucket`: the cluster's identity token, and where this server last found it.
+/// The file `cluster.bucket`: the cluster's identity token, and where this server last found it.
 ///
 /// The file distinguishes an emptied bucket from wrong settings, and `cordwood remote check` reads
 /// it. Earlier releases ignore it.
