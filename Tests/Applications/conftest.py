@@ -3,11 +3,10 @@
 
 `scripts/test` runs the stream processors, and `.ci/soak applications` runs all of these tests.
 
-CORDWOOD_BIN names the server; the default is the debug build. KAFKA_CLASSPATH names the jars of
+CORDWOOD_BIN names the server; the default is the newest build. KAFKA_CLASSPATH names the jars of
 Kafka's client and of Kafka Connect with its file connectors; the default is a pinned download.
 """
 
-import os
 import pathlib
 import shutil
 import sys
@@ -17,8 +16,9 @@ import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent.parent / "Interop"))
 
+import builds  # noqa: E402
 from cluster import Cluster  # noqa: E402
-from installation import ROOT, java_command  # noqa: E402
+from installation import java_command  # noqa: E402
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -32,11 +32,9 @@ def directory(tmp_path: pathlib.Path) -> Iterator[pathlib.Path]:
     shutil.rmtree(tmp_path)
 
 
-@pytest.fixture
+@pytest.fixture(scope="session")
 def binary() -> pathlib.Path:
-    binary = pathlib.Path(os.environ.get("CORDWOOD_BIN", ROOT / ".build/debug/cordwood")).resolve()
-    assert binary.exists(), f"{binary} is missing: swift build --product cordwood"
-    return binary
+    return builds.checked_program()
 
 
 @pytest.fixture

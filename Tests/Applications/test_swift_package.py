@@ -4,8 +4,6 @@
 They use the committed state of the checkout, and compile it again: `.ci/soak applications`.
 """
 
-import os
-import pathlib
 import shutil
 import subprocess
 
@@ -28,7 +26,7 @@ def workspace(tmp_path_factory):
 
 
 @pytest.mark.parametrize("guide", ["embedding", "swift-client"])
-def test_the_package_stores_and_reads_a_record(guide, workspace, directory):
+def test_the_package_stores_and_reads_a_record(guide, workspace, directory, binary):
     page, package = f"docs/guides/{guide}.md", workspace / "example"
     [example] = examples_of(page)
     (package / "Package.swift").write_text(manifest_of(page).replace("/path/to", str(workspace)))
@@ -37,7 +35,6 @@ def test_the_package_stores_and_reads_a_record(guide, workspace, directory):
                     "-debug-info-format", "none", "--disable-dependency-cache"],
                    cwd=package, check=True)
 
-    binary = pathlib.Path(os.environ.get("CORDWOOD_BIN", ROOT / ".build/debug/cordwood")).resolve()
     with Reader("", binary, directory, isolated=True) as user:
         if "CordwoodClient" in example.modules:
             user.start("cordwood dev")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the interop tests share. CORDWOOD_BIN names the program; the debug build otherwise."""
+"""What the interop tests share. CORDWOOD_BIN names the program; the newest build otherwise."""
 
 import itertools
 import os
@@ -13,7 +13,8 @@ import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
-from clients import Client, ROOT  # noqa: E402
+import builds  # noqa: E402
+from clients import Client  # noqa: E402
 from server import Server  # noqa: E402
 
 names = itertools.count()
@@ -30,9 +31,7 @@ def pytest_configure(config):
 
 @pytest.fixture(scope="session")
 def binary():
-    path = pathlib.Path(os.environ.get("CORDWOOD_BIN", ROOT / ".build/debug/cordwood")).resolve()
-    assert path.exists(), f"{path} is missing: swift build --product cordwood"
-    return path
+    return builds.checked_program()
 
 
 @pytest.fixture(scope="session")

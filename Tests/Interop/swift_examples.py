@@ -9,10 +9,11 @@ from dataclasses import dataclass
 from itertools import pairwise
 from pathlib import Path
 
+import builds
 from clients import ROOT
 
-# The debug build whose modules and objects the examples use.
-BUILD = Path(os.environ.get("CORDWOOD_BUILD", ROOT / ".build/debug"))
+# The build whose modules and objects the examples use.
+BUILD = builds.folder()
 TEST_RUNNER = "\nawait Testing.__swiftPMEntryPoint() as Never\n"
 
 

@@ -9,9 +9,11 @@ import subprocess
 
 import yaml
 
+import builds
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CHART = ROOT / "Deploy/helm/cordwood"
-BINARY = pathlib.Path(os.environ.get("CORDWOOD_BIN", ROOT / ".build/debug/cordwood")).resolve()
+BINARY = builds.program()
 NAMESPACE = "cordwood"
 HEADLESS = f"cordwood-headless.{NAMESPACE}.svc.cluster.local"
 BOOTSTRAP = f"cordwood.{NAMESPACE}.svc.cluster.local"

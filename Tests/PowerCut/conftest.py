@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Fixtures of the power cut tests. CORDWOOD_BIN names the program; the default is the debug build.
+"""Fixtures of the power cut tests. CORDWOOD_BIN names the program; the default is the newest build.
 
 Without root, loop devices or a required program, all tests are skipped with the same reason.
 """
@@ -17,6 +17,7 @@ import pytest
 HERE = pathlib.Path(__file__).parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "Interop")]
 
+import builds  # noqa: E402
 import disks  # noqa: E402
 
 SEED = int(os.environ.get("SEED", random.SystemRandom().randrange(2**32)))
@@ -41,10 +42,7 @@ def chance(request):
 
 @pytest.fixture(scope="session")
 def binary():
-    from clients import ROOT
-    path = pathlib.Path(os.environ.get("CORDWOOD_BIN", ROOT / ".build/debug/cordwood")).resolve()
-    assert path.exists(), f"{path} is missing: swift build --product cordwood"
-    return path
+    return builds.checked_program()
 
 
 @pytest.fixture
