@@ -3,9 +3,11 @@
 
 import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
+from kafka.protocol.admin import DescribeQuorumRequest
 
+from kafka_wire import Wire
 from launcher import ProcessCluster, new_addresses  # noqa: F401 (tests import it from here)
-from server import eventually
+from server import Server, eventually
 
 SECONDS = 60
 
@@ -34,6 +36,22 @@ class Cluster(ProcessCluster):
     def metadata(self):
         """What a client learns that connects just now."""
         return self.admin().list_topics(timeout=SECONDS)
+
+    def running(self) -> list[Server]:
+        """The servers that no test has ended."""
+        return [server for server in self.servers.values()
+                if server.process and server.process.returncode is None]
+
+    def controller(self) -> Server:
+        """The server that leads the metadata log."""
+        topic = DescribeQuorumRequest.TopicData
+        request = DescribeQuorumRequest(version=0, topics=[topic(
+            topic_name="__cluster_metadata", partitions=[topic.PartitionData(partition_index=0)])])
+
+        def known():
+            with Wire(self.running()[0]) as wire:
+                return self.servers.get(wire.ask(request).topics[0].partitions[0].leader_id)
+        return eventually(known, SECONDS, "a controller")
 
     def create(self, name, partitions=1):
         """A topic with a replica on each server."""

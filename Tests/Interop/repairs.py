@@ -15,7 +15,6 @@ from collections.abc import Callable, Iterable, Iterator
 import grpc
 import pytest
 from confluent_kafka import Consumer, ElectionType, KafkaError, Message, Producer, TopicPartition
-from kafka.protocol.admin import DescribeQuorumRequest
 from kafka.protocol.consumer import OffsetCommitRequest, OffsetFetchRequest
 
 import damage
@@ -79,11 +78,6 @@ class RepairCluster(Cluster):
         if len(self.numbers()) < count:
             yield f"the cluster has fewer than {count} servers"
 
-    def running(self) -> list[Server]:
-        """The servers that no test has ended."""
-        return [server for server in self.servers.values()
-                if server.process and server.process.returncode is None]
-
     @property
     def kafka(self) -> str:
         return ",".join(server.kafka for server in self.running())
@@ -105,14 +99,6 @@ class RepairCluster(Cluster):
         with self.connect() as client:
             answer = client.cluster.ListServers(clusters.ListServersRequest(), timeout=SECONDS)
         return {server.name: server.number for server in answer.servers}
-
-    def controller(self) -> Server:
-        topic = DescribeQuorumRequest.TopicData
-        with Wire(self.running()[0]) as wire:
-            answer = wire.ask(DescribeQuorumRequest(version=0, topics=[topic(
-                topic_name="__cluster_metadata",
-                partitions=[topic.PartitionData(partition_index=0)])]))
-        return self.servers[answer.topics[0].partitions[0].leader_id]
 
     def run(self, *arguments: str | pathlib.Path) -> subprocess.CompletedProcess[str]:
         """Runs a command, which calls any running server."""
