@@ -89,22 +89,34 @@ def site(request, binary, tmp_path_factory):
         for principal in ("alice", "carol", "Group:corp/readers"):
             site.run("acl", "allow", principal, "read", "--topic", "orders")
         site.add_user("bob")
+        wait_until_ready(site)
         yield site
+
+
+def wait_until_ready(site):
+    """A server of a cluster is not ready until its replicas have caught up after its start."""
+    site.wait_for_all(lambda server: site.get(server, "/readyz")[0] == 200)
+
+
+def expected_outcomes(site, mode):
+    expected = {**WITH_SASL, WRONG: (REFUSED,) * 3, **OUTCOMES[site.name]}
+    if mode == "enforce":
+        for proof in {NOTHING, BOB, DAVE} & set(expected):
+            expected[proof] = tuple(DENIED if one == OK else one for one in expected[proof])
+    return expected | {Proof(token=token): expected[like] for like, token in site.tokens.items()}
+
+
+def outcomes(site, server, proofs):
+    return {proof: tuple(over(site, server, proof) for over in PORTS.values()) for proof in proofs}
 
 
 @pytest.mark.parametrize("mode", ["off", "watch", "enforce"])
 def test_the_matrix(site, mode):
     """In a cluster, two of the three servers forward the request to the leader."""
     site.set_mode(mode)
-    expected = {**WITH_SASL, WRONG: (REFUSED,) * 3, **OUTCOMES[site.name]}
-    if mode == "enforce":
-        for proof in {NOTHING, BOB, DAVE} & set(expected):
-            expected[proof] = tuple(DENIED if one == OK else one for one in expected[proof])
-    expected |= {Proof(token=token): expected[like] for like, token in site.tokens.items()}
+    expected = expected_outcomes(site, mode)
     for server in site.servers:
-        found = {proof: tuple(over(site, server, proof) for over in PORTS.values())
-                 for proof in expected}
-        assert found == expected, server.address
+        assert outcomes(site, server, expected) == expected, server.address
         is_open = mode != "enforce" and not site.name.startswith("required")
         anonymous = {"/livez": 200, "/readyz": 200, "/": 200, "/metrics": 200 if is_open else 401,
                      "/readyz?verbose": 401, "/api/v1/whoami": 401, "/api/v1/openapi.json": 401,
@@ -112,6 +124,17 @@ def test_the_matrix(site, mode):
         assert {path: site.request(server, path)[1].status for path in anonymous} == anonymous
         assert site.get(server, "/api/v1/topics/orders", method="DELETE")[0] == 401
         server.close_channels()
+
+
+def test_logins_and_rules_outlast_a_crash(site):
+    site.set_mode("enforce")
+    site.first.kill()
+    site.first.start()
+    wait_until_ready(site)
+    site.run("cluster", "status", "--wait")
+    expected = expected_outcomes(site, "enforce")
+    assert outcomes(site, site.first, expected) == expected
+    site.first.close_channels()
 
 
 def test_the_local_socket_keeps_its_rights_at_every_server(site):

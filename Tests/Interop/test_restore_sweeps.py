@@ -51,6 +51,28 @@ def test_garbage_is_deleted_and_the_oldest_kept_point_stays_whole(make_site, buc
     assert make_site().restore(site, "--point", oldest).read("orders") == values
 
 
+def test_another_controller_finishes_the_sweep_of_a_killed_one(make_site):
+    site = make_site(3, {**FEW_POINTS, **FREQUENT_SWEEPS})
+    site.run("cluster", "status", "--wait")
+    site.proxy.hold("DELETE", "/logs/")
+    garbage = make_garbage(site, "orders")
+    values = site.read("orders")
+    assert site.proxy.is_holding.wait(SECONDS)
+    controller = site.controller()
+    controller.kill()
+    assert site.keys() & garbage
+    site.proxy.resume()
+
+    wait_until_deleted(site, garbage)
+    controller.start()
+    site.run("cluster", "status", "--wait")
+    assert site.read("orders") == values
+    site.save()
+    site.vanish()
+    oldest = site.points()[-FEW_POINTS["remote.points"]]
+    assert make_site().restore(site, "--point", oldest).read("orders") == values
+
+
 def test_deleted_records_stay_until_no_kept_point_has_them(make_site):
     site = make_site(settings={"remote.points": 100, **FREQUENT_SWEEPS})
     site.run("topic", "create", "orders", *TIERED)

@@ -10,6 +10,7 @@ from cluster import SECONDS, Cluster
 from kafka_clients import AIOKAFKA, CONFLUENT, KAFKA_PYTHON, Record, by_name
 from server import environment, eventually
 from test_sasl import MECHANISMS, PASSWORD, options
+from transaction_wire import lead
 
 TOPIC = "orders"
 RECORDS = [Record(b"key", b"one"), Record(None, b"two")]
@@ -62,6 +63,31 @@ def test_rules_are_in_force_on_all_servers(cluster, binary):
                            outcome(server, user) == code, SECONDS, f"the right answer to {user}")
     finally:
         ask(binary, cluster, 1, "acl", "mode", "off")
+
+
+def test_a_server_that_was_dead_applies_a_new_user_and_quota(cluster, binary):
+    topic = cluster.create("throttled")
+    dead = cluster.servers[3]
+    dead.kill()
+    try:
+        # The others may have to elect a controller first.
+        timeout = ("--timeout", f"{SECONDS}s")
+        ask(binary, cluster, 1, "user", "add", "carol", *timeout, password=PASSWORD)
+        ask(binary, cluster, 2, "quota", "set", "--user", "carol", "--write", "10000", *timeout)
+    finally:
+        dead.start()
+    cluster.wait_until_in_sync(topic)
+    lead(cluster, topic, 0, 3)
+    events = []
+    producer = confluent_kafka.Producer({
+        "bootstrap.servers": dead.kafka, "throttle_cb": events.append,
+        **options(CONFLUENT, "SCRAM-SHA-512", "carol")})
+
+    def is_throttled():
+        producer.produce(topic, bytes(30_000))
+        assert producer.flush(SECONDS) == 0
+        return any(event.broker_id == 3 and event.throttle_time > 0 for event in events)
+    eventually(is_throttled, SECONDS, "that server 3 throttles the new user")
 
 
 def outcome(server, user):

@@ -16,6 +16,7 @@ from confluent_kafka.admin import ConfigResource
 from clients import Client, logs, place, records, topics
 from cluster import SECONDS, Cluster
 from server import environment, eventually
+from transaction_wire import lead
 
 PARTITIONS = range(3)
 
@@ -148,6 +149,40 @@ def test_segment_size_and_retention_size_act_at_every_leader(cluster):
                            for server in cluster.servers), SECONDS, "that all servers know")
     assert write(cluster, name, 3, b"x" * 600_000) == []
     eventually(lambda: counts(cluster, name) == [1, 1, 1], SECONDS, "that old segments are deleted")
+
+
+def test_retention_continues_after_a_failover_and_reaches_the_dead_leader(cluster):
+    name = "failed-over"
+    client = Client(cluster.servers[1].channel())
+    topic = client.create(name, segment_bytes=1 << 20)
+    cluster.wait_until_in_sync(name)
+    # Each value begins a segment, and the last three are needed to reach retention.bytes.
+    values = [bytes([number]) * 600_000 for number in range(4)]
+    for value in values:
+        client.produce(name, [value])
+
+    def stores(server):
+        paths = server.data.glob(f"partitions/{topic.id}-0/*.store")
+        return sorted(int(path.stem) for path in paths)
+
+    eventually(lambda: all(len(stores(server)) == 4 for server in cluster.servers.values()),
+               SECONDS, "that each replica has four segments")
+    leader = cluster.leader(name)
+    dead = cluster.servers[leader]
+    dead.kill()
+    try:
+        survivors = cluster.running()
+        eventually(lambda: succeeds(configure, survivors[0], name, {"retention.bytes": "1500000"}),
+                   SECONDS, "that retention is lowered")
+        eventually(lambda: all(stores(server) == [1, 2, 3] for server in survivors),
+                   SECONDS, "that the survivors delete their first segment")
+    finally:
+        dead.start()
+    eventually(lambda: stores(dead) == [1, 2, 3], SECONDS, "that the returned server deletes too")
+    cluster.wait_until_in_sync(name)
+    lead(cluster, name, 0, leader)
+    assert describe(cluster, name, leader).partitions[0].log_start_offset == 1
+    assert Client(dead.channel()).read(name, 1) == list(enumerate(values))[1:]
 
 
 def test_concurrent_changes_of_different_settings_are_all_kept(cluster):
