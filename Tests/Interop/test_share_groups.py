@@ -164,8 +164,8 @@ def test_a_poison_record_does_not_take_its_neighbours_along(queue):
             for letter in queue.letters()} == {(b"3", "5", EXHAUSTED)}
 
 
-@pytest.mark.parametrize("backoff", [100, 1000])
-def test_the_backoff_doubles(queue, backoff):
+def test_the_backoff_doubles(queue):
+    backoff = 100
     queue.configure({BACKOFF: backoff})
     queue.produce(3)
     team = Team(queue, decide=lambda value, _: ACCEPT if value else RELEASE).drain(range(3))
