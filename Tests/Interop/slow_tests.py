@@ -8,7 +8,7 @@ LIST = pathlib.Path(__file__).resolve().parents[2] / ".ci/slow-tests.txt"
 
 
 def entries():
-    """The words of each line: a file or a Swift suite, a test, and the cases that stay."""
+    """The words of each line: a file or a Swift suite, a test if any, and the kept cases."""
     lines = (line.partition("#")[0].split() for line in LIST.read_text().splitlines())
     return [words for words in lines if words]
 
@@ -24,8 +24,11 @@ def pytest_collection_modifyitems(config, items):
     for item in items:
         tests.setdefault((item.path.name, item.originalname), {})[item.name] = item
     slow = set()
-    for file, test, *kept in entries():
-        cases = tests.get((file, test), {})
-        slow.update(cases[name] for name in slow_cases(cases, kept))
+    for file, *words in entries():
+        if words:
+            cases = tests.get((file, words[0]), {})
+            slow.update(cases[name] for name in slow_cases(cases, words[1:]))
+        else:
+            slow.update(item for item in items if item.path.name == file)
     config.hook.pytest_deselected(items=list(slow))
     items[:] = [item for item in items if item not in slow]

@@ -8,7 +8,6 @@ import subprocess
 
 import pytest
 
-import slow_tests
 from clients import ROOT
 
 # Records its call, and fails if the call matches the pattern in FAIL.
@@ -21,7 +20,7 @@ status=0
 exit "$status"
 """
 TOOLS = ["bin/swift", "bin/promtool", ".venv/bin/python", ".venv/bin/buf", "Benchmarks/run",
-         "bin/swiftc", ".build/tests/debug/cordwood", ".build/tests/debug/simulate",
+         ".build/tests/debug/cordwood", ".build/tests/debug/simulate",
          ".build/tests/debug/cordwoodPackageTests.xctest", ".build/planted-bugs/release/simulate"]
 
 
@@ -82,7 +81,7 @@ def test_the_gate_stops_after_a_failed_cheap_stage(ci, command, stage, next_comm
 def test_a_failed_long_stage_fails_the_gate_after_the_others_have_run(ci, command, stage, count):
     status, lines, _ = ci("run", FAIL=command)
     assert (status, stages(lines, "FAIL")) == (1, [stage])
-    assert "packages" in stages(lines)
+    assert {"chaos", "servers"} <= set(stages(lines))
     assert f"      repeat with: SEED=1 .ci/run {stage}" in lines
     assert lines[-1].endswith(f" passed, {count} failed")
 
@@ -124,29 +123,25 @@ def test_a_failed_source_check_ends_the_build(ci, tmp_path):
     subprocess.run(["flock", "--timeout", "60", tmp_path / "lock", "true"], check=True)
 
 
-def test_a_failure_of_the_packages_in_the_background_fails_the_gate(ci):
-    status, lines, _ = ci("run packages", FAIL="^swiftc")
-    assert (status, stages(lines, "FAIL")) == (1, ["packages"])
+def test_the_tools_are_installed_beside_the_build(ci, tmp_path):
+    (tmp_path / "scripts/build").write_text("#!/bin/bash\n[ -e headers ] && touch began")
+    (tmp_path / "scripts/install-tools").write_text(
+        '#!/bin/bash\nif [ "$1" = build ]; then exec touch headers; fi\n'
+        "timeout 60 sh -c 'until [ -e began ]; do sleep 0.01; done'")
+    status, lines, _ = ci("run build")
+    assert (status, stages(lines)) == (0, ["tools", "build"])
+
+
+@pytest.mark.parametrize("command", ["^install-tools build", "^install-tools $"])
+def test_the_gate_stops_without_its_tools(ci, command):
+    status, _, calls = ci("run", FAIL=command)
+    assert status == 1 and not [call for call in calls if "lint" in call or "hunt" in call]
 
 
 def test_the_soak_runs_the_slow_tests(ci):
     status, _, calls = ci("soak all-tests release-packages", SEED="7")
     assert status == 0 and "SEED=7 test" in calls
     assert "Tests/Packages" in calls[-1] and "slow_tests" not in calls[-1]
-
-
-def test_each_slow_test_exists():
-    files = list((ROOT / "Tests").rglob("*"))
-    for place, test, *_ in slow_tests.entries():
-        name = place if place.endswith(".py") else f"{place.partition('.')[2]}.swift"
-        assert any(f" {test}(" in file.read_text() for file in files if file.name == name), test
-
-
-@pytest.mark.parametrize("kept, slow", [
-    ([], {"t[a-1]", "t[a-2]", "t[ba-1]"}), (["a-1"], {"t[a-2]", "t[ba-1]"}),
-    (["a-*"], {"t[ba-1]"}), (["a-1", "renamed"], set())])
-def test_the_named_cases_of_a_slow_test_stay_in_the_gate(kept, slow):
-    assert slow_tests.slow_cases(["t[a-1]", "t[a-2]", "t[ba-1]"], kept) == slow
 
 
 def test_the_soak_draws_a_seed_for_each_run(ci):
