@@ -31,7 +31,7 @@ final class MirrorWorkload {
         brokers = SourceBrokers(of: source, in: world, random: random.fork())
         ledger = MirrorLedger(of: source, in: world)
         promotePercent = random.pick([0, 5, 15])
-        keepUp()
+        tick()
     }
 
     /// Whether a replica belongs to a topic of the source, which only the ``MirrorLedger`` judges.
@@ -40,12 +40,12 @@ final class MirrorWorkload {
     private var state: ClusterState { world.history.state }
     private var topics: [ClusterState.Topic] { state.topics.filter { Self.owns($0.name) } }
 
-    private func keepUp() {
+    private func tick() {
         world.timeline.after(1 + random.exponential(mean: 250)) { [self] in
             ledger.checkImports()
             guard !world.isCalm else { return }
             if state.mirrors.isEmpty { add() } else { act() }
-            keepUp()
+            tick()
         }
     }
 

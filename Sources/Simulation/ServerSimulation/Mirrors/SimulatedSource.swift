@@ -47,7 +47,7 @@ final class SimulatedSource {
         )
         topics = [makeTopic("m0"), makeTopic("m1")]
         for _ in 0..<self.random.pick([0, 10, 40]) { act() }
-        keepUp()
+        tick()
     }
 
     private func makeTopic(_ name: String) -> Topic {
@@ -66,7 +66,7 @@ final class SimulatedSource {
                 leader: random.pick(Self.brokers)))
     }
 
-    private func keepUp() {
+    private func tick() {
         world.timeline.after(1 + random.exponential(mean: world.plan.clientPause / 5)) { [self] in
             guard !world.isCalm else {
                 for topic in topics { endTransactions(of: topic) }
@@ -75,7 +75,7 @@ final class SimulatedSource {
             }
             act()
             onChange()
-            keepUp()
+            tick()
         }
     }
 
