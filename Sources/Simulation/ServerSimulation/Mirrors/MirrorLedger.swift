@@ -38,7 +38,8 @@ final class MirrorLedger {
     private var imports: [Location: (term: Term, round: UInt64)] = [:]
 
     init(of source: SimulatedSource, in world: World) {
-        (self.source, self.world) = (source, world)
+        self.source = source
+        self.world = world
     }
 
     private var state: ClusterState { world.history.state }
@@ -249,7 +250,8 @@ final class MirrorLedger {
         -> [Entry]
     {
         let log = replica.wholeLog.limited(to: isolation)
-        var (next, found) = (log.logStartOffset, [Entry]())
+        var next = log.logStartOffset
+        var found = [Entry]()
         while next < log.highWatermark {
             guard let batches = try? log.read(from: next, bytesMax: 1 << 20),
                 batches.nextOffset > next
@@ -278,9 +280,8 @@ final class MirrorLedger {
         {
             if !holds { throw Convergence.Difference(text: "\(replica.name) \(text())") }
         }
-        let (all, visible) = (
-            try entries(of: replica, .uncommitted), try entries(of: replica, .committed)
-        )
+        let all = try entries(of: replica, .uncommitted)
+        let visible = try entries(of: replica, .committed)
         let copied = all.filter { $0.serial ?? 0 < Self.firstLocalSerial }
         // A source forgets the epochs before its start, and with them that it has lost records there.
         let checkedStart =
@@ -299,9 +300,8 @@ final class MirrorLedger {
             stop?.holds == true || mirror.promotion?.isForced == true
             || !isIntact && mirror.promotion != nil
         guard !log.isForked || !isCut else { return }
-        let (actual, expected) = (
-            visible.filter { $0.serial ?? 0 < Self.firstLocalSerial }, log.committed
-        )
+        let actual = visible.filter { $0.serial ?? 0 < Self.firstLocalSerial }
+        let expected = log.committed
         if let stray = actual.first(where: { $0.offset >= checkedStart && !expected.contains($0) })
         {
             try expect(false, "has \(stray), which the source has not committed")
@@ -314,10 +314,8 @@ final class MirrorLedger {
             guard stop == nil, !world.hasClockJumped, replica.log.mirrorMark != nil,
                 !accepted.contains(replica.group)
             else { return }
-            let (found, wanted) = (
-                Self.values(actual.filter { $0.offset >= trimmed }),
-                Self.values(expected.filter { $0.offset >= trimmed })
-            )
+            let found = Self.values(actual.filter { $0.offset >= trimmed })
+            let wanted = Self.values(expected.filter { $0.offset >= trimmed })
             return try expect(found == wanted, "has the values \(found), not \(wanted)")
         }
         let hasMissed = replica.log.mirrorMark?.missed.isEmpty == false

@@ -23,8 +23,11 @@ final class MirrorPort: MirrorHost, SimulatedNodeHost {
     init(_ process: ServerProcess) {
         self.process = process
         time = process.time
-        var (settings, source) = (MirrorSettings(), MirrorSettings.Source())
-        (source.topicInterval, source.offsetInterval, settings.quietTime) = (2000, 700, 300)
+        var settings = MirrorSettings()
+        var source = MirrorSettings.Source()
+        source.topicInterval = 2000
+        source.offsetInterval = 700
+        settings.quietTime = 300
         source.fetchBytes = process.random.pick([200, 1 << 20])
         // A cluster that was restored from this one lacks the source.
         if process.world.mirror != nil { settings.sources = [SimulatedSource.name: source] }

@@ -26,7 +26,8 @@ final class MirrorWorkload {
     private var writeCount: UInt32 = 0
 
     init(in world: World) {
-        (self.world, random) = (world, world.random.fork())
+        self.world = world
+        random = world.random.fork()
         source = SimulatedSource(in: world, random: random.fork())
         brokers = SourceBrokers(of: source, in: world, random: random.fork())
         ledger = MirrorLedger(of: source, in: world)
@@ -75,7 +76,8 @@ final class MirrorWorkload {
 
     private func act() {
         guard !topics.isEmpty else { return }
-        let (topic, name) = (random.pick(topics), SimulatedSource.name)
+        let topic = random.pick(topics)
+        let name = SimulatedSource.name
         guard !random.happens(percent: promotePercent) else {
             return promote(topic, isForced: random.happens(percent: 50))
         }
@@ -137,10 +139,10 @@ final class MirrorWorkload {
     /// Writes as a producer with an id and a sequence number of the source, past the check of the topic's phase.
     private func write(to group: GroupID) {
         writeCount += 1
-        let (serial, isFirst) = (
-            MirrorLedger.firstLocalSerial + writeCount, !ledger.hasWritten(to: group)
-        )
-        var (builder, value) = (BatchBuilder(), [UInt8]())
+        let serial = MirrorLedger.firstLocalSerial + writeCount
+        let isFirst = !ledger.hasWritten(to: group)
+        var builder = BatchBuilder()
+        var value = [UInt8]()
         value.appendBigEndian(serial)
         guard let process = leader(of: group) else { return }
         builder.append(key: [9] + value, value: value, timestamp: process.time.wall)

@@ -17,10 +17,14 @@ final class SimulatedSource {
         /// The committed offset of each group and partition, with a number that rises with each commit.
         var commits: [String: [Int: (offset: Int64, version: Int)]] = [:]
 
-        init(_ name: String, id: UInt128) { (self.name, self.id) = (name, id) }
+        init(_ name: String, id: UInt128) {
+            self.name = name
+            self.id = id
+        }
     }
 
-    static let (name, groups) = ("old", ["s0", "s1"])
+    static let name = "old"
+    static let groups = ["s0", "s1"]
     static let brokers: [Int32] = [1, 2]
 
     /// Whether it has the requests of Kafka 2.1, and no topic ids.
@@ -40,11 +44,11 @@ final class SimulatedSource {
     private let (uncleanPercent, trimPercent): (Int, Int)
 
     init(in world: World, random: SplitMix64) {
-        (self.world, self.random) = (world, random)
+        self.world = world
+        self.random = random
         isOld = self.random.happens(percent: 20)
-        (uncleanPercent, trimPercent) = (
-            self.random.pick([0, 0, 30]), self.random.pick([0, 3, 10])
-        )
+        uncleanPercent = self.random.pick([0, 0, 30])
+        trimPercent = self.random.pick([0, 3, 10])
         topics = [makeTopic("m0"), makeTopic("m1")]
         for _ in 0..<self.random.pick([0, 10, 40]) { act() }
         tick()

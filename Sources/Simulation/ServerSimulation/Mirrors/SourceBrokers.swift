@@ -28,7 +28,9 @@ final class SourceBrokers {
     private let faultPercent: Int
 
     init(of source: SimulatedSource, in world: World, random: SplitMix64) {
-        (self.source, self.world, self.random) = (source, world, random)
+        self.source = source
+        self.world = world
+        self.random = random
         faultPercent = self.random.pick([0, 2, 8])
         source.onChange = { [unowned self] in waiting.removeAll { $0() } }
     }
@@ -107,20 +109,25 @@ final class SourceBrokers {
         var response = MetadataResponse()
         response.clusterId = "source"
         response.brokers = SimulatedSource.brokers.map { id in
-            made { ($0.nodeId, $0.host, $0.port) = (id, "source", id) }
+            made {
+                $0.nodeId = id
+                $0.host = "source"
+                $0.port = id
+            }
         }
         response.topics = source.topics.filter {
             request.topics?.map(\.name).contains($0.name) ?? true
         }.map { topic in
             var row = MetadataResponse.MetadataResponseTopic()
-            (row.name, row.topicId) = (topic.name, uuid(of: topic))
+            row.name = topic.name
+            row.topicId = uuid(of: topic)
             row.partitions = topic.logs.enumerated().map { number, log in
                 // A broker may be an election behind.
                 let epoch = max(0, log.epoch - (isFaulty() && !source.isOld ? 1 : 0))
                 return made {
-                    ($0.partitionIndex, $0.leaderId, $0.leaderEpoch) = (
-                        Int32(number), log.leader, epoch
-                    )
+                    $0.partitionIndex = Int32(number)
+                    $0.leaderId = log.leader
+                    $0.leaderEpoch = epoch
                 }
             }
             return row
@@ -144,10 +151,13 @@ final class SourceBrokers {
                     [("delete.retention.ms", "\($0)"), ("min.cleanable.dirty.ratio", "0.01")]
                 } ?? []
             var row = DescribeConfigsResponse.DescribeConfigsResult()
-            (row.resourceName, row.configs) = (
-                topic.name,
-                values.map { name, value in made { ($0.name, $0.value) = (name, value) } }
-            )
+            row.resourceName = topic.name
+            row.configs = values.map { name, value in
+                made {
+                    $0.name = name
+                    $0.value = value
+                }
+            }
             return row
         }
         return response
@@ -181,9 +191,9 @@ final class SourceBrokers {
                     epoch: item.currentLeaderEpoch)
                 let offset = (item.timestamp == -2 ? log?.start : log?.end) ?? -1
                 return made {
-                    ($0.partitionIndex, $0.errorCode, $0.offset) = (
-                        item.partitionIndex, code, offset
-                    )
+                    $0.partitionIndex = item.partitionIndex
+                    $0.errorCode = code
+                    $0.offset = offset
                 }
             }
             return rows
@@ -203,9 +213,10 @@ final class SourceBrokers {
                     topic(asked.topic), item.partition, at: broker, epoch: item.currentLeaderEpoch)
                 let (epoch, end) = log?.end(of: item.leaderEpoch) ?? (-1, -1)
                 return made {
-                    ($0.partition, $0.errorCode, $0.leaderEpoch, $0.endOffset) = (
-                        item.partition, code, epoch, end
-                    )
+                    $0.partition = item.partition
+                    $0.errorCode = code
+                    $0.leaderEpoch = epoch
+                    $0.endOffset = end
                 }
             }
             return rows
@@ -242,7 +253,8 @@ final class SourceBrokers {
         var room = Int(request.maxBytes)
         response.responses = request.topics.map { asked in
             var rows = FetchResponse.FetchableTopicResponse()
-            (rows.topic, rows.topicId) = (asked.topic, asked.topicId)
+            rows.topic = asked.topic
+            rows.topicId = asked.topicId
             let found =
                 version >= 13
                 ? source.topics.first { uuid(of: $0) == asked.topicId } : topic(asked.topic)
@@ -250,13 +262,15 @@ final class SourceBrokers {
                 var row = FetchResponse.PartitionData()
                 let (log, code) = log(
                     found, item.partition, at: broker, epoch: item.currentLeaderEpoch)
-                (row.partitionIndex, row.errorCode) = (item.partition, code)
+                row.partitionIndex = item.partition
+                row.errorCode = code
                 guard let log else { return row }
                 guard (log.start...log.end).contains(item.fetchOffset) else {
                     row.errorCode = .offsetOutOfRange
                     return row
                 }
-                (row.logStartOffset, row.highWatermark) = (log.start, log.end)
+                row.logStartOffset = log.start
+                row.highWatermark = log.end
                 let bytes = records(of: log, item, room: room, isFirst: room == request.maxBytes)
                 room -= bytes.count
                 if !bytes.isEmpty { row.records = .bytes(bytes) }
@@ -271,7 +285,8 @@ final class SourceBrokers {
     private func records(
         of log: SourceLog, _ item: FetchRequest.FetchPartition, room: Int, isFirst: Bool
     ) -> [UInt8] {
-        var (bytes, limit) = ([UInt8](), max(0, min(room, Int(item.partitionMaxBytes))))
+        var bytes = [UInt8]()
+        var limit = max(0, min(room, Int(item.partitionMaxBytes)))
         for batch in log.stored[
             log.stored.partitionPoint { $0.offsets.upperBound <= item.fetchOffset }...]
         {
@@ -294,10 +309,10 @@ final class SourceBrokers {
             rows.partitions = (topic.commits[group] ?? [:]).sorted { $0.key < $1.key }.map {
                 number, commit in
                 made {
-                    ($0.partitionIndex, $0.committedOffset) = (Int32(number), commit.offset)
-                    ($0.committedLeaderEpoch, $0.metadata) = (
-                        topic.logs[number].epoch, "\(commit.version)"
-                    )
+                    $0.partitionIndex = Int32(number)
+                    $0.committedOffset = commit.offset
+                    $0.committedLeaderEpoch = topic.logs[number].epoch
+                    $0.metadata = "\(commit.version)"
                 }
             }
             return rows

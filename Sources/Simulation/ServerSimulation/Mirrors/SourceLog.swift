@@ -40,9 +40,11 @@ final class SourceLog {
     private var cleanedEnd: Int64 = 0
 
     init(at offset: Int64, epoch: Int32, leader: Int32) {
-        (start, end, self.epoch, self.leader, epochStarts) = (
-            offset, offset, epoch, leader, [(epoch, offset)]
-        )
+        start = offset
+        end = offset
+        self.epoch = epoch
+        self.leader = leader
+        epochStarts = [(epoch, offset)]
     }
 
     // MARK: Writing
@@ -82,10 +84,12 @@ final class SourceLog {
             for case let serial? in history.removeLast().entries.map(\.serial) {
                 lost[serial] = nextSerial
             }
-            (end, isForked) = (last.offsets.lowerBound, true)
+            end = last.offsets.lowerBound
+            isForked = true
         }
         epochStarts.removeAll { $0.offset >= end }
-        (epoch, leader) = (epoch + 1, broker)
+        epoch = epoch + 1
+        leader = broker
         epochStarts.append((epoch, end))
     }
 
