@@ -13,9 +13,9 @@ internal import Replication
 
 /// Compares the mirrored topics and the imported offsets with the history of the source.
 final class MirrorLedger {
-    /// The records from this serial on are those of producers here.
+    /// Records from this serial on were written by local producers.
     static let firstLocalSerial: UInt32 = 1 << 31
-    /// The metadata of a commit here.
+    /// The metadata of a local consumer's commit.
     static let local = "local"
 
     private typealias Entry = SourceLog.Entry
@@ -30,7 +30,7 @@ final class MirrorLedger {
 
     private let source: SimulatedSource
     private unowned let world: World
-    /// The mirrored topics as they last were with their mirror.
+    /// The last state of each mirrored topic while its mirror existed.
     private var mirrored: [TopicID: MirroredTopic] = [:]
     private var written: Set<GroupID> = []
     private var acknowledged: [GroupID: [Entry]] = [:]
@@ -85,7 +85,7 @@ final class MirrorLedger {
 
     // MARK: Offsets
 
-    /// The offsets of the source's groups in the topics here, from each coordinator that serves them.
+    /// The offsets of the source's groups in the local topics, from each serving coordinator.
     private var offsets: [(location: Location, term: Term, committed: CommittedOffset)] {
         SimulatedSource.groups.flatMap { group in
             world.running.flatMap { process -> [(Location, Term, CommittedOffset)] in
@@ -107,7 +107,7 @@ final class MirrorLedger {
         }
     }
 
-    /// Checks that no import has replaced a later one, or a commit here.
+    /// Checks that no import has replaced a later import or a local commit.
     func checkImports() {
         for (location, term, committed) in offsets
         where !mayHaveLost && term >= imports[location]?.term ?? .zero {
@@ -151,7 +151,7 @@ final class MirrorLedger {
 
     // MARK: At rest
 
-    /// Throws until each partition has all that its source has, or has stopped.
+    /// Throws until each partition has all records of its source, or has stopped.
     func checkCaughtUp() throws(Convergence.Difference) {
         func expect(_ holds: Bool, _ text: String) throws(Convergence.Difference) {
             if !holds { throw Convergence.Difference(text: text) }
@@ -177,7 +177,7 @@ final class MirrorLedger {
             for (number, log) in original.logs.enumerated()
             where mirror.stop(of: number)?.holds != true {
                 for replica in replicas(of: GroupID(topic: topic.id, partition: number)) {
-                    // A loss may have taken the promotion of a log that is sealed.
+                    // Lost servers may have had the only record of a sealed log's promotion.
                     guard !mayHaveLost || replica.log.mirrorMark?.phase ?? .copying == .copying
                     else { continue }
                     try expect(
@@ -245,7 +245,7 @@ final class MirrorLedger {
         }
     }
 
-    /// The records of a replica that a kind of reader gets.
+    /// The records of a replica that are visible at an isolation level.
     private func entries(of replica: Replica, _ isolation: Isolation) throws(Convergence.Difference)
         -> [Entry]
     {
@@ -283,7 +283,7 @@ final class MirrorLedger {
         let all = try entries(of: replica, .uncommitted)
         let visible = try entries(of: replica, .committed)
         let copied = all.filter { $0.serial ?? 0 < Self.firstLocalSerial }
-        // A source forgets the epochs before its start, and with them that it has lost records there.
+        // A source forgets the epochs below its log start offset, so a divergence there is invisible.
         let checkedStart =
             log.isForked ? log.start : 0
         let fork = copied.filter { $0.offset >= checkedStart }.compactMap {
@@ -328,7 +328,7 @@ final class MirrorLedger {
         }
     }
 
-    /// Checks the records that producers here have written after a promotion.
+    /// Checks the records that local producers have written after a promotion.
     private func checkNewRecords(of replica: Replica, among visible: [Entry], from trimmed: Int64)
         throws(Convergence.Difference)
     {

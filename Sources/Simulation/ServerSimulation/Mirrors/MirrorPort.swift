@@ -46,7 +46,7 @@ final class MirrorPort: MirrorHost, SimulatedNodeHost {
         thread.stop()
     }
 
-    /// Answers a call of a server; an import may have been long on its way.
+    /// Answers a call of a server; an import is sometimes delayed by seconds.
     func answer(_ kind: UInt16, _ payload: [UInt8], then completion: @escaping Completion<[UInt8]>)
     {
         let isLate =
@@ -117,7 +117,7 @@ final class MirrorPort: MirrorHost, SimulatedNodeHost {
         _ operation: @escaping ControlNode.Operation, then completion: @escaping Completion<Void>
     ) {
         let finish = thread.returning(completion)
-        // Not among the requests that have to end: a mirror always has some.
+        // Do not track the request: a mirror always has open requests, even after the faults.
         process.control.submit { $0.request(operation, reply: finish) }
     }
 

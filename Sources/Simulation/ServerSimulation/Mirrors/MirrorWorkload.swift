@@ -147,7 +147,7 @@ final class MirrorWorkload {
         guard let process = leader(of: group) else { return }
         builder.append(key: [9] + value, value: value, timestamp: process.time.wall)
         let batch = builder.finish()
-        // Only until one such batch may be stored: another would be its duplicate.
+        // Do so only until one such batch may be stored, since a second batch would be a duplicate.
         if isFirst {
             BatchHeader.number(batch.mutableBytes, producerID: 2, epoch: 0, baseSequence: 0)
         }
@@ -163,7 +163,7 @@ final class MirrorWorkload {
         }
     }
 
-    /// Ends the transaction of a producer here whose id the source uses too.
+    /// Ends the transaction of a local producer whose id the source uses too.
     private func end(in group: GroupID) {
         guard let process = leader(of: group) else { return }
         let producer = ProducerIdentity(id: random.pick([0, 1]), epoch: 0)
@@ -175,7 +175,7 @@ final class MirrorWorkload {
         ) { _ in }
     }
 
-    /// Commits as a consumer that has moved.
+    /// Commits an offset as a consumer that has moved to the local cluster.
     private func commit(in topic: ClusterState.Topic) {
         let group = SimulatedSource.groups[1]
         let entry = OffsetCommit.Entry(
