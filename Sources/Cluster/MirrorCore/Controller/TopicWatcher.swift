@@ -106,7 +106,8 @@ final class TopicWatcher {
             { node, done throws(Fault) in
                 try node.topics.create(
                     sourceTopic.name, partitionCount: sourceTopic.leaders.count, settings: [],
-                    mirror: mirrored, then: finishing(done))
+                    mirror: mirrored
+                ) { done($0.map { _ in }) }
             }, then: completion)
     }
 
@@ -125,7 +126,8 @@ final class TopicWatcher {
         context.host.control(
             { node, done throws(Fault) in
                 try node.topics.grow(
-                    topic.name, to: count, mirrored: topic.id, then: finishing(done))
+                    topic.name, to: count, mirrored: topic.id
+                ) { done($0.map { _ in }) }
             }, then: completion)
     }
 

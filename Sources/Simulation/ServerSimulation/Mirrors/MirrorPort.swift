@@ -110,7 +110,7 @@ final class MirrorPort: MirrorHost, SimulatedNodeHost {
 
     func confirmLeadership(of group: GroupID, then completion: @escaping Completion<Void>) {
         process.shards.thread(of: group).confirmLeadership(
-            of: group, then: thread.returning(finishing(completion)))
+            of: group, then: thread.returning { completion($0.map { _ in }) })
     }
 
     func control(
