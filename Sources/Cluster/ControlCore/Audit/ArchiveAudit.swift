@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ArchiveCore
+internal import Bytes
 internal import ClusterCore
 internal import Faults
 internal import HostCore
@@ -30,6 +31,12 @@ final class ArchiveAudit {
         }
     }
 
+    /// A replica's report that objects of its log are missing or damaged.
+    private struct Suspicion {
+        /// The offsets whose objects the check must read; `nil` if a listing is enough.
+        var offsets: Range<Offset>?
+    }
+
     /// The first and the longest pause between two checks of the recorded losses, in milliseconds.
     private static let pauses: ClosedRange<Int64> = 1000...15_000
 
@@ -47,19 +54,25 @@ final class ArchiveAudit {
     /// The logs that had no leader, or whose check has failed; they join the next repetition.
     private var postponed: Set<LogID> = []
     /// The logs to check first, with the offsets whose objects are to be read.
-    private var suspects: [LogID: Range<Offset>] = [:]
+    private var suspects: [LogID: Suspicion] = [:]
     private var isRunning = false
     /// When all logs are checked next, in milliseconds of the monotonic clock.
     private var nextAudit: Int64
-    private var nextRepetition = Int64.min
-    private var pause = ArchiveAudit.pauses.lowerBound
+    /// When the logs with a recorded loss and the postponed logs are checked again.
+    private var nextRepetition: Int64
+    private var backoff: Backoff<Int64>
 
     init(
         _ context: ControlContext, _ metadata: MetadataLog, _ watch: BucketWatch,
         _ checks: ArchiveChecks
     ) {
         (self.context, self.metadata, self.watch, self.checks) = (context, metadata, watch, checks)
-        nextAudit = context.now.milliseconds + (context.settings.remote?.interval ?? 0)
+        let interval = context.settings.remote?.interval ?? 0
+        nextAudit = context.now.milliseconds + interval
+        nextRepetition = context.now.milliseconds
+        backoff = Backoff(
+            first: Self.pauses.lowerBound,
+            limit: min(max(interval, Self.pauses.lowerBound), Self.pauses.upperBound))
     }
 
     /// Derives the effects of a new state.
@@ -76,14 +89,15 @@ final class ArchiveAudit {
             context.log(.error, "an object in the bucket is missing or damaged", fields)
         }
         toldLosses = remote.losses
-        (pause, nextRepetition) = (Self.pauses.lowerBound, now + Self.pauses.lowerBound)
+        backoff.reset()
+        nextRepetition = now + backoff.pause
         tellReplicas()
     }
 
     func submit(_ archives: [SuspectArchive]) {
         for archive in archives {
             let log = LogID(archive.group)
-            suspects[log] = archive.offsets ?? suspects[log] ?? Offset.zero..<Offset.zero
+            suspects[log] = Suspicion(offsets: archive.offsets ?? suspects[log]?.offsets)
         }
         checkNext()
     }
@@ -102,17 +116,25 @@ final class ArchiveAudit {
             (queue, postponed) = (Set(checks.allLogs + recorded).sorted(by: >), [])
         } else if now >= nextRepetition {
             (queue, postponed) = (postponed.union(recorded).sorted(by: >), [])
-            if !queue.isEmpty {
-                pause = min(2 * pause, Self.pauses.upperBound, max(settings.interval, 1000))
-            }
+            if !queue.isEmpty { backoff.increase() }
         }
         checkNext()
     }
 
+    /// Checks that the replicas know the recorded losses, and that no log is queued twice.
+    func checkInvariants() {
+        precondition(
+            toldLosses == context.state.remote.losses,
+            "the replicas were not told of a change in the recorded losses")
+        precondition(
+            zip(queue, queue.dropFirst()).allSatisfy { $0 > $1 },
+            "the queue of the audit is not strictly descending")
+    }
+
     private func checkNext() {
         guard !isRunning, watch.isVerified, context.state.remote.restoration == nil else { return }
-        if let log = suspects.keys.min(), let offsets = suspects.removeValue(forKey: log) {
-            check([log], reading: offsets.isEmpty ? nil : .init(offsets))
+        if let log = suspects.keys.min(), let suspicion = suspects.removeValue(forKey: log) {
+            check([log], reading: suspicion.offsets.flatMap { $0.isEmpty ? nil : .init($0) })
         } else if !queue.isEmpty {
             let logs = queue.suffix(ArchiveChecks.logsMax)
             queue.removeLast(logs.count)
@@ -124,7 +146,7 @@ final class ArchiveAudit {
         isRunning = true
         checks.check(logs, reading: reading) { [self] result in
             isRunning = false
-            nextRepetition = context.now.milliseconds + pause
+            nextRepetition = context.now.milliseconds + backoff.pause
             guard case .success(let verdicts) = result else {
                 watch.note(result, of: .audit)
                 postponed.formUnion(logs + queue)

@@ -77,19 +77,20 @@ final class ArchiveChecks {
     ) {
         let before = context.state.remote
         var verdicts: [Verdict] = []
-        survey(logs) { [self] copies in
-            forEach(
-                Array(zip(logs, copies))[...],
-                then: step(of: completion) { [self] () throws(Fault) in
-                    try record(verdicts, since: before, then: completion)
-                }
-            ) { [self] log, done in
-                let damaged = before.loss(of: log.0)?.damaged ?? []
-                inspect(Verdict(log: log.0), log.1, reading: reading, damaged: damaged, pass: 1) {
-                    done($0.map { verdicts.append($0) })
+        Steps { [self] next in survey(logs) { copies in next(.success(copies)) } }
+            .then { [self] (copies: [LogCopies], next) in
+                forEach(zip(logs, copies), then: next) { [self] pair, done in
+                    let (log, copies) = pair
+                    let damaged = before.loss(of: log)?.damaged ?? []
+                    inspect(Verdict(log: log), copies, reading: reading, damaged: damaged, pass: 1)
+                    { result in
+                        done(result.map { verdicts.append($0) })
+                    }
                 }
             }
-        }
+            .then { [self] _, next throws(Fault) in try record(verdicts, since: before, then: next)
+            }
+            .run(then: completion)
     }
 
     private func survey(_ logs: [LogID], then resume: @escaping ([LogCopies]) -> Void) {
@@ -128,15 +129,15 @@ final class ArchiveChecks {
             of: verdict.log, state, in: context.state.remote.ancestors + [context.clusterID],
             now: context.now.wall)
         (inspection.reading, inspection.damaged) = (reading, damaged)
-        context.inBucket(
-            { [inspection] bucket throws(BucketError) in try inspection.run(bucket) },
-            then: step(of: completion) { [self] (inventory: ArchiveInventory) in
+        context.inBucket { [inspection] bucket throws(BucketError) in try inspection.run(bucket) }
+            .then { [self] inventory, next in
                 verdict.objectCount = inventory.objectCount
                 verdict.readSize += inventory.readSize
                 verdict.unreadStart = verdict.unreadStart ?? inventory.unreadStart
-                guard inventory.flaw != nil else { return completion(.success(verdict)) }
-                weigh(inventory, for: verdict, pass: pass, then: completion)
-            })
+                guard inventory.flaw != nil else { return next(.success(verdict)) }
+                weigh(inventory, for: verdict, pass: pass, then: next)
+            }
+            .run(then: completion)
     }
 
     /// Takes a finding if its state is still current: a sweep deletes the objects of older ones.

@@ -64,18 +64,19 @@ package final class ArchiveVerifier {
         }
         let logs = Array(rest.prefix(isDeep ? 1 : ArchiveChecks.logsMax))
         let start = Offset(logs.first == cursor?.log ? cursor?.offset ?? 0 : 0)
-        checks.check(
-            logs, reading: isDeep ? .init(from: start, sizeMax: Self.readSizeMax) : nil,
-            then: step(of: completion) { [self] verdicts in
-                var report = self.report(of: verdicts)
-                report.next =
-                    report.next
-                    ?? rest.dropFirst(logs.count).first.map { Cursor(log: $0, offset: 0) }
-                guard report.next == nil, topics.isEmpty else {
-                    return completion(.success(report))
-                }
-                checkPoints(isDeep: isDeep, for: report, then: completion)
-            })
+        let nextLog = rest.dropFirst(logs.count).first
+        Steps { [checks] next in
+            checks.check(
+                logs, reading: isDeep ? .init(from: start, sizeMax: Self.readSizeMax) : nil,
+                then: next)
+        }
+        .then { [self] verdicts, next in
+            var report = self.report(of: verdicts)
+            report.next = report.next ?? nextLog.map { Cursor(log: $0, offset: 0) }
+            guard report.next == nil, topics.isEmpty else { return next(.success(report)) }
+            checkPoints(isDeep: isDeep, for: report, then: next)
+        }
+        .run(then: completion)
     }
 
     private func report(of verdicts: [ArchiveChecks.Verdict]) -> Report {
@@ -103,9 +104,9 @@ package final class ArchiveVerifier {
         isDeep: Bool, for earlier: Report, then completion: @escaping Completion<Report>
     ) {
         let (cluster, names) = (context.clusterID, context.state.remote.points.map(\.name))
-        context.inBucket { bucket throws(BucketError) -> [(PointName, String)] in
+        context.inBucket { bucket throws(BucketError) in
             let listed = Set(try ClusterFolder(of: cluster, in: bucket).points())
-            var flaws: [(PointName, String)] = []
+            var flaws: [(point: PointName, reason: String)] = []
             for name in names where isDeep || name == names.last || !listed.contains(name) {
                 do throws(BucketError) {
                     _ = try RestorePoint(name, of: cluster, in: bucket)
@@ -114,16 +115,15 @@ package final class ArchiveVerifier {
                 }
             }
             return flaws
-        } then: { [context] result in
-            var report = earlier
+        }
+        .map { [context] flaws in
             // A point may have expired meanwhile.
             let kept = Set(context.state.remote.points.map(\.name))
-            completion(
-                result.map { flaws in
-                    report.pointFlaws = flaws.filter { kept.contains($0.0) }.map(\.1)
-                    return report
-                })
+            var report = earlier
+            report.pointFlaws = flaws.filter { kept.contains($0.point) }.map(\.reason)
+            return report
         }
+        .run(then: completion)
     }
 }
 

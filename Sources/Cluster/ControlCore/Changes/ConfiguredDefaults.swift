@@ -76,30 +76,38 @@ final class ConfiguredDefaults {
     /// Continues once the configured defaults act.
     func complete(then completion: @escaping Completion<Void>) {
         guard context.heldDefaults != nil else { return completion(.success(())) }
-        var plan: SettingsPlan?
-        let committed = step(of: completion) { [self] (_: [ClusterOutcome]) throws(Fault) in
-            if let plan { log(plan.kept) }
-            guard plan?.keepingEvents.count ?? 0 <= DefaultsChanges.keepingMax else {
-                return complete(then: completion)
+        Steps(commitKeptSettings)
+            .then { [self] plan, next throws(Fault) in
+                if let plan { log(plan.kept) }
+                guard plan?.keepingEvents.count ?? 0 <= DefaultsChanges.keepingMax else {
+                    return complete(then: next)
+                }
+                if context.heldDefaults != nil {
+                    try DefaultsFile(context.settings.topicDefaults).write(in: context.directory)
+                }
+                context.heldDefaults = nil
+                isFileOutdated = false
+                next(.success(()))
             }
-            if context.heldDefaults != nil {
-                try DefaultsFile(context.settings.topicDefaults).write(in: context.directory)
-            }
-            (context.heldDefaults, isFileOutdated) = (nil, false)
-            completion(.success(()))
+            .run(then: completion)
+    }
+
+    /// Commits one batch of the overrides by which existing topics keep their old values.
+    ///
+    /// - Parameter completion: Gets the whole plan; `nil` if the configuration no longer decides.
+    private func commitKeptSettings(then completion: @escaping Completion<SettingsPlan?>) {
+        var decided: SettingsPlan?
+        proposals.submit(isExclusive: true) { [self] state throws(Fault) in
+            guard followsConfiguration else { return [] }
+            guard metadata.isControlling else { throw Proposals.noController }
+            let plan = try SettingsPlan(
+                of: state.topics, from: context.topicDefaults, to: context.settings.topicDefaults)
+            try gate.mark(for: plan.kept.map(\.setting))
+            decided = plan
+            return Array(plan.keepingEvents.prefix(DefaultsChanges.keepingMax))
+        } then: { result in
+            completion(result.map { _ in decided })
         }
-        proposals.submit(
-            isExclusive: true,
-            { [self] state throws(Fault) in
-                guard followsConfiguration else { return [] }
-                guard metadata.isControlling else { throw Proposals.noController }
-                let made = try SettingsPlan(
-                    of: state.topics, from: context.topicDefaults,
-                    to: context.settings.topicDefaults)
-                try gate.mark(for: made.kept.map(\.setting))
-                plan = made
-                return Array(made.keepingEvents.prefix(DefaultsChanges.keepingMax))
-            }, then: committed)
     }
 
     private func beginKeeping() {

@@ -40,13 +40,11 @@ package final class DefaultsChanges {
     ) throws(Fault) {
         let call = try checkedCall(set: changes, reset: reset)
         guard !changes.isEmpty || !reset.isEmpty else { return completion(.success([])) }
-        let steps: [(@escaping Completion<Void>) -> Void] = [
-            checkServers, proposals.awaitLatestState,
-        ]
-        let ready = step(of: completion) { [self] () throws(Fault) in
-            try send(call, then: completion)
-        }
-        forEach(steps[...], then: ready) { $0($1) }
+        Steps(review)
+            .map { review throws(Fault) in try review.checkChange() }
+            .then { [proposals] _, next in proposals.awaitLatestState(then: next) }
+            .then { [self] _, next throws(Fault) in try send(call, then: next) }
+            .run(then: completion)
     }
 
     /// Says what a change of defaults would do to the topics.
@@ -55,10 +53,9 @@ package final class DefaultsChanges {
         then completion: @escaping Completion<SettingsPlan>
     ) throws(Fault) {
         let call = try checkedCall(set: changes, reset: reset)
-        proposals.awaitLatestState(
-            then: step(of: completion) { [self] () throws(Fault) in
-                completion(.success(try checkedPlan(of: call)))
-            })
+        Steps(proposals.awaitLatestState)
+            .map { [self] _ throws(Fault) in try checkedPlan(of: call) }
+            .run(then: completion)
     }
 
     private func checkedCall(set changes: [TopicOverride], reset: [String]) throws(Fault)
@@ -96,47 +93,40 @@ package final class DefaultsChanges {
                 + "cordwood topic config TOPIC --set \([first.setting].text)")
     }
 
-    private func checkServers(then completion: @escaping Completion<Void>) {
-        review(
-            then: step(of: completion) { review throws(Fault) in
-                try review.checkChange()
-                completion(.success(()))
-            })
-    }
-
     /// Has the controller make a change.
     private func send(_ call: DefaultsCall, then completion: @escaping Completion<[KeptSetting]>)
         throws(Fault)
     {
         _ = try checkedPlan(of: call)
         let before = context.state
-        let applied = step(of: completion) { [context] () throws(Fault) in
-            let kept = try KeptSetting.all(
+        Steps { [context] next in
+            context.call(context.view.controller ?? context.own, call, then: next)
+        }
+        .then { [metadata] end, next in metadata.reach(end, within: Proposals.patience, then: next)
+        }
+        .map { [context] _ throws(Fault) in
+            try KeptSetting.all(
                 from: before, to: context.state, configured: context.settings.topicDefaults)
-            completion(.success(kept))
         }
-        let recorded = step(of: completion) { [metadata] (end: Offset) in
-            metadata.reach(end, within: Proposals.patience, then: applied)
-        }
-        context.call(context.view.controller ?? context.own, call, then: recorded)
+        .run(then: completion)
     }
 
     /// Records the defaults of an upgraded cluster, if all its servers are configured alike.
     func adoptIfAgreed() {
-        let finish: Completion<Offset> = { [context] result in
-            guard case .failure(let fault) = result else { return }
-            context.log(.debug, "topic defaults not recorded", ["reason": "\(fault)"])
+        review { [self] result in
+            guard let agreed = result.value?.agreedDefaults else { return }
+            record { [context] in
+                context.state.topicDefaults.isEmpty ? agreed : nil
+            } then: { [context] result in
+                guard case .failure(let fault) = result else { return }
+                context.log(.debug, "topic defaults not recorded", ["reason": "\(fault)"])
+            }
         }
-        review(
-            then: step(of: finish) { [self] review in
-                guard let agreed = review.agreedDefaults else { return }
-                record(then: finish) { self.context.state.topicDefaults.isEmpty ? agreed : nil }
-            })
     }
 
     func register(in handlers: inout PeerHandlers) {
         handlers.add(DefaultsCall.self) { [self] call, _, completion in
-            record(then: completion) { () throws(Fault) in try self.entries(after: call) }
+            record({ () throws(Fault) in try self.entries(after: call) }, then: completion)
         }
     }
 
@@ -175,8 +165,8 @@ package final class DefaultsChanges {
     ///
     /// With many topics, earlier proposals have some of them keep their values.
     private func record(
-        then completion: @escaping Completion<Offset>,
-        _ decide: @escaping () throws(Fault) -> [TopicOverride]?
+        _ decide: @escaping () throws(Fault) -> [TopicOverride]?,
+        then completion: @escaping Completion<Offset>
     ) {
         var isLast = true
         // One attempt, in the term of the decision: no other controller can come in between.
@@ -191,11 +181,11 @@ package final class DefaultsChanges {
                 : Array(keeping.prefix(Self.keepingMax))
         } then: { [self] result in
             do throws(Fault) {
-                for case .refused(let fault) in try result.get() { throw fault }
+                _ = try Proposals.requireAccepted(result.get())
             } catch {
                 return completion(.failure(error))
             }
-            guard isLast else { return record(then: completion, decide) }
+            guard isLast else { return record(decide, then: completion) }
             completion(.success(metadata.next))
         }
     }

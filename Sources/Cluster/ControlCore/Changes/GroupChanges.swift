@@ -27,7 +27,7 @@ package final class GroupChanges {
         _ change: GroupConfigChange, defaults: @escaping (GroupConfigKey) -> String,
         deadLetterPrefix: String, validateOnly: Bool, then completion: @escaping Completion<Void>
     ) {
-        let decide: Proposals.Decision = { [gate] state throws(Fault) in
+        proposals.propose(then: completion) { [gate] state throws(Fault) in
             try gate.require(change.featureLevel, for: "a group setting", else: .invalidSetting)
             try change.check(against: state.groupConfigs, defaults: defaults)
             if let name = change.deadLetterTopic {
@@ -37,6 +37,5 @@ package final class GroupChanges {
             try gate.mark(change.featureLevel)
             return [.group(change)]
         }
-        proposals.submit(decide, then: finishing(completion))
     }
 }

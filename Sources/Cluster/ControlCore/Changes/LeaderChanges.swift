@@ -46,15 +46,17 @@ package final class LeaderChanges {
             throw Fault(.unreachable, "server \(preferred) is not connected")
         }
         let late = Fault(.overloaded, "server \(preferred) cannot lead \(name)-\(number) yet")
-        context.call(
-            leader, TransferCall(group: group, heir: preferred),
-            then: step(of: completion) { [context] _ in
-                context.wait(atMost: Self.transferTime) {
-                    context.view.leader(of: group)?.server == preferred
-                } then: {
-                    completion($0 ? .success(true) : .failure(late))
-                }
-            })
+        Steps { [context] next in
+            context.call(leader, TransferCall(group: group, heir: preferred), then: next)
+        }
+        .then { [context] _, next in
+            context.wait(
+                atMost: Self.transferTime,
+                until: { context.view.leader(of: group)?.server == preferred }, orFail: late,
+                then: next)
+        }
+        .map { _ in true }
+        .run(then: completion)
     }
 
     /// Transfers all groups with other voters; continues once those lead, or after a time.

@@ -37,10 +37,9 @@ package final class MirrorChanges {
         _ actions: [MirrorChange.Action], then completion: @escaping Completion<Void>
     ) throws(Fault) {
         try checkLevel()
-        let decide: Proposals.Decision = { [context] state in
+        proposals.propose(then: completion) { [context] state in
             actions.flatMap { state.events(for: $0, defaults: context.topicDefaults) }
         }
-        proposals.submit(decide, then: finishing(completion))
     }
 
     /// Removes a mirror and deletes the topics that it still copies, with one event.
@@ -58,13 +57,12 @@ package final class MirrorChanges {
         }
         let terms = DeletionTerms(context, gate)
         terms.ask(about: try context.state.topics(abandoning: name)) { [gate, proposals] stored in
-            let decide: Proposals.Decision = { state throws(Fault) in
+            proposals.propose(then: completion) { state throws(Fault) in
                 let topics = try state.topics(abandoning: name, permitted: ids)
                 try gate.mark(ClusterState.lastCopyLevel)
                 let lastTerm = try terms.prepareDeletion(of: topics, stored) ?? 0
                 return [ClusterEvent(mirror: .abandon(name, topics: ids, lastTerm: lastTerm))]
             }
-            proposals.submit(decide, then: finishing(completion))
         }
     }
 }

@@ -53,4 +53,11 @@ package final class ProducerIDs {
             }
         }
     }
+
+    /// Checks that callers wait only while no id is reserved.
+    func checkInvariants() {
+        precondition(
+            waiting.isEmpty || reserved.isEmpty,
+            "\(waiting.count) callers wait although the ids \(reserved) are reserved")
+    }
 }

@@ -7,6 +7,9 @@ internal import Replication
 
 /// Commits the changes of the schema registry, which request handlers have decided on a copy of it.
 package final class SchemaChanges {
+    /// Milliseconds before another attempt, for example during an election.
+    private static let pause: Int64 = 100
+
     private let context: ControlContext
     private let proposals: Proposals
     private let metadata: MetadataLog
@@ -27,15 +30,16 @@ package final class SchemaChanges {
     package func submit(
         _ change: SchemaChange, then completion: @escaping Completion<RegistryState>
     ) {
-        let decide: Proposals.Decision = { [self] state throws(Fault) in
+        proposals.submit { [self] state throws(Fault) in
             try gate.require(
                 ClusterState.schemasLevel, for: "the schema registry", else: .invalidArgument)
             try state.registry.checkRevisions(of: change)
             try gate.mark(ClusterState.schemasLevel)
             guard !context.settings.layout.hasPeers else { return [.schema(change)] }
             return [.schema(change.settled(in: state.registry, idsUpTo: metadata.schemaIDsLost))]
+        } then: { [context] result in
+            completion(result.map { _ in context.state.registry })
         }
-        proposals.submit(decide) { [context] in completion($0.map { _ in context.state.registry }) }
     }
 
     /// Continues with whether this server has applied all acknowledged changes within a time.
@@ -54,14 +58,10 @@ package final class SchemaChanges {
             guard context.now.milliseconds + Self.pause < deadline else {
                 return completion(.success(false))
             }
-            context.wait(atMost: Self.pause) {
-                false
-            } then: { _ in
+            context.after(milliseconds: Self.pause) {
                 self.catchUp(until: deadline, then: completion)
             }
         }
     }
 
-    /// Milliseconds before another attempt, for example during an election.
-    private static let pause: Int64 = 100
 }

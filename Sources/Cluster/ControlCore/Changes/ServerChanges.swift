@@ -31,11 +31,10 @@ package final class ServerChanges {
     func propose(
         then completion: @escaping Completion<Void>, _ decide: @escaping Proposals.Decision
     ) {
-        let checked: Proposals.Decision = { state throws(Fault) in
+        proposals.propose(then: completion) { state throws(Fault) in
             try self.checkCluster()
             return try decide(state)
         }
-        proposals.submit(checked, then: finishing(completion))
     }
 
     /// Sets what a server is used for.
@@ -104,20 +103,31 @@ package final class ServerChanges {
             .deadlineExceeded,
             "server \(number) is draining, but still has replicas or is a metadata voter",
             hint: "Try again later; cordwood cluster status shows what is left.")
-        let drained = step(of: completion) { [context] in
-            context.wait(atMost: Self.drainPatience) {
-                !context.view.controllers.contains(number) && !context.state.hasReplicas(on: number)
-            } then: {
-                completion($0 ? .success(()) : .failure(late))
+        Steps { [self] next in setMode(.draining, of: number, then: next) }
+            .then { [self] _, next in
+                context.wait(
+                    atMost: Self.drainPatience, until: { self.isRemovable(number) }, orFail: late,
+                    then: next)
             }
-        }
-        setMode(.draining, of: number, then: drained)
+            .run(then: completion)
+    }
+
+    /// Whether a server has neither replicas nor a vote in the metadata quorum.
+    private func isRemovable(_ number: UInt32) -> Bool {
+        !context.view.controllers.contains(number) && !context.state.hasReplicas(on: number)
     }
 
     /// Has the first moves of a balance plan recorded, and continues with their number.
     package func begin(_ moves: [BalancePlan.Move], then completion: @escaping Completion<Int>) {
+        Steps { [proposals] next in proposals.awaitController(then: next) }
+            .then { [self] _, next in offer(moves, then: next) }
+            .run(then: completion)
+    }
+
+    /// Proposes as many moves as may run at once; a refused move does not fail the others.
+    private func offer(_ moves: [BalancePlan.Move], then completion: @escaping Completion<Int>) {
         var count = 0
-        let decide: Proposals.Decision = { state throws(Fault) in
+        proposals.offer { state throws(Fault) in
             let room = PlacementPlan.movesMax - state.movingCount
             guard room > 0 else {
                 throw Fault(
@@ -128,12 +138,9 @@ package final class ServerChanges {
             let first = Array(moves.prefix(room))
             count = first.count
             return BalancePlan.changes(for: first, of: state).map { .topic($0) }
+        } then: { result in
+            completion(result.map { _ in count })
         }
-        // A move of a partition that has changed meanwhile is refused, and the others count.
-        proposals.awaitController(
-            then: step(of: completion) { [proposals] in
-                proposals.offer(decide) { completion($0.map { _ in count }) }
-            })
     }
 
     // MARK: Checks

@@ -31,7 +31,7 @@ package final class ThrottleChanges {
         _ changes: [Throttle], validateOnly: Bool, then completion: @escaping Completion<Void>
     ) {
         let level = ClusterState.settingsLevel
-        let decide: Proposals.Decision = { [context, gate] state throws(Fault) in
+        proposals.propose(then: completion) { [context, gate] state throws(Fault) in
             try state.check(changes)
             let isVoid = changes.allSatisfy {
                 $0.bytesPerSecond == nil && state.throttle($0.kind, of: $0.server) == nil
@@ -45,7 +45,6 @@ package final class ThrottleChanges {
             try gate.mark(level)
             return [.server(.setThrottles(changes))]
         }
-        proposals.submit(decide, then: finishing(completion))
     }
 
     /// Takes the rate of the server's settings, which acts unless a throttle is set.

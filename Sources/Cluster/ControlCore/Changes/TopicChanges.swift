@@ -186,10 +186,11 @@ package final class TopicChanges {
         then completion: @escaping Completion<SettingsPlan>
     ) throws(Fault) {
         let changes = try checked(changes)
-        proposals.awaitLatestState(
-            then: step(of: completion) { [self] () throws(Fault) in
-                completion(.success(try judge(name, changes, reset, replacesAll: false).plan))
-            })
+        Steps(proposals.awaitLatestState)
+            .map { [self] _ throws(Fault) in
+                try judge(name, changes, reset, replacesAll: false).plan
+            }
+            .run(then: completion)
     }
 
     /// Checks values against this server, and returns their plain form, which every release parses.
@@ -236,7 +237,7 @@ package final class TopicChanges {
     ) {
         let terms = DeletionTerms(context, gate)
         terms.ask(about: context.state.topic(name).map { [$0] } ?? []) { [self] stored in
-            let decide: Proposals.Decision = { [self] _ throws(Fault) in
+            proposals.propose(then: completion) { [self] _ throws(Fault) in
                 let topic = try changeable(name)
                 if let id, topic.id != id {
                     throw Fault(.topicNotFound, "topic \(name) with id \(id.text) does not exist")
@@ -246,7 +247,6 @@ package final class TopicChanges {
                 }
                 return [.topic(.delete(id: topic.id, lastTerm: lastTerm))]
             }
-            proposals.submit(decide, then: finishing(completion))
         }
     }
 

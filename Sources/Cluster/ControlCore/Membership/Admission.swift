@@ -36,18 +36,14 @@ struct Admission {
     }
 
     private func admit(_ call: AdmitCall, then completion: @escaping Completion<Void>) {
-        let admitted = step(of: completion) { (outcomes: [ClusterOutcome]) throws(Fault) in
-            guard case .server(let number)? = outcomes.first else {
-                throw Fault(.internalError, "the admission assigned no server number")
-            }
-            let recorded = step(of: completion) { (_: [ClusterOutcome]) in
-                context.log(
-                    .notice, "admitted a server", ["server": "\(number)", "name": call.name])
-                completion(.success(()))
-            }
-            proposals.submit({ _ in [.server(.start(number, call.start))] }, then: recorded)
-        }
-        let decide: Proposals.Decision = { state throws(Fault) in
+        Steps { next in assignNumber(call, then: next) }
+            .then { number, next in recordStart(of: number, call, then: next) }
+            .run(then: completion)
+    }
+
+    /// Commits the admission, and continues with the new server's number.
+    private func assignNumber(_ call: AdmitCall, then completion: @escaping Completion<UInt32>) {
+        proposals.submit { state throws(Fault) in
             // Otherwise a server whose start is refused would stay a member.
             guard call.start.featureLevel >= state.featureLevel else {
                 throw Fault(
@@ -59,8 +55,24 @@ struct Admission {
             let holder = isKnown ? nil : state.namesake(of: call.store, named: call.name)
             let silent = holder.flatMap { context.view.isConnected($0) ? nil : $0 }
             return [.server(.admit(store: call.store, name: call.name, silent: silent))]
+        } then: { result in
+            guard case .server(let number)? = result.value?.first else {
+                let unassigned = Fault(.internalError, "the admission assigned no server number")
+                return completion(.failure(result.failure ?? unassigned))
+            }
+            completion(.success(number))
         }
-        proposals.submit(decide, then: admitted)
+    }
+
+    private func recordStart(
+        of number: UInt32, _ call: AdmitCall, then completion: @escaping Completion<Void>
+    ) {
+        Steps { next in proposals.propose(then: next) { _ in [.server(.start(number, call.start))] }
+        }
+        .map { _ in
+            context.log(.notice, "admitted a server", ["server": "\(number)", "name": call.name])
+        }
+        .run(then: completion)
     }
 
     /// As the controller, throws for a takeover from a server that may come back or is needed.

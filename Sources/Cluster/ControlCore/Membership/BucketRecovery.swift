@@ -40,7 +40,8 @@ struct BucketRecovery {
                 // It has just expired, or is damaged; the newest point is the only known bound.
             }
             return source
-        } then: { result in
+        }
+        .run { result in
             let hint =
                 "Repeat the command, or restart this server without remote.bucket to do without it."
             completion(result.mapError { Fault($0.code, $0.message, hint: hint) })
@@ -55,15 +56,15 @@ struct BucketRecovery {
         let rows = groups.compactMap { row(of: $0, in: source, besides: remains[$0] ?? []) }
         guard let source, !rows.isEmpty else { return completion(.success(source)) }
         let now = context.now.wall
-        context.inBucket(
-            { bucket throws(BucketError) -> RestoreSource? in
-                var checked = source
-                for row in rows {
-                    let inventory = try source.inspection(of: row, now: now)?.run(bucket)
-                    checked.losses[row.log] = inventory.flatMap(source.loss)
-                }
-                return checked
-            }, then: completion)
+        context.inBucket { bucket throws(BucketError) -> RestoreSource? in
+            var checked = source
+            for row in rows {
+                let inventory = try source.inspection(of: row, now: now)?.run(bucket)
+                checked.losses[row.log] = inventory.flatMap(source.loss)
+            }
+            return checked
+        }
+        .run(then: completion)
     }
 
     /// The topics that were created after the last change that the remaining servers know.
@@ -113,50 +114,61 @@ struct BucketRecovery {
         let pending = Set(context.state.remote.restoration?.seeds.map(\.log.group) ?? [])
         let taken = groups.filter { row(of: $0, in: source, besides: remains[$0] ?? []) != nil }
         guard let source, !taken.isEmpty else { return completion(.success(groups)) }
-        let begun = step(of: completion) { [context] (_: [ClusterOutcome]) in
-            context.wait(atMost: Self.patience) {
-                context.state.remote.restoration.map { $0.obstacle != nil } ?? true
-            } then: { isDone in
-                if let obstacle = context.state.remote.restoration?.obstacle {
-                    let hint = "Repeat the command to go on without the records of damaged objects."
-                    return completion(.failure(Fault(.dataLoss, obstacle, hint: hint)))
-                }
-                let fault = Fault(
-                    .deadlineExceeded,
-                    "\(taken.count) partitions are still being read from the bucket")
-                completion(
-                    isDone ? .success(groups.filter { !taken.contains($0) }) : .failure(fault))
-            }
+        Steps { next in begin(restoring: taken, from: source, remains, pending: pending, then: next)
         }
-        proposals.submit(
-            { state in
-                let servers = state.remote.restoration?.seeds.map(\.server) ?? []
-                if pending == Set(taken), servers.allSatisfy({ state.server($0) != nil }),
-                    state.remote.restoration?.obstacle == nil
-                {
-                    return []
-                }
-                let attempt = state.remote.attemptCount + 1
-                let seeds = taken.compactMap { group -> Restoration.Seed? in
-                    guard let placement = state.placement(of: group) else { return nil }
-                    let terms =
-                        (remains[group] ?? []).map(\.survivor.term) + [
-                            context.view.leader(of: group)?.term ?? .zero
-                        ]
-                    return source.seed(
-                        of: LogID(group), on: placement.replicas[0].server,
-                        after: placement.assignment,
-                        known: terms.max() ?? .zero, attempt: attempt)
-                }
-                var restoration = Restoration(
-                    source: source.point.cluster, point: source.point.name, importsState: false,
-                    seeds: seeds)
-                // The recovery has named these losses; damage that only a build shows halts it once.
-                restoration.skipsMissing =
-                    state.featureLevel >= ClusterState.lastCopyLevel
-                    && (state.remote.restoration?.obstacle != nil
-                        || taken.contains { source.losses[LogID($0)] != nil })
-                return [ClusterEvent(.begin(attempt: attempt, restoration))]
-            }, then: begun)
+        .then { _, next in awaitSeeds(count: taken.count, then: next) }
+        .map { _ in groups.filter { !taken.contains($0) } }
+        .run(then: completion)
+    }
+
+    /// Commits the start of a restore, unless the `pending` groups are already being restored.
+    private func begin(
+        restoring taken: [GroupID], from source: RestoreSource, _ remains: MajorityRecovery.Remains,
+        pending: Set<GroupID>, then completion: @escaping Completion<Void>
+    ) {
+        proposals.propose(then: completion) { state in
+            let servers = state.remote.restoration?.seeds.map(\.server) ?? []
+            if pending == Set(taken), servers.allSatisfy({ state.server($0) != nil }),
+                state.remote.restoration?.obstacle == nil
+            {
+                return []
+            }
+            let attempt = state.remote.attemptCount + 1
+            let seeds = taken.compactMap { group -> Restoration.Seed? in
+                guard let placement = state.placement(of: group) else { return nil }
+                let terms =
+                    (remains[group] ?? []).map(\.survivor.term) + [
+                        context.view.leader(of: group)?.term ?? .zero
+                    ]
+                return source.seed(
+                    of: LogID(group), on: placement.replicas[0].server,
+                    after: placement.assignment,
+                    known: terms.max() ?? .zero, attempt: attempt)
+            }
+            var restoration = Restoration(
+                source: source.point.cluster, point: source.point.name, importsState: false,
+                seeds: seeds)
+            // The recovery has named these losses; damage that only a build shows halts it once.
+            restoration.skipsMissing =
+                state.featureLevel >= ClusterState.lastCopyLevel
+                && (state.remote.restoration?.obstacle != nil
+                    || taken.contains { source.losses[LogID($0)] != nil })
+            return [ClusterEvent(.begin(attempt: attempt, restoration))]
+        }
+    }
+
+    /// Continues once the restore has finished; fails if it halts or takes too long.
+    private func awaitSeeds(count: Int, then completion: @escaping Completion<Void>) {
+        context.wait(atMost: Self.patience) {
+            context.state.remote.restoration.map { $0.obstacle != nil } ?? true
+        } then: { isDone in
+            if let obstacle = context.state.remote.restoration?.obstacle {
+                let hint = "Repeat the command to go on without the records of damaged objects."
+                return completion(.failure(Fault(.dataLoss, obstacle, hint: hint)))
+            }
+            let fault = Fault(
+                .deadlineExceeded, "\(count) partitions are still being read from the bucket")
+            completion(isDone ? .success(()) : .failure(fault))
+        }
     }
 }

@@ -34,13 +34,16 @@ package final class ClusterEntry {
     /// Continues once this server has the cluster's state, the others know of the start, and the
     /// founder has created the group log. May be repeated after a failure.
     package func join(_ start: ServerStart, then completion: @escaping Completion<Void>) {
-        let steps: [(@escaping Completion<Void>) -> Void] = [
-            { self.found(with: start, then: $0) }, { self.record(start, then: $0) }, rename,
-            completeDefaults, initialize, registerListeners,
+        Steps { [self] next in found(with: start, then: next) }
+            .then { [self] _, next in record(start, then: next) }
+            .then { [self] _, next in rename(then: next) }
+            .then { [self] _, next in completeDefaults(then: next) }
+            .then { [self] _, next in initialize(then: next) }
+            .then { [self] _, next in registerListeners(then: next) }
             // Clients may ask any server for replicas on this one.
-            proposals.awaitEffect, createGroupLog,
-        ]
-        forEach(steps[...], then: completion) { $0($1) }
+            .then { [proposals] _, next in proposals.awaitEffect(then: next) }
+            .then { [self] _, next in createGroupLog(then: next) }
+            .run(then: completion)
     }
 
     /// Registers the named listeners if the feature level has risen since the start.
@@ -55,7 +58,7 @@ package final class ClusterEntry {
     ///
     /// Comes before any other change, so that no crash leaves a server without rules.
     package func enforceAccessIfNew(then completion: @escaping Completion<Void>) {
-        propose(then: completion, initialAccess)
+        proposals.propose(then: completion, initialAccess)
     }
 
     private func initialAccess(_ state: ClusterState) -> [ClusterEvent] {
@@ -63,16 +66,10 @@ package final class ClusterEntry {
             ? [.access(.setMode(.enforce))] : []
     }
 
-    private func propose(
-        then completion: @escaping Completion<Void>, _ decide: @escaping Proposals.Decision
-    ) {
-        proposals.submit(decide, then: finishing(completion))
-    }
-
     private func found(with start: ServerStart, then completion: @escaping Completion<Void>) {
         let settings = context.settings
         guard context.own == ClusterState.founder else { return completion(.success(())) }
-        propose(then: completion) { state in
+        proposals.propose(then: completion) { state in
             guard state.clusterID == nil else { return [] }
             return self.initialAccess(state)
                 + [.server(.found(store: settings.identity.store, name: settings.name))]
@@ -121,7 +118,7 @@ package final class ClusterEntry {
     /// Registers the named listeners of a server that has learned the feature level only now.
     private func registerListeners(then completion: @escaping Completion<Void>) {
         guard !registration(context.state).isEmpty else { return completion(.success(())) }
-        propose(then: completion, registration)
+        proposals.propose(then: completion, registration)
     }
 
     /// The event that adds the named listeners to the recorded start, if it lacks them and may have them.
@@ -144,7 +141,7 @@ package final class ClusterEntry {
             [.server(.admit(store: settings.identity.store, name: settings.name, silent: nil))]
         } then: { [context] result in
             guard case .failure(let fault) = result, fault.code == .invalidArgument else {
-                return finishing(completion)(result)
+                return completion(result.map { _ in })
             }
             context.log(
                 .warning, "this server keeps its previous name in the cluster",
@@ -165,7 +162,7 @@ package final class ClusterEntry {
     private func initialize(then completion: @escaping Completion<Void>) {
         guard context.state.servers.count == 1 else { return completion(.success(())) }
         let defaults = context.settings.topicDefaults.entries
-        propose(then: completion) { state in
+        proposals.propose(then: completion) { state in
             guard state.servers.count == 1 else { return [] }
             return state.levelRaise
                 + (state.topicDefaults.isEmpty ? [.topic(.setDefaults(defaults))] : [])
@@ -177,7 +174,7 @@ package final class ClusterEntry {
         else {
             return completion(.success(()))
         }
-        propose(then: completion) { [context] state throws(Fault) in
+        proposals.propose(then: completion) { [context] state throws(Fault) in
             guard state.topic(GroupsTopic.name) == nil else { return [] }
             // The facts of a former standalone server are moved there by this server alone.
             let partitions =

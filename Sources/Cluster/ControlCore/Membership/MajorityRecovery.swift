@@ -42,8 +42,10 @@ package final class MajorityRecovery {
     private static let restorationTime: Int64 = 20_000
     /// Milliseconds in which a server connects after its admission.
     private static let connectionTime: Int64 = 10_000
-    /// How often the replicas are listed again, and the milliseconds before each time.
-    private static let (relistingsMax, relistingPause): (Int, Int64) = (50, 100)
+    /// The most repetitions of a listing of the replicas that keeps changing.
+    private static let relistingsMax = 50
+    /// Milliseconds between two listings of the replicas.
+    private static let relistingPause: Int64 = 100
 
     private let context: ControlContext
     private let proposals: Proposals
@@ -70,7 +72,7 @@ package final class MajorityRecovery {
     ) throws(Fault) {
         try context.settings.layout.requireCluster()
         let lost = named.union(context.view.silent)
-        try survey(without: lost, isFinal: false) {
+        survey(without: lost, isFinal: false) {
             completion($0.map { self.losses(without: lost, $0) })
         }
     }
@@ -82,81 +84,82 @@ package final class MajorityRecovery {
         try context.settings.layout.requireCluster()
         // After a restart the state may still have servers that an earlier recovery gave up.
         let lost = named.union(peers.lost.intersection(context.view.others))
-        let resumable: Completion<ClusterLosses> = { result in
-            let hint =
-                "Repeat the command with the server numbers; it resumes where it stopped."
-            completion(result.mapError { Fault($0.code, $0.message, hint: $0.hint ?? hint) })
-        }
-        let surveyed = step(of: resumable) { [self] (found: Survey) throws(Fault) in
-            try unopened.refuse(found.obstacles)
-            let losses = self.losses(without: lost, found)
-            restoreAll(without: lost, found.remains) { result in
-                resumable(result.map { losses.withDamage(of: self.losses(without: lost, $0)) })
-            }
-        }
-        try survey(
-            without: lost, isFinal: false,
-            then: step(of: completion) { [self] (found: Survey) throws(Fault) in
-                try unopened.refuse(found.obstacles)
+        Steps { [self] next in survey(without: lost, isFinal: false, then: next) }
+            .then { [self] preview, next throws(Fault) in
+                try unopened.refuse(preview.obstacles)
                 context.log(
-                    .warning, "removing permanently lost servers",
-                    ["servers": "\(lost.sorted())"])
-                try survey(without: lost, isFinal: true, then: surveyed)
-            })
+                    .warning, "removing permanently lost servers", ["servers": "\(lost.sorted())"])
+                giveUpAndRestore(without: lost) { next($0.mapError(Self.addingResumeHint)) }
+            }
+            .run(then: completion)
+    }
+
+    private static func addingResumeHint(to fault: Fault) -> Fault {
+        let hint = "Repeat the command with the server numbers; it resumes where it stopped."
+        return Fault(fault.code, fault.message, hint: fault.hint ?? hint)
+    }
+
+    /// The irreversible part of a recovery: all remaining servers refuse the lost servers from here on.
+    private func giveUpAndRestore(
+        without lost: Set<UInt32>, then completion: @escaping Completion<ClusterLosses>
+    ) {
+        Steps { [self] next in survey(without: lost, isFinal: true, then: next) }
+            .then { [self] found, next throws(Fault) in
+                try unopened.refuse(found.obstacles)
+                let losses = self.losses(without: lost, found)
+                restoreAll(without: lost, found.remains) { result in
+                    next(result.map { losses.withDamage(of: self.losses(without: lost, $0)) })
+                }
+            }
+            .run(then: completion)
     }
 
     /// Continues with the survey by which the partitions were restored.
     private func restoreAll(
         without lost: Set<UInt32>, _ first: Remains, then completion: @escaping Completion<Survey>
     ) {
-        let steps: [(@escaping Completion<Void>) -> Void] = [
-            { self.restore([.metadata], first, then: $0) },
-            {
-                self.proposals.submit(
-                    { _ in [.server(.giveUp(lost.sorted()))] }, then: finishing($0))
-            },
-            { self.awaitConnections(without: lost, then: $0) },
-            { [self] done in
-                let call = FollowCall(end: metadata.next)
-                forEach(remaining(without: lost)[...], then: done) {
-                    self.context.call($0, call, then: finishing($1))
-                }
-            },
-        ]
-        let followed = step(of: completion) { [self] (_: Void) in
-            restorePartitions(without: lost, then: completion)
-        }
-        forEach(steps[...], then: followed) { $0($1) }
+        Steps { [self] next in restore([.metadata], first, then: next) }
+            .then { [proposals] _, next in
+                proposals.propose(then: next) { _ in [.server(.giveUp(lost.sorted()))] }
+            }
+            .then { [self] _, next in awaitConnections(without: lost, then: next) }
+            .then { [self] _, next in awaitMetadata(on: remaining(without: lost), then: next) }
+            // By now the empty replacements of lost replicas are open, and this server knows the
+            // servers that joined while its metadata was out of date.
+            .then { [self] _, next in survey(without: lost, isFinal: true, then: next) }
+            .then { [self] found, next in restorePartitions(found, without: lost, then: next) }
+            .run(then: completion)
     }
 
-    /// The replicas that take the place of those without a copy are open by now, and servers are known
-    /// that joined after this one's last news.
+    /// Continues once each server has applied all events that this server has applied.
+    private func awaitMetadata(on servers: [UInt32], then completion: @escaping Completion<Void>) {
+        let call = FollowCall(end: metadata.next)
+        forEach(servers, then: completion) { [context] server, done in
+            context.call(server, call) { done($0.map { _ in }) }
+        }
+    }
+
+    /// Restores the partitions from the bucket or from their newest replicas; continues with `found`.
     private func restorePartitions(
-        without lost: Set<UInt32>, then completion: @escaping Completion<Survey>
+        _ found: Survey, without lost: Set<UInt32>, then completion: @escaping Completion<Survey>
     ) {
-        let surveyed = step(of: completion) { [self] (found: Survey) in
-            let blocked = Set(found.findings.map(\.log.group))
-            let groups = partitions(without: lost, found.remains).filter { !blocked.contains($0) }
-            // An empty replica that takes the place of lost ones gets its vote only from here.
-            let missing = groups.count {
-                found.remains[$0] == nil && context.state.placement(of: $0)?.isSettled == false
-            }
-            let restored = step(of: completion) { [self] (_: Void) throws(Fault) in
-                try unopened.refuse(found.findings)
-                guard missing > 0 else { return completion(.success(found)) }
-                throw Fault(
-                    .storageFailed,
-                    "\(missing) new replicas cannot be opened; check the server logs")
-            }
-            bucket.restore(
-                groups, from: found.point, found.remains,
-                then: step(of: completion) { [self] in restore($0, found.remains, then: restored) })
+        let blocked = Set(found.findings.map(\.log.group))
+        let groups = partitions(without: lost, found.remains).filter { !blocked.contains($0) }
+        // An empty replica that takes the place of lost ones gets its vote only from here.
+        let missing = groups.count {
+            found.remains[$0] == nil && context.state.placement(of: $0)?.isSettled == false
         }
-        do throws(Fault) {
-            try survey(without: lost, isFinal: true, then: surveyed)
-        } catch {
-            completion(.failure(error))
+        Steps { [bucket] next in
+            bucket.restore(groups, from: found.point, found.remains, then: next)
         }
+        .then { [self] others, next in restore(others, found.remains, then: next) }
+        .map { [unopened] _ throws(Fault) in
+            try unopened.refuse(found.findings)
+            guard missing > 0 else { return found }
+            throw Fault(
+                .storageFailed, "\(missing) new replicas cannot be opened; check the server logs")
+        }
+        .run(then: completion)
     }
 
     /// All partitions but those that have lost no server, and only lack a replica that is not open yet.
@@ -179,23 +182,29 @@ package final class MajorityRecovery {
     /// Asks all servers but the lost ones for their replicas, and for the files of missing ones.
     private func survey(
         without lost: Set<UInt32>, isFinal: Bool, then completion: @escaping Completion<Survey>
-    ) throws(Fault) {
-        let listed = step(of: completion) { [self] (found: Remains) in
-            let groups = [GroupID.metadata] + partitions(without: lost, found)
-            let searched = step(of: completion) { [bucket] (findings: [UnopenedSearch.Finding]) in
-                bucket.newestPoint(
-                    then: step(of: completion) { point in
-                        bucket.check(point, for: groups, found) { result in
-                            completion(
-                                result.map { Survey(remains: found, findings: findings, point: $0) }
-                            )
-                        }
-                    })
-            }
-            unopened.search(groups, on: remaining(without: lost), besides: found, then: searched)
+    ) {
+        Steps<Remains> { [self] next throws(Fault) in
+            guard isFinal else { return try remains(without: lost, isFinal: false, then: next) }
+            stableRemains(without: lost, after: [:], relistings: Self.relistingsMax, then: next)
         }
-        guard isFinal else { return try remains(without: lost, isFinal: false, then: listed) }
-        stableRemains(without: lost, after: [:], relistings: Self.relistingsMax, then: listed)
+        .then { [self] remains, next in searchBeyond(remains, without: lost, then: next) }
+        .run(then: completion)
+    }
+
+    /// Completes a survey with the data outside open replicas: unopened files, and the bucket.
+    private func searchBeyond(
+        _ remains: Remains, without lost: Set<UInt32>, then completion: @escaping Completion<Survey>
+    ) {
+        let groups = [GroupID.metadata] + partitions(without: lost, remains)
+        var findings: [UnopenedSearch.Finding] = []
+        Steps { [self] next in
+            unopened.search(groups, on: remaining(without: lost), besides: remains, then: next)
+        }
+        .map { found in findings = found }
+        .then { [bucket] _, next in bucket.newestPoint(then: next) }
+        .then { [bucket] point, next in bucket.check(point, for: groups, remains, then: next) }
+        .map { point in Survey(remains: remains, findings: findings, point: point) }
+        .run(then: completion)
     }
 
     /// Lists the replicas until each group that needs a restoration is the same in two lists.
@@ -206,27 +215,27 @@ package final class MajorityRecovery {
         without lost: Set<UInt32>, after earlier: Remains, relistings: Int,
         then completion: @escaping Completion<Remains>
     ) {
-        let listed = step(of: completion) { [self] (found: Remains) throws(Fault) in
-            let isStable = ([.metadata] + partitions(without: lost, found)).allSatisfy { group in
-                let survivors = found[group]?.map(\.survivor) ?? []
-                guard case .restoration = Survivors.outlook(of: survivors) else { return true }
-                return survivors == earlier[group]?.map(\.survivor)
+        Steps { [self] next in awaitConnections(without: lost, then: next) }
+            .then { [self] _, next throws(Fault) in
+                try remains(without: lost, isFinal: true, then: next)
             }
-            guard !isStable else { return completion(.success(found)) }
-            guard relistings > 0 else {
-                throw Fault(.overloaded, "replicas without a majority are still changing")
+            .then { [self] found, next throws(Fault) in
+                let isStable = ([.metadata] + partitions(without: lost, found)).allSatisfy {
+                    group in
+                    let survivors = found[group]?.map(\.survivor) ?? []
+                    guard case .restoration = Survivors.outlook(of: survivors) else { return true }
+                    return survivors == earlier[group]?.map(\.survivor)
+                }
+                guard !isStable else { return next(.success(found)) }
+                guard relistings > 0 else {
+                    throw Fault(.overloaded, "replicas without a majority are still changing")
+                }
+                context.after(milliseconds: Self.relistingPause) { [self] in
+                    stableRemains(
+                        without: lost, after: found, relistings: relistings - 1, then: next)
+                }
             }
-            context.wait(atMost: Self.relistingPause) {
-                false
-            } then: { [self] _ in
-                stableRemains(
-                    without: lost, after: found, relistings: relistings - 1, then: completion)
-            }
-        }
-        let connected = step(of: completion) { [self] (_: Void) throws(Fault) in
-            try remains(without: lost, isFinal: true, then: listed)
-        }
-        awaitConnections(without: lost, then: connected)
+            .run(then: completion)
     }
 
     /// Includes the voters and connected servers that this one's state lacks, since it may be behind.
@@ -273,15 +282,18 @@ package final class MajorityRecovery {
         }
         var remains: Remains = [:]
         let call = RemainsCall(lost: lost, isFinal: isFinal)
-        let finish: Completion<Void> = { completion($0.map { remains }) }
-        forEach(remaining(without: lost)[...], then: finish) { [context] server, done in
-            context.call(server, call) { result in
-                done(
-                    result.map {
-                        for found in $0.replicas { remains[found.group, default: []].append(found) }
-                    })
+        Steps { [self] next in
+            forEach(remaining(without: lost), then: next) { [context] server, done in
+                context.call(server, call) { result in
+                    for found in result.value?.replicas ?? [] {
+                        remains[found.group, default: []].append(found)
+                    }
+                    done(result.map { _ in })
+                }
             }
         }
+        .map { _ in remains }
+        .run(then: completion)
     }
 
     func register(in handlers: inout PeerHandlers) {
@@ -303,11 +315,10 @@ package final class MajorityRecovery {
         }
         handlers.add(RestoreCall.self) { [self] call, _, completion in
             let deadline = context.now.milliseconds + Self.restorationTime
-            context.ask(
-                .restore(call.orders),
-                then: step(of: completion) { [self] _ in
-                    awaitLeaders(of: call.orders, until: deadline, then: completion)
-                })
+            Steps { [context] next in context.ask(.restore(call.orders), then: next) }
+                .then { [self] _, next in awaitLeaders(of: call.orders, until: deadline, then: next)
+                }
+                .run(then: completion)
         }
     }
 
@@ -316,31 +327,32 @@ package final class MajorityRecovery {
         of orders: [GroupRestoration], until deadline: Int64,
         then completion: @escaping Completion<NoContent>
     ) {
-        let listed = step(of: completion) { [self] (response: HostResponse) throws(Fault) in
-            let led = Set(
-                response.leaderships.map { GroupID(topic: $0.topic, partition: Int($0.partition)) })
-            let waiting = orders.filter { order in
-                // A group may have gone on to another server, or have been deleted.
-                let leader = context.view.leader(of: order.group)
-                let isElsewhere = leader.map {
-                    $0.term > order.term && $0.server ?? context.own != context.own
+        Steps { [context] next in context.ask(.listLeaderships, then: next) }
+            .then { [self] response, next throws(Fault) in
+                let led = Set(
+                    response.leaderships.map {
+                        GroupID(topic: $0.topic, partition: Int($0.partition))
+                    })
+                let waiting = orders.filter { order in
+                    // A group may have gone on to another server, or have been deleted.
+                    let leader = context.view.leader(of: order.group)
+                    let isElsewhere = leader.map {
+                        $0.term > order.term && $0.server ?? context.own != context.own
+                    }
+                    return !led.contains(order.group) && isElsewhere == false
                 }
-                return !led.contains(order.group) && isElsewhere == false
+                guard !waiting.isEmpty else { return next(.success(NoContent())) }
+                guard context.now.milliseconds < deadline else {
+                    throw Fault(
+                        .storageFailed,
+                        "server \(context.own) cannot persist the recovery of \(waiting.count) Raft "
+                            + "groups")
+                }
+                context.after(milliseconds: 20) { [self] in
+                    awaitLeaders(of: waiting, until: deadline, then: next)
+                }
             }
-            guard !waiting.isEmpty else { return completion(.success(NoContent())) }
-            guard context.now.milliseconds < deadline else {
-                throw Fault(
-                    .storageFailed,
-                    "server \(context.own) cannot persist the recovery of \(waiting.count) Raft "
-                        + "groups")
-            }
-            context.wait(atMost: 20) {
-                false
-            } then: { [self] _ in
-                awaitLeaders(of: waiting, until: deadline, then: completion)
-            }
-        }
-        context.ask(.listLeaderships, then: listed)
+            .run(then: completion)
     }
 
     // MARK: Groups
@@ -363,11 +375,11 @@ package final class MajorityRecovery {
                     term: Survivors.nextTerm(after: survivors, known: known),
                     learners: survivors.map(\.id).filter { $0 != id }))
         }
-        forEach(orders.sorted { $0.key < $1.key }[...], then: completion) { [context] entry, done in
+        forEach(orders.sorted { $0.key < $1.key }, then: completion) { [context] entry, done in
             context.log(
                 .warning, "recovering Raft groups that have lost their majority",
                 ["server": "\(entry.key)", "groups": "\(entry.value.count)"])
-            context.call(entry.key, RestoreCall(orders: entry.value), then: finishing(done))
+            context.call(entry.key, RestoreCall(orders: entry.value)) { done($0.map { _ in }) }
         }
     }
 

@@ -43,21 +43,31 @@ final class UnopenedSearch {
     ) {
         let suspects = groups.flatMap { self.suspects(of: $0, remains[$0] ?? []) }
         var findings: [Finding] = []
-        let finish: Completion<Void> = { completion($0.map { findings }) }
-        forEach(servers[...], then: finish) { [context] server, done in
-            let logs = suspects.filter { $0.server == server }.map(\.log)
-            guard !logs.isEmpty else { return done(.success(())) }
-            context.call(server, FilesCall(logs: logs)) { result in
-                switch result {
-                case .success(let response):
-                    findings += response.logs.map { Finding(server: server, log: $0) }
-                case .failure(let fault):
-                    guard fault.code == .invalidArgument else { return done(.failure(fault)) }
-                    findings += logs.filter { !$0.isAside }.map {
-                        Finding(server: server, log: $0, isCertain: false)
-                    }
-                }
-                done(.success(()))
+        Steps { [self] next in
+            forEach(servers, then: next) { [self] server, done in
+                let logs = suspects.filter { $0.server == server }.map(\.log)
+                search(server, for: logs) { result in done(result.map { findings += $0 }) }
+            }
+        }
+        .map { _ in findings }
+        .run(then: completion)
+    }
+
+    /// Asks one server which of the directories have files.
+    private func search(
+        _ server: UInt32, for logs: [UnopenedLog], then completion: @escaping Completion<[Finding]>
+    ) {
+        guard !logs.isEmpty else { return completion(.success([])) }
+        context.call(server, FilesCall(logs: logs)) { result in
+            switch result {
+            case .success(let response):
+                completion(.success(response.logs.map { Finding(server: server, log: $0) }))
+            case .failure(let fault) where fault.code == .invalidArgument:
+                // Earlier releases do not know the call.
+                let unknown = logs.filter { !$0.isAside }
+                completion(
+                    .success(unknown.map { Finding(server: server, log: $0, isCertain: false) }))
+            case .failure(let fault): completion(.failure(fault))
             }
         }
     }

@@ -17,8 +17,8 @@ final class Controller {
     private struct Tenure {
         var silence = SilenceClock()
         var planner = PlacementPlanner()
-        /// When the servers' topic defaults are compared next.
-        var defaultsDue = Int64.min
+        /// When the servers' topic defaults were last compared; `nil` before the first comparison.
+        var lastDefaultsCheck: Int64?
     }
 
     /// Milliseconds between two comparisons of the servers' topic defaults.
@@ -106,8 +106,9 @@ final class Controller {
         let lost = tenure.silence.silent(for: context.settings.replaceAfterMilliseconds)
         // Until they part, a removed server still receives the entry of its removal.
         if !peers.isParting { chooseVoters(state, silent: silent, lost: lost) }
-        if state.topicDefaults.isEmpty, silent.isEmpty, now >= tenure.defaultsDue {
-            tenure.defaultsDue = now + Self.defaultsInterval
+        let isCheckDue = tenure.lastDefaultsCheck.map { now >= $0 + Self.defaultsInterval } ?? true
+        if state.topicDefaults.isEmpty, silent.isEmpty, isCheckDue {
+            tenure.lastDefaultsCheck = now
             defaults.adoptIfAgreed()
         }
         // Older releases cannot open a replica that joins its group later.

@@ -111,11 +111,9 @@ final class MetadataLog {
     ) {
         let fault = Fault(
             .deadlineExceeded, "the cluster metadata on server \(context.own) is out of date")
-        context.wait(atMost: milliseconds) {
-            self.next >= end && !self.lacksEvents
-        } then: {
-            completion($0 ? .success(()) : .failure(fault))
-        }
+        context.wait(
+            atMost: milliseconds, until: { self.next >= end && !self.lacksEvents }, orFail: fault,
+            then: completion)
     }
 
     // MARK: Appending, as the controller
@@ -130,16 +128,21 @@ final class MetadataLog {
         }
         let (batch, term) = (builder.finish(), leadership?.term)
         appendCount += 1
-        let finish: Completion<Offset> = { result in
-            self.appendCount -= 1
-            completion(result)
-        }
-        let applied = step(of: finish) { (end: Offset) throws(Fault) in
-            // The turn that brings the outcome has tried to read the records.
-            if let failure = self.readFailure, self.next < end { throw failure }
-            self.reach(end, within: Self.applyTime) { finish($0.map { end }) }
-        }
-        context.commit({ .append(batch, inTerm: term, $0) }, then: applied)
+        Steps { [context] next in context.commit({ .append(batch, inTerm: term, $0) }, then: next) }
+            .then(awaitApplied)
+            .run { [self] result in
+                appendCount -= 1
+                completion(result)
+            }
+    }
+
+    /// Continues with `end` once the committed records before that offset are applied.
+    private func awaitApplied(_ end: Offset, then completion: @escaping Completion<Offset>)
+        throws(Fault)
+    {
+        // The turn that reports the commit has already tried to read the records.
+        if let readFailure, next < end { throw readFailure }
+        reach(end, within: Self.applyTime) { completion($0.map { end }) }
     }
 
     // MARK: Snapshots, as the controller

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 package import ClusterCore
 package import Completions
 internal import DequeModule
@@ -45,8 +46,8 @@ package final class Proposals {
     private static let handOverTime: Int64 = 3000
     /// Milliseconds for which the controller waits until the events in its log are applied.
     private static let drainTime: Int64 = 3000
-    /// The first and the longest pause before a retry, unless the controller changes, in milliseconds.
-    private static let pauses: ClosedRange<Int64> = 25...400
+    /// The pauses between attempts, in milliseconds; a change of controller ends a pause early.
+    private static let retryBackoff = Backoff<Int64>(first: 25, limit: 400)
     /// The size of the events of one proposal up to which they share a batch, in bytes.
     private static let batchSizeMax = 1 << 20
     package static let noController: Fault = Fault(
@@ -83,21 +84,35 @@ package final class Proposals {
         _ decide: @escaping (ClusterState) throws(Fault) -> [ClusterEvent],
         then completion: @escaping Completion<[ClusterOutcome]>
     ) {
-        let checked = step(of: completion) { (outcomes: [ClusterOutcome]) throws(Fault) in
-            for case .refused(let fault) in outcomes { throw fault }
-            completion(.success(outcomes))
+        Steps { [self] next in
+            enqueue(
+                Proposal(
+                    decide: decide, deadline: context.now.milliseconds + Self.patience,
+                    patience: Self.patience, isExclusive: isExclusive, completion: next))
         }
-        enqueue(
-            Proposal(
-                decide: decide, deadline: context.now.milliseconds + Self.patience,
-                patience: Self.patience, isExclusive: isExclusive, completion: checked))
+        .map(Self.requireAccepted)
+        .run(then: completion)
+    }
+
+    /// Like ``submit(isExclusive:_:then:)``, for a caller that does not need the outcomes.
+    func propose(then completion: @escaping Completion<Void>, _ decide: @escaping Decision) {
+        submit(decide) { result in completion(result.map { _ in }) }
+    }
+
+    /// Returns the outcomes if all events were accepted, and throws the first refusal otherwise.
+    static func requireAccepted(_ outcomes: [ClusterOutcome]) throws(Fault) -> [ClusterOutcome] {
+        for case .refused(let fault) in outcomes { throw fault }
+        return outcomes
     }
 
     /// Waits for a controller outside the queue, where each proposal would hold up the others as long.
     private func enqueue(_ proposal: Proposal) {
-        awaitController(
-            atMost: proposal.deadline - context.now.milliseconds,
-            then: step(of: proposal.completion) { self.queue.append(proposal) })
+        awaitController(atMost: proposal.deadline - context.now.milliseconds) { [self] result in
+            switch result {
+            case .success: queue.append(proposal)
+            case .failure(let fault): proposal.completion(.failure(fault))
+            }
+        }
     }
 
     /// Like ``submit(isExclusive:_:then:)``, with one attempt and no wait for a controller; a refusal is no error.
@@ -114,11 +129,9 @@ package final class Proposals {
     func awaitController(
         atMost milliseconds: Int64 = Proposals.patience, then completion: @escaping Completion<Void>
     ) {
-        context.wait(atMost: milliseconds) {
-            self.hasController || self.metadata.refusal != nil
-        } then: {
-            completion($0 ? .success(()) : .failure(Self.noController))
-        }
+        context.wait(
+            atMost: milliseconds, until: { self.hasController || self.metadata.refusal != nil },
+            orFail: Self.noController, then: completion)
     }
 
     /// Decides the next proposal, if none is under way; returns whether there was one.
@@ -138,14 +151,12 @@ package final class Proposals {
             return true
         }
         isBusy = true
-        let finish: Completion<[ClusterOutcome]> = { result in
-            self.isBusy = false
-            proposal.completion(result)
+        Steps { [self] next throws(Fault) in
+            try commit(proposal.decide(context.state), patience: proposal.patience, then: next)
         }
-        do throws(Fault) {
-            try commit(proposal.decide(context.state), patience: proposal.patience, then: finish)
-        } catch {
-            finish(.failure(error))
+        .run { [self] result in
+            isBusy = false
+            proposal.completion(result)
         }
         return true
     }
@@ -169,21 +180,20 @@ package final class Proposals {
             pairs.append((event, (stored, ClusterEvent.RequestID(rawValue: context.random128()))))
         }
         let deadline = context.now.milliseconds + patience
-        let translated = step(of: completion) { (outcomes: [ClusterOutcome]) in
+        insist(pairs.map(\.stored)[...], after: [], until: deadline) { result in
             completion(
-                .success(
-                    zip(pairs, outcomes).map {
-                        layout.outcome(of: $0.event, stored: $0.stored.event, $1)
+                result.map { outcomes in
+                    zip(pairs, outcomes).map { pair, outcome in
+                        layout.outcome(of: pair.event, stored: pair.stored.event, outcome)
                     }
-                ))
+                })
         }
-        insist(pairs.map(\.stored)[...], after: [], until: deadline, then: translated)
     }
 
     /// Repeats attempts until all changes have an outcome, or the time is over.
     private func insist(
         _ changes: ArraySlice<Change>, after earlier: [ClusterOutcome], until deadline: Int64,
-        pause: Int64 = Proposals.pauses.lowerBound,
+        backoff: Backoff<Int64> = Proposals.retryBackoff,
         then completion: @escaping Completion<[ClusterOutcome]>
     ) {
         guard !changes.isEmpty else { return completion(.success(earlier)) }
@@ -195,13 +205,14 @@ package final class Proposals {
                     changes.dropFirst(outcomes.count), after: earlier + outcomes, until: deadline,
                     then: completion)
             case .failure(let fault) where mayRetry(after: fault, until: deadline):
-                context.wait(atMost: pause) { [self] in
+                var backoff = backoff
+                context.wait(atMost: backoff.next()) { [self] in
                     hasController
                         && route != (context.view.leader(of: .metadata), metadata.appendsHere)
                 } then: { [self] _ in
                     insist(
                         changes, after: earlier, until: deadline,
-                        pause: min(2 * pause, Self.pauses.upperBound), then: completion)
+                        backoff: backoff, then: completion)
                 }
             case .failure(let fault): completion(.failure(fault))
             }
@@ -252,16 +263,17 @@ package final class Proposals {
                     "the controller, server \(controller), cannot commit changes: \(fault.message)")
             }
         }
-        let applied = step(of: completion) { (response: ChangeCall.Response) in
-            self.metadata.reach(response.end, within: Self.patience) {
-                completion($0.map { response.outcome })
-            }
-        }
         // The next controller gives the outcome, even if this one has committed the change.
         context.wait(atMost: Self.patience) {
             response != nil || self.context.view.controller != controller
-        } then: { _ in
-            applied(response ?? .failure(Self.noController))
+        } then: { [metadata] _ in
+            switch response ?? .failure(Self.noController) {
+            case .success(let committed):
+                metadata.reach(committed.end, within: Self.patience) {
+                    completion($0.map { committed.outcome })
+                }
+            case .failure(let fault): completion(.failure(fault))
+            }
         }
     }
 
@@ -280,16 +292,18 @@ package final class Proposals {
         }
         // Servers that were given up are removed before anything else changes.
         let partings = context.state.partings(from: peers.lost)
-        metadata.append(
+        let records: [(key: [UInt8]?, value: [UInt8])] =
             partings.map { (nil, $0.encoded) }
-                + changes.map { ($0.request.bytes, $0.event.encoded) },
-            then: step(of: completion) { end throws(Fault) in
-                let outcomes = changes.map(\.request).compactMap(self.context.state.outcome)
+            + changes.map { ($0.request.bytes, $0.event.encoded) }
+        Steps { [metadata] next in metadata.append(records, then: next) }
+            .map { [context] end throws(Fault) in
+                let outcomes = changes.map(\.request).compactMap(context.state.outcome)
                 guard outcomes.count == changes.count else {
                     throw Fault(.notLeader, "the outcome of a change is not known yet")
                 }
-                completion(.success((outcomes, end)))
-            })
+                return (outcomes, end)
+            }
+            .run(then: completion)
     }
 
     // MARK: Reading
@@ -303,7 +317,7 @@ package final class Proposals {
             case .success(let end): metadata.reach(end, within: Self.patience / 2, then: completion)
             case .failure(let fault) where fault.code == .invalidArgument:
                 // The controller runs an earlier release. A change without effect is ordered as well.
-                submit({ _ in [.producerIDsReserved(upTo: 0)] }, then: finishing(completion))
+                propose(then: completion) { _ in [.producerIDsReserved(upTo: 0)] }
             case .failure(let fault): completion(.failure(fault))
             }
         }
@@ -311,7 +325,9 @@ package final class Proposals {
 
     /// Like ``catchUp(then:)``, after waiting for a controller.
     func awaitLatestState(then completion: @escaping Completion<Void>) {
-        awaitController(then: step(of: completion) { self.catchUp(then: completion) })
+        Steps { [self] next in awaitController(then: next) }
+            .then { [self] _, next in catchUp(then: next) }
+            .run(then: completion)
     }
 
     /// Continues once the changes until now act on the replicas here, and on those of the other
@@ -320,27 +336,26 @@ package final class Proposals {
     /// A client may create a topic at one server and use it at another at once.
     package func awaitEffect(then completion: @escaping Completion<Void>) {
         let call = FollowCall(end: metadata.next)
-        context.ask(
-            .flush,
-            then: step(of: completion) { [context] _ in
+        Steps { [context] next in context.ask(.flush, then: next) }
+            .then { [context] _, next in
                 context.gather(call, from: context.view.reachable, atMost: 1000) { _ in
-                    completion(.success(()))
+                    next(.success(()))
                 }
-            })
+            }
+            .run(then: completion)
     }
 
     // MARK: Calls of other servers
 
     func register(in handlers: inout PeerHandlers) {
         handlers.add(ChangeCall.self) { [self] call, caller, completion in
-            let commit = step(of: completion) { [self] () throws(Fault) in
-                try append(call, of: caller, then: completion)
+            Steps { [self] next in
+                context.wait(
+                    atMost: Self.drainTime, until: { self.mayAppend(forwarded: call.event) },
+                    orFail: Self.timedOut, then: next)
             }
-            context.wait(atMost: Self.drainTime) {
-                self.mayAppend(forwarded: call.event)
-            } then: {
-                commit($0 ? .success(()) : .failure(Self.timedOut))
-            }
+            .then { [self] _, next throws(Fault) in try append(call, of: caller, then: next) }
+            .run(then: completion)
         }
         handlers.add(CommittedCall.self) { [context] _, _, completion in
             var outcome: Result<Offset, Fault>?
@@ -353,11 +368,10 @@ package final class Proposals {
             }
         }
         handlers.add(FollowCall.self) { [context, metadata] call, _, completion in
-            metadata.reach(
-                call.end, within: 30_000,
-                then: step(of: completion) {
-                    context.ask(.flush) { completion($0.map { _ in NoContent() }) }
-                })
+            Steps { next in metadata.reach(call.end, within: 30_000, then: next) }
+                .then { _, next in context.ask(.flush, then: next) }
+                .map { _ in NoContent() }
+                .run(then: completion)
         }
     }
 

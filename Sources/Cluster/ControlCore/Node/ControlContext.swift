@@ -100,6 +100,21 @@ final class ControlContext {
             Wait(deadline: now.milliseconds + milliseconds, condition: condition, resume: resume))
     }
 
+    /// Continues once a condition holds, or fails with `fault` after a timeout.
+    func wait(
+        atMost milliseconds: Int64, until condition: @escaping () -> Bool, orFail fault: Fault,
+        then completion: @escaping Completion<Void>
+    ) {
+        wait(atMost: milliseconds, until: condition) { holds in
+            completion(holds ? .success(()) : .failure(fault))
+        }
+    }
+
+    /// Continues after a delay.
+    func after(milliseconds: Int64, then resume: @escaping () -> Void) {
+        wait(atMost: milliseconds, until: { false }, then: { _ in resume() })
+    }
+
     /// The time at which the first wait ends.
     var nextDeadline: Int64? { waits.lazy.map(\.deadline).min() }
 
@@ -189,34 +204,30 @@ final class ControlContext {
         outputs.append(.metadata(command(ticket)))
     }
 
-    /// Has work done on the bucket and the disk, by another thread.
-    func run<Value: Sendable>(
-        _ work: @escaping @Sendable (any Bucket) throws(Fault) -> Value,
-        then completion: @escaping Completion<Value>
-    ) {
-        guard settings.remote != nil else { return completion(.failure(.noBucket)) }
-        let ticket = newTicket()
-        tasks[ticket] = { result in
-            completion(
-                result.map {
-                    guard let value = $0 as? Value else {
-                        preconditionFailure("another task's result")
-                    }
-                    return value
-                })
+    /// Returns a step that runs blocking work on the bucket and the disk, on another thread.
+    func inBackground<Value: Sendable>(
+        _ work: @escaping @Sendable (any Bucket) throws(Fault) -> Value
+    ) -> Steps<Value> {
+        Steps { [self] (next: @escaping Completion<any Sendable>) throws(Fault) in
+            guard settings.remote != nil else { throw .noBucket }
+            let ticket = newTicket()
+            tasks[ticket] = next
+            let task: BucketTask = { bucket in Result { () throws(Fault) in try work(bucket) } }
+            outputs.append(.bucket(task, ticket))
         }
-        let task: BucketTask = { bucket in Result { () throws(Fault) in try work(bucket) } }
-        outputs.append(.bucket(task, ticket))
+        .map { result in
+            guard let value = result as? Value else { preconditionFailure("another task's result") }
+            return value
+        }
     }
 
-    /// Has calls of the bucket made by another thread.
+    /// Returns a step that sends requests to the bucket, on another thread.
     func inBucket<Value: Sendable>(
-        _ work: @escaping @Sendable (any Bucket) throws(BucketError) -> Value,
-        then completion: @escaping Completion<Value>
-    ) {
-        run(
-            { bucket throws(Fault) in try onBucket { () throws(BucketError) in try work(bucket) } },
-            then: completion)
+        _ work: @escaping @Sendable (any Bucket) throws(BucketError) -> Value
+    ) -> Steps<Value> {
+        inBackground { bucket throws(Fault) in
+            try onBucket { () throws(BucketError) in try work(bucket) }
+        }
     }
 
     /// Runs the callback of a ticket.

@@ -298,7 +298,14 @@ package final class ControlNode {
 
     /// Checks the invariants that hold after each turn.
     package func checkInvariants() {
-        if stopFault == nil { reconciler.checkInvariants() }
+        guard stopFault == nil else { return }
+        reconciler.checkInvariants()
+        producerIDs.checkInvariants()
+        stopping.checkInvariants()
+        bucket.checkInvariants()
+        rounds.checkInvariants()
+        audit.checkInvariants()
+        restorer.checkInvariants()
     }
 
     private func keepUp() {

@@ -44,11 +44,11 @@ final class ActivityWatch {
     ) {
         guard consent != .preview else { return look(at: clusters, then: completion) }
         let deadline = context.now.milliseconds + Self.patience
-        look(
-            at: clusters,
-            then: step(of: completion) { [self] findings throws(Fault) in
-                try watch(after: findings, until: deadline, then: completion)
-            })
+        Steps { [self] next in look(at: clusters, then: next) }
+            .then { [self] findings, next throws(Fault) in
+                try watch(after: findings, until: deadline, then: next)
+            }
+            .run(then: completion)
     }
 
     private func watch(
@@ -63,21 +63,27 @@ final class ActivityWatch {
                     + "\(earlier.remainingTime / 1000 + 1) s; nothing was changed",
                 hint: "Repeat the request at the same server.")
         }
-        let looked = step(of: completion) { [self] (later: Findings) throws(Fault) in
-            for (before, after) in zip(earlier.activities, later.activities)
-            where after.newest?.number ?? 0 > before.newest?.number ?? 0 {
-                throw Fault(
-                    .invalidArgument,
-                    "cluster \(after.text) is running: it has just written a restore point; nothing "
-                        + "was changed",
-                    hint: "It would lose records. This command is only for clusters that are gone.")
+        Steps { [self] next in
+            context.after(milliseconds: min(Self.pause, earlier.remainingTime)) { [self] in
+                look(at: earlier.activities.map(\.cluster), then: next)
             }
-            try watch(after: later, until: deadline, then: completion)
         }
-        context.wait(atMost: min(Self.pause, earlier.remainingTime)) {
-            false
-        } then: { [self] _ in
-            look(at: earlier.activities.map(\.cluster), then: looked)
+        .then { [self] (later: Findings, next) throws(Fault) in
+            try Self.requireNoNewPoint(in: later, since: earlier)
+            try watch(after: later, until: deadline, then: next)
+        }
+        .run(then: completion)
+    }
+
+    private static func requireNoNewPoint(in later: Findings, since earlier: Findings) throws(Fault)
+    {
+        for (before, after) in zip(earlier.activities, later.activities)
+        where after.newest?.number ?? 0 > before.newest?.number ?? 0 {
+            throw Fault(
+                .invalidArgument,
+                "cluster \(after.text) is running: it has just written a restore point; nothing "
+                    + "was changed",
+                hint: "It would lose records. This command is only for clusters that are gone.")
         }
     }
 
@@ -87,13 +93,12 @@ final class ActivityWatch {
             try clusters.map { cluster throws(BucketError) in
                 try ClusterActivity(of: cluster, in: bucket, ownInterval: interval)
             }
-        } then: { [self] (result: Result<[ClusterActivity], Fault>) in
-            completion(
-                result.map { activities in
-                    let times = activities.map { note($0, listedAfter: began) }
-                    return Findings(activities: activities, remainingTime: times.max() ?? 0)
-                })
         }
+        .map { [self] activities in
+            let times = activities.map { note($0, listedAfter: began) }
+            return Findings(activities: activities, remainingTime: times.max() ?? 0)
+        }
+        .run(then: completion)
     }
 
     /// Returns the milliseconds after which the cluster counts as stopped.

@@ -22,33 +22,36 @@ struct AncestorAdoption {
     func run(then completion: @escaping Completion<BucketPlan>) {
         let ancestors = remote.ancestors
         let known = ancestors + [context.clusterID] + remote.ownership.releases.map(\.cluster)
-        let listed = step(of: completion) { (heirs: Set<StoreID>) in
-            request.activity.watch(
-                ancestors + heirs.subtracting(known).sorted(), for: request.consent,
-                then: step(of: completion) { compare(after: $0, then: completion) })
+        context.inBucket { bucket throws(BucketError) in
+            var heirs: Set<StoreID> = []
+            for ancestor in ancestors {
+                heirs.formUnion(try ClusterFolder(of: ancestor, in: bucket).heirs())
+            }
+            return heirs
         }
-        context.inBucket(
-            { bucket throws(BucketError) in
-                var heirs: Set<StoreID> = []
-                for ancestor in ancestors {
-                    heirs.formUnion(try ClusterFolder(of: ancestor, in: bucket).heirs())
-                }
-                return heirs
-            }, then: listed)
+        .then { heirs, next in
+            request.activity.watch(
+                ancestors + heirs.subtracting(known).sorted(), for: request.consent, then: next)
+        }
+        .then(compare)
+        .run(then: completion)
     }
 
+    /// Finds the records that only the ancestors have, then decides on the adoption.
     private func compare(
         after findings: ActivityWatch.Findings, then completion: @escaping Completion<BucketPlan>
     ) {
         let remote = remote
-        Holdings.gather(context) { holdings in
-            let ends = holdings.uploadedEnds
-            context.inBucket(
-                { bucket throws(BucketError) in try Self.losses(of: remote, ends, in: bucket) },
-                then: step(of: completion) { losses throws(Fault) in
-                    try decide(findings, losses, then: completion)
-                })
-        }
+        Steps { next in Holdings.gather(context, then: next) }
+            .map { holdings in holdings.uploadedEnds }
+            .then { ends, next in
+                context.inBucket { bucket throws(BucketError) in
+                    try Self.losses(of: remote, ends, in: bucket)
+                }
+                .run(then: next)
+            }
+            .then { losses, next throws(Fault) in try decide(findings, losses, then: next) }
+            .run(then: completion)
     }
 
     /// The records that each ancestor has got after the point from which the next cluster was restored.

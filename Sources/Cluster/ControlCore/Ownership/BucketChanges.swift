@@ -41,36 +41,39 @@ package final class BucketChanges {
         guard let token = context.state.remote.token, !watch.isVerified else {
             return completion(.success(BucketPlan()))
         }
-        let surveyed = step(of: completion) { [self] (holdings: Holdings) throws(Fault) in
-            let effect =
-                "The cluster gives up its bucket with all restore points, and uploads the records on "
-                + "its disks to the one that is configured now. Nothing is deleted in the old bucket."
-            let plan = BucketPlan(
-                effects: [effect], losses: try holdings.evicted(of: context.state))
-            guard try plan.isApproved(by: consent, alternative: Self.alternative) else {
-                return completion(.success(plan))
+        Steps(checkIsEmpty)
+            .then { [self] _, next in survey(then: next) }
+            .then { [self] holdings, next throws(Fault) in
+                let effect =
+                    "The cluster gives up its bucket with all restore points, and uploads the records on "
+                    + "its disks to the one that is configured now. Nothing is deleted in the old bucket."
+                let plan = BucketPlan(
+                    effects: [effect], losses: try holdings.evicted(of: context.state))
+                guard try plan.isApproved(by: consent, alternative: Self.alternative) else {
+                    return next(.success(plan))
+                }
+                watch.identity.renew(token) { next($0.map { plan }) }
             }
-            watch.identity.renew(token) { completion($0.map { plan }) }
-        }
-        checkIsEmpty(then: step(of: completion) { [self] in survey(then: surveyed) })
+            .run(then: completion)
     }
 
     /// Continues unless the bucket has objects of this cluster, which may be the missing records.
     private func checkIsEmpty(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
-        let listed = step(of: completion) { (isEmpty: Bool) throws(Fault) in
-            guard !isEmpty else { return completion(.success(())) }
+        context.inBucket { bucket throws(BucketError) in
+            let folder = ClusterFolder(of: cluster, in: bucket)
+            let points = try folder.points()
+            let logs = try folder.logs()
+            return points.isEmpty && logs.isEmpty
+        }
+        .map { isEmpty throws(Fault) in
+            guard !isEmpty else { return }
             throw Fault(
                 .invalidArgument, "the configured bucket already has objects of this cluster",
                 hint: "To move to it, copy all objects, the identity among them. To begin anew, "
                     + "choose another remote.prefix.")
         }
-        context.inBucket(
-            { bucket throws(BucketError) in
-                let folder = ClusterFolder(of: cluster, in: bucket)
-                let (points, logs) = (try folder.points(), try folder.logs())
-                return points.isEmpty && logs.isEmpty
-            }, then: listed)
+        .run(then: completion)
     }
 
     // MARK: Giving up
@@ -83,22 +86,28 @@ package final class BucketChanges {
         guard let token = context.state.remote.token else {
             return completion(.success(BucketPlan()))
         }
-        survey(
-            then: step(of: completion) { [self] (holdings: Holdings) throws(Fault) in
+        Steps(survey)
+            .then { [self] holdings, next throws(Fault) in
                 let effect =
                     "The cluster gives up its bucket with all restore points. All topics stop tiering, "
                     + "and keep the records on the disks. Remove the remote.* settings of the servers."
                 let losses = try holdings.evicted(of: context.state)
                 let plan = BucketPlan(effects: [effect], losses: losses)
                 guard try plan.isApproved(by: consent, alternative: Self.alternative) else {
-                    return completion(.success(plan))
+                    return next(.success(plan))
                 }
-                let steps: [(@escaping Completion<Void>) -> Void] = [
-                    { self.endTiering(by: holdings, then: $0) }, endTieringByDefault,
-                    { self.log.commit(.abandon(token: token), then: $0) },
-                ]
-                forEach(steps[...], then: { completion($0.map { plan }) }, run: { $0($1) })
-            })
+                commitAbandonment(of: token, holdings) { next($0.map { plan }) }
+            }
+            .run(then: completion)
+    }
+
+    private func commitAbandonment(
+        of token: UInt64, _ holdings: Holdings, then completion: @escaping Completion<Void>
+    ) {
+        Steps { [self] next in endTiering(by: holdings, then: next) }
+            .then { [self] _, next throws(Fault) in try endTieringByDefault(then: next) }
+            .then { [log] _, next in log.commit(.abandon(token: token), then: next) }
+            .run(then: completion)
     }
 
     private func endTiering(by holdings: Holdings, then completion: @escaping Completion<Void>) {
@@ -110,25 +119,21 @@ package final class BucketChanges {
             TopicOverride(name: "remote.log.delete.on.disable", value: "true"),
             TopicOverride(name: "remote.log.download.on.disable", value: "false"), Self.off,
         ]
-        forEach(tiered[...], then: completion) { [topics] topic, done in
-            do throws(Fault) {
-                try topics.configure(topic.name, set: settings, reset: [], then: finishing(done))
-            } catch {
-                done(.failure(error))
+        forEach(tiered, then: completion) { [topics] topic, done in
+            Steps { next throws(Fault) in
+                try topics.configure(topic.name, set: settings, reset: [], then: next)
             }
+            .discardingValue()
+            .run(then: done)
         }
     }
 
     /// A standalone server's defaults are in its configuration.
-    private func endTieringByDefault(then completion: @escaping Completion<Void>) {
+    private func endTieringByDefault(then completion: @escaping Completion<Void>) throws(Fault) {
         guard context.settings.layout.hasPeers,
             context.state.topicDefaults.contains(TopicOverride(name: Self.off.name, value: "true"))
         else { return completion(.success(())) }
-        do throws(Fault) {
-            try defaults.configure(set: [Self.off], reset: [], then: finishing(completion))
-        } catch {
-            completion(.failure(error))
-        }
+        try defaults.configure(set: [Self.off], reset: []) { completion($0.map { _ in }) }
     }
 
     private static let off = TopicOverride(name: RemoteTopicSettings.enableName, value: "false")
@@ -140,18 +145,23 @@ package final class BucketChanges {
 
     /// Continues with the offsets on the disks, unless a server still reaches the cluster's bucket.
     private func survey(then completion: @escaping Completion<Holdings>) {
-        let current = step(of: completion) { [context] (_: Void) in
-            let servers = context.view.reachable + [context.own]
-            context.gather(BucketUseCall(), from: servers, atMost: Holdings.surveyTime) { uses in
-                guard let user = uses.filter(\.value.isInUse).keys.min() else {
-                    return Holdings.gather(context) { completion(.success($0)) }
-                }
-                let fault = Fault(
-                    .invalidArgument, "the cluster's bucket is not lost: server \(user) uses it",
-                    hint: "Give all servers the same remote.* settings, and restart them.")
-                completion(.failure(fault))
+        Steps(log.proposals.catchUp)
+            .then { [self] _, next in checkIsUnused(then: next) }
+            .then { [context] _, next in Holdings.gather(context, then: next) }
+            .run(then: completion)
+    }
+
+    /// Fails if any reachable server still uses the cluster's bucket.
+    private func checkIsUnused(then completion: @escaping Completion<Void>) {
+        let servers = context.view.reachable + [context.own]
+        context.gather(BucketUseCall(), from: servers, atMost: Holdings.surveyTime) { uses in
+            guard let user = uses.filter(\.value.isInUse).keys.min() else {
+                return completion(.success(()))
             }
+            let fault = Fault(
+                .invalidArgument, "the cluster's bucket is not lost: server \(user) uses it",
+                hint: "Give all servers the same remote.* settings, and restart them.")
+            completion(.failure(fault))
         }
-        log.proposals.catchUp(then: current)
     }
 }

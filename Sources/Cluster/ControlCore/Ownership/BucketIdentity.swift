@@ -14,12 +14,16 @@ internal import HostCore
 /// server writes another one. Its new token makes all servers stop, and check their own buckets. So the
 /// cluster never uses two buckets. In any other place the settings may be wrong, and an operator decides.
 final class BucketIdentity {
+    /// Whether a check has found the identity object with a token.
+    private enum CheckResult: Equatable {
+        case found(token: UInt64)
+        case missing(token: UInt64)
+    }
+
     private let context: ControlContext
     private let log: OwnershipLog
-    /// The token that the last check has found.
-    private var foundToken: UInt64?
-    /// The token that the last check has found to be missing.
-    private var missingToken: UInt64?
+    /// The result of the last check; `nil` before the first check.
+    private var lastCheck: CheckResult?
     private var sighting: BucketMark.Sighting?
     /// The content of the file in the data directory.
     private var mark: BucketMark?
@@ -34,7 +38,7 @@ final class BucketIdentity {
     private var token: UInt64? { context.state.remote.token }
 
     /// Whether this server's bucket is the cluster's.
-    var isFound: Bool { foundToken != nil && foundToken == token }
+    var isFound: Bool { token.map { lastCheck == .found(token: $0) } ?? false }
 
     /// Brings the file in the data directory up to date.
     func record() {
@@ -49,7 +53,8 @@ final class BucketIdentity {
     func establish(then completion: @escaping Completion<Void>) {
         guard let token else { return found(then: completion) }
         verify { [self] result in
-            guard case .failure(let absence) = result, missingToken == token, log.isOpen,
+            guard case .failure(let absence) = result, lastCheck == .missing(token: token),
+                log.isOpen,
                 sighting == sighting(of: token)
             else { return completion(result) }
             renew(token) { [self] in
@@ -64,25 +69,26 @@ final class BucketIdentity {
     func verify(then completion: @escaping Completion<Void>) {
         guard let token else { return completion(.failure(.noBucket)) }
         let cluster = context.clusterID
-        let checked = step(of: completion) { [self] (absence: BucketError?) throws(Fault) in
-            guard token == self.token else { return verify(then: completion) }
+        context.inBucket { bucket throws(BucketError) -> BucketError? in
+            do throws(BucketError) {
+                try ClusterFolder(of: cluster, in: bucket).checkIdentity(token: token)
+                return nil
+            } catch  where error.reason == .bucket {
+                return error
+            }
+        }
+        .then { [self] absence, next throws(Fault) in
+            guard token == self.token else { return verify(then: next) }
             if let absence {
-                (foundToken, missingToken) = (nil, token)
+                lastCheck = .missing(token: token)
                 throw Fault(absence)
             }
-            (foundToken, missingToken, sighting) = (token, nil, sighting(of: token))
+            lastCheck = .found(token: token)
+            sighting = sighting(of: token)
             record()
-            completion(.success(()))
+            next(.success(()))
         }
-        context.inBucket(
-            { bucket throws(BucketError) -> BucketError? in
-                do throws(BucketError) {
-                    try ClusterFolder(of: cluster, in: bucket).checkIdentity(token: token)
-                    return nil
-                } catch  where error.reason == .bucket {
-                    return error
-                }
-            }, then: checked)
+        .run(then: completion)
     }
 
     /// Makes this server's bucket the cluster's, in place of the one with a token.
@@ -90,41 +96,40 @@ final class BucketIdentity {
         let new = context.random.next()
         // The old bucket may come back, if a gateway has only hidden it.
         let hold = UInt32(clamping: context.settings.remote?.count ?? 0)
-        let committed = step(of: completion) { [self] (_: Void) in
-            if token == new { sighting = sighting(of: new) }
-            verify(then: completion)
-        }
-        write(
-            new,
-            then: step(of: completion) { [log] in
-                log.commit(.renew(old: old, new: new, hold: hold), then: committed)
-            })
+        Steps { [self] next in write(new, then: next) }
+            .then { [log] _, next in log.commit(.renew(old: old, new: new, hold: hold), then: next)
+            }
+            .then { [self] _, next in verifyCommitted(new, then: next) }
+            .run(then: completion)
     }
 
     /// Makes this server's bucket the first one of the cluster.
     private func found(then completion: @escaping Completion<Void>) {
         let token = context.random.next()
-        let committed = step(of: completion) { [self] (_: [ClusterOutcome]) in
-            if self.token == token { sighting = sighting(of: token) }
-            verify(then: completion)
-        }
-        write(
-            token,
-            then: step(of: completion) { [log] () throws(Fault) in
+        Steps { [self] next in write(token, then: next) }
+            .then { [log] _, next throws(Fault) in
                 try log.gate.mark(ClusterState.objectStorageLevel)
-                log.proposals.submit({ _ in [ClusterEvent(.found(token: token))] }, then: committed)
-            })
+                log.proposals.propose(then: next) { _ in [ClusterEvent(.found(token: token))] }
+            }
+            .then { [self] _, next in verifyCommitted(token, then: next) }
+            .run(then: completion)
+    }
+
+    /// Verifies the identity after this server has proposed a token; another server's may have won.
+    private func verifyCommitted(_ proposed: UInt64, then completion: @escaping Completion<Void>) {
+        if token == proposed { sighting = sighting(of: proposed) }
+        verify(then: completion)
     }
 
     /// Stores an identity, and reads it back.
     private func write(_ token: UInt64, then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
-        context.inBucket(
-            { bucket throws(BucketError) in
-                let folder = ClusterFolder(of: cluster, in: bucket)
-                try folder.writeIdentity(token: token)
-                try folder.checkIdentity(token: token)
-            }, then: completion)
+        context.inBucket { bucket throws(BucketError) in
+            let folder = ClusterFolder(of: cluster, in: bucket)
+            try folder.writeIdentity(token: token)
+            try folder.checkIdentity(token: token)
+        }
+        .run(then: completion)
     }
 
     private func sighting(of token: UInt64) -> BucketMark.Sighting {

@@ -42,21 +42,19 @@ struct ClusterRelease {
 
     func run(then completion: @escaping Completion<BucketPlan>) {
         let (cluster, used) = (cluster, remote.ancestors + [context.clusterID])
-        let listed = step(of: completion) { (kinship: Kinship) throws(Fault) in
-            try check(kinship)
-            request.activity.watch(
-                [cluster] + kinship.heirs, for: request.consent,
-                then: step(of: completion) { compare(kinship, after: $0, then: completion) })
+        context.inBucket { bucket throws(BucketError) in
+            var isHeir = false
+            for folder in used.map({ ClusterFolder(of: $0, in: bucket) }) where !isHeir {
+                isHeir = try folder.heirs().contains(cluster)
+            }
+            let heirs = try ClusterFolder(of: cluster, in: bucket).heirs()
+            return Kinship(isHeir: isHeir, heirs: heirs.filter { $0 != cluster })
         }
-        context.inBucket(
-            { bucket throws(BucketError) in
-                var isHeir = false
-                for folder in used.map({ ClusterFolder(of: $0, in: bucket) }) where !isHeir {
-                    isHeir = try folder.heirs().contains(cluster)
-                }
-                let heirs = try ClusterFolder(of: cluster, in: bucket).heirs()
-                return Kinship(isHeir: isHeir, heirs: heirs.filter { $0 != cluster })
-            }, then: listed)
+        .then { kinship, next throws(Fault) in
+            try check(kinship)
+            watchAndCompare(kinship, then: next)
+        }
+        .run(then: completion)
     }
 
     private func check(_ kinship: Kinship) throws(Fault) {
@@ -75,24 +73,35 @@ struct ClusterRelease {
                 + "cluster, and with it that cluster's backup, add --accept-loss.")
     }
 
+    /// Waits until the cluster and its heirs have stopped, then finds the records that would be lost.
+    private func watchAndCompare(
+        _ kinship: Kinship, then completion: @escaping Completion<BucketPlan>
+    ) {
+        Steps { next in
+            request.activity.watch([cluster] + kinship.heirs, for: request.consent, then: next)
+        }
+        .then { findings, next in compare(kinship, after: findings, then: next) }
+        .run(then: completion)
+    }
+
     private func compare(
         _ kinship: Kinship, after findings: ActivityWatch.Findings,
         then completion: @escaping Completion<BucketPlan>
     ) {
         let cluster = cluster
-        let read = step(of: completion) { (own: [BucketPlan.Loss]?) throws(Fault) in
+        context.inBucket { bucket throws(BucketError) in
+            try Self.records(of: cluster, areInheritedKept: kinship.isHeir, in: bucket)
+        }
+        .then { own, next throws(Fault) in
             guard own != nil || kinship.isHeir else {
                 throw Fault(
                     .invalidArgument,
                     "cluster \(cluster.text) does not use the objects of this one, and has no folder "
                         + "in the bucket", hint: "cordwood remote points lists the clusters.")
             }
-            decide(kinship, findings, own ?? [], then: completion)
+            decide(kinship, findings, own ?? [], then: next)
         }
-        context.inBucket(
-            { bucket throws(BucketError) in
-                try Self.records(of: cluster, areInheritedKept: kinship.isHeir, in: bucket)
-            }, then: read)
+        .run(then: completion)
     }
 
     /// The records that the deletion of a cluster's folder loses; `nil` if it has no folder.

@@ -19,16 +19,15 @@ struct DisputeSettlement {
 
     func run(then completion: @escaping Completion<BucketPlan>) {
         let (cluster, remote) = (context.clusterID, remote)
-        let listed = step(of: completion) { (hasCopy: Bool) in
-            request.activity.watch(
-                hasCopy ? [cluster] : [], for: request.consent,
-                then: step(of: completion) { compare(after: $0, then: completion) })
+        context.inBucket { bucket throws(BucketError) in
+            let points = try ClusterFolder(of: cluster, in: bucket).points()
+            return remote.isDisputed && points.contains(where: remote.isForeign)
         }
-        context.inBucket(
-            { bucket throws(BucketError) in
-                let points = try ClusterFolder(of: cluster, in: bucket).points()
-                return remote.isDisputed && points.contains(where: remote.isForeign)
-            }, then: listed)
+        .then { hasCopy, next in
+            request.activity.watch(hasCopy ? [cluster] : [], for: request.consent, then: next)
+        }
+        .then(compare)
+        .run(then: completion)
     }
 
     /// Finds the records that only the newest point of the other cluster has.
@@ -36,18 +35,18 @@ struct DisputeSettlement {
         after findings: ActivityWatch.Findings, then completion: @escaping Completion<BucketPlan>
     ) {
         let (cluster, hasCopy) = (context.clusterID, !findings.activities.isEmpty)
-        Holdings.gather(context) { holdings in
-            let ends = holdings.uploadedEnds
-            context.inBucket(
-                { bucket throws(BucketError) -> [BucketPlan.Loss] in
+        Steps { next in Holdings.gather(context, then: next) }
+            .map { holdings in holdings.uploadedEnds }
+            .then { ends, next in
+                context.inBucket { bucket throws(BucketError) -> [BucketPlan.Loss] in
                     guard hasCopy else { return [] }
                     let point = try ClusterFolder(of: cluster, in: bucket).newestPoint()
                     return point?.offsets(beyond: ends) ?? []
-                },
-                then: step(of: completion) { losses throws(Fault) in
-                    try decide(findings, losses, then: completion)
-                })
-        }
+                }
+                .run(then: next)
+            }
+            .then { losses, next throws(Fault) in try decide(findings, losses, then: next) }
+            .run(then: completion)
     }
 
     private func decide(
@@ -90,22 +89,19 @@ struct DisputeSettlement {
     /// The marker goes last: it protects the folder until the hold does.
     private func settle(_ change: OwnershipChange, then completion: @escaping Completion<Void>) {
         let (cluster, isDisputed) = (context.clusterID, remote.isDisputed)
-        let steps: [(@escaping Completion<Void>) -> Void] = [
-            { done in
-                context.inBucket(
-                    { bucket throws(BucketError) in
-                        guard isDisputed else { return }
-                        try ClusterFolder(of: cluster, in: bucket).removeClaims()
-                    }, then: done)
-            },
-            { request.log.commit(change, if: { $0.isDisputed == isDisputed }, then: $0) },
-            { done in
-                context.inBucket(
-                    { bucket throws(BucketError) in
-                        try ClusterFolder(of: cluster, in: bucket).remove(heir: cluster)
-                    }, then: done)
-            },
-        ]
-        forEach(steps[...], then: completion) { $0($1) }
+        context.inBucket { bucket throws(BucketError) in
+            guard isDisputed else { return }
+            try ClusterFolder(of: cluster, in: bucket).removeClaims()
+        }
+        .then { _, next in
+            request.log.commit(change, if: { $0.isDisputed == isDisputed }, then: next)
+        }
+        .then { _, next in
+            context.inBucket { bucket throws(BucketError) in
+                try ClusterFolder(of: cluster, in: bucket).remove(heir: cluster)
+            }
+            .run(then: next)
+        }
+        .run(then: completion)
     }
 }

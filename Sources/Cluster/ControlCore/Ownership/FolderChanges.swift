@@ -30,24 +30,25 @@ package final class FolderChanges {
         throws(Fault)
     {
         let (request, cluster) = (try request(consent, for: "an adoption"), context.clusterID)
-        let listed = step(of: completion) { [context] (heirs: [StoreID]) in
-            let remote = context.state.remote
-            // A copy that has written no point leaves its marker without a dispute here.
-            if remote.isDisputed || heirs.contains(cluster) {
-                DisputeSettlement(request, remote).run(then: completion)
-            } else if !remote.ancestors.isEmpty, !remote.ownsAncestors {
-                AncestorAdoption(request, remote).run(then: completion)
-            } else {
-                completion(.success(BucketPlan()))
+        Steps(log.proposals.catchUp)
+            .then { [context] _, next in
+                context.inBucket { bucket throws(BucketError) in
+                    try ClusterFolder(of: cluster, in: bucket).heirs()
+                }
+                .run(then: next)
             }
-        }
-        log.proposals.catchUp(
-            then: step(of: completion) { [context] in
-                context.inBucket(
-                    { bucket throws(BucketError) in
-                        try ClusterFolder(of: cluster, in: bucket).heirs()
-                    }, then: listed)
-            })
+            .then { [context] heirs, next in
+                let remote = context.state.remote
+                // A copy that has written no point leaves its marker without a dispute here.
+                if remote.isDisputed || heirs.contains(cluster) {
+                    DisputeSettlement(request, remote).run(then: next)
+                } else if !remote.ancestors.isEmpty, !remote.ownsAncestors {
+                    AncestorAdoption(request, remote).run(then: next)
+                } else {
+                    next(.success(BucketPlan()))
+                }
+            }
+            .run(then: completion)
     }
 
     /// Declares that another cluster is gone for good, and needs no objects.
@@ -55,10 +56,11 @@ package final class FolderChanges {
         _ cluster: StoreID, _ consent: Consent, then completion: @escaping Completion<BucketPlan>
     ) throws(Fault) {
         let request = try request(consent, for: "a release")
-        log.proposals.catchUp(
-            then: step(of: completion) { [context] () throws(Fault) in
-                try ClusterRelease(of: cluster, request, context.state.remote).run(then: completion)
-            })
+        Steps(log.proposals.catchUp)
+            .then { [context] _, next throws(Fault) in
+                try ClusterRelease(of: cluster, request, context.state.remote).run(then: next)
+            }
+            .run(then: completion)
     }
 
     private func request(_ consent: Consent, for feature: String) throws(Fault) -> FolderRequest {
@@ -84,13 +86,13 @@ struct FolderRequest {
         then completion: @escaping Completion<Void>
     ) {
         let owner = context.clusterID
-        let claimed = step(of: completion) { (_: Void) in log.commit(change, then: completion) }
-        context.inBucket(
-            { bucket throws(BucketError) in
-                for activity in stopped {
-                    try ClusterFolder(of: activity.cluster, in: bucket).add(
-                        .init(owner: owner, lastNumber: activity.newest?.number ?? 0))
-                }
-            }, then: claimed)
+        context.inBucket { bucket throws(BucketError) in
+            for activity in stopped {
+                try ClusterFolder(of: activity.cluster, in: bucket).add(
+                    .init(owner: owner, lastNumber: activity.newest?.number ?? 0))
+            }
+        }
+        .then { _, next in log.commit(change, then: next) }
+        .run(then: completion)
     }
 }

@@ -24,21 +24,21 @@ struct FolderInspector {
     /// Continues with the stored points, or fails with ``Faults/Fault/disputed``.
     func inspect(then completion: @escaping Completion<[PointName]>) {
         let (cluster, wasDisputed) = (context.clusterID, remote.isDisputed)
-        let listed = step(of: completion) { (listing: Listing) in
-            // A state from before the listing may lack a point of the next controller.
-            log.proposals.catchUp(
-                then: step(of: completion) { () throws(Fault) in
-                    // An adoption has removed the claims that were listed.
-                    if wasDisputed, !remote.isDisputed { throw .bucketChanged }
-                    judge(listing, then: completion)
-                })
+        context.inBucket { bucket throws(BucketError) in
+            let folder = ClusterFolder(of: cluster, in: bucket)
+            return Listing(
+                points: try folder.points(), claimant: try folder.claims().last?.owner)
         }
-        context.inBucket(
-            { bucket throws(BucketError) in
-                let folder = ClusterFolder(of: cluster, in: bucket)
-                return Listing(
-                    points: try folder.points(), claimant: try folder.claims().last?.owner)
-            }, then: listed)
+        .then { listing, next in
+            // A state from before the listing may lack a point of the next controller.
+            log.proposals.catchUp { next($0.map { listing }) }
+        }
+        .then { listing, next throws(Fault) in
+            // An adoption has removed the claims that were listed.
+            if wasDisputed, !remote.isDisputed { throw .bucketChanged }
+            judge(listing, then: next)
+        }
+        .run(then: completion)
     }
 
     private func judge(_ listing: Listing, then completion: @escaping Completion<[PointName]>) {
@@ -47,23 +47,21 @@ struct FolderInspector {
             return dropVanished(besides: listing.points) { completion($0.map { listing.points }) }
         }
         let number = remote.lastNumber
-        let recorded = step(of: completion) { (_: Void) throws(Fault) in throw .disputed }
-        protect(
-            then: step(of: completion) {
-                recordDispute(with: listing.claimant, at: number, then: recorded)
-            })
+        Steps(protect)
+            .then { _, next in recordDispute(with: listing.claimant, at: number, then: next) }
+            .run { result in completion(.failure(result.failure ?? .disputed)) }
     }
 
     /// Becomes an heir of all folders with objects of this cluster, so that no other one deletes them.
     private func protect(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         let folders = [cluster] + remote.ancestors + (remote.restoration.map { [$0.source] } ?? [])
-        context.inBucket(
-            { bucket throws(BucketError) in
-                for folder in folders {
-                    try ClusterFolder(of: folder, in: bucket).keep(for: cluster)
-                }
-            }, then: completion)
+        context.inBucket { bucket throws(BucketError) in
+            for folder in folders {
+                try ClusterFolder(of: folder, in: bucket).keep(for: cluster)
+            }
+        }
+        .run(then: completion)
     }
 
     private func recordDispute(
@@ -77,9 +75,9 @@ struct FolderInspector {
         }
         guard !remote.isDisputed else { return completion(.success(())) }
         context.log(.error, "another cluster uses this one's folder in the bucket; uploads stop")
-        log.proposals.submit(
-            { $0.remote.lastNumber == number || claimant != nil ? [ClusterEvent(.dispute)] : [] },
-            then: finishing(completion))
+        log.proposals.propose(then: completion) { state in
+            state.remote.lastNumber == number || claimant != nil ? [ClusterEvent(.dispute)] : []
+        }
     }
 
     /// Stops counting on the oldest kept points, as far as they are gone.
@@ -91,22 +89,22 @@ struct FolderInspector {
         let (cluster, stored) = (context.clusterID, Set(stored))
         let unlisted = Array(remote.points.lazy.map(\.name).prefix { !stored.contains($0) })
         guard !unlisted.isEmpty, log.isOpen else { return completion(.success(())) }
-        let confirmed = step(of: completion) { (number: UInt64?) in
-            guard let number else { return completion(.success(())) }
+        context.inBucket { bucket throws(BucketError) -> UInt64? in
+            // A point may be newer than the listing, and a listing may be wrong.
+            let folder = ClusterFolder(of: cluster, in: bucket)
+            var number: UInt64?
+            for name in unlisted {
+                guard try folder.summary(of: name) == nil else { break }
+                number = name.number
+            }
+            return number
+        }
+        .then { number, next in
+            guard let number else { return next(.success(())) }
             context.log(
                 .error, "restore points have vanished from the bucket", ["through": "\(number)"])
-            log.commit(.dropPoints(through: number), then: completion)
+            log.commit(.dropPoints(through: number), then: next)
         }
-        context.inBucket(
-            { bucket throws(BucketError) -> UInt64? in
-                // A point may be newer than the listing, and a listing may be wrong.
-                let folder = ClusterFolder(of: cluster, in: bucket)
-                var number: UInt64?
-                for name in unlisted {
-                    guard try folder.summary(of: name) == nil else { break }
-                    number = name.number
-                }
-                return number
-            }, then: confirmed)
+        .run(then: completion)
     }
 }

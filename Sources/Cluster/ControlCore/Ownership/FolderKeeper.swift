@@ -31,15 +31,14 @@ final class FolderKeeper {
     func run(after points: [PointName], then completion: @escaping Completion<Void>) {
         guard !isRunning else { return }
         isRunning = true
-        let steps: [(@escaping Completion<Void>) -> Void] = [
-            writeLabel, { self.deleteEmpty(among: points, then: $0) }, checkAncestors,
-            carryOutReleases,
-        ]
-        let finish: Completion<Void> = { [self] result in
-            isRunning = false
-            completion(result)
-        }
-        forEach(steps[...], then: finish) { $0($1) }
+        Steps(writeLabel)
+            .then { [self] _, next in deleteEmpty(among: points, then: next) }
+            .then { [self] _, next in checkAncestors(then: next) }
+            .then { [self] _, next in carryOutReleases(then: next) }
+            .run { [self] result in
+                isRunning = false
+                completion(result)
+            }
     }
 
     private func writeLabel(then completion: @escaping Completion<Void>) {
@@ -50,9 +49,9 @@ final class FolderKeeper {
         let label = ClusterLabel(name: settings.clusterName, interval: settings.interval)
         context.inBucket { bucket throws(BucketError) in
             try ClusterFolder(of: cluster, in: bucket).write(label)
-        } then: { [self] result in
-            completion(result.map { labeledToken = token })
         }
+        .map { [self] _ in labeledToken = token }
+        .run(then: completion)
     }
 
     /// Deletes the points from before this cluster's restore, which nobody must take for its backup.
@@ -61,9 +60,10 @@ final class FolderKeeper {
         let (cluster, last) = (context.clusterID, remote.ownership.origin?.lastEmptyNumber ?? 0)
         let empty = points.filter { $0.number <= last }
         guard !empty.isEmpty else { return completion(.success(())) }
-        context.inBucket(
-            { bucket throws(BucketError) in try ClusterFolder(of: cluster, in: bucket).delete(empty)
-            }, then: completion)
+        context.inBucket { bucket throws(BucketError) in
+            try ClusterFolder(of: cluster, in: bucket).delete(empty)
+        }
+        .run(then: completion)
     }
 
     /// Replaces this cluster's lost markers, and gives up an adoption that an ancestor has refuted.
@@ -72,55 +72,61 @@ final class FolderKeeper {
             context.clusterID, remote.ancestors, remote.ownsAncestors
         )
         guard !ancestors.isEmpty else { return completion(.success(())) }
-        let checked = step(of: completion) { [self] (living: StoreID?) in
-            guard let living, log.isOpen else { return completion(.success(())) }
+        context.inBucket { bucket throws(BucketError) -> StoreID? in
+            var living: StoreID?
+            for ancestor in ancestors {
+                let folder = ClusterFolder(of: ancestor, in: bucket)
+                try folder.keep(for: cluster)
+                if isOwner, try !folder.yields(to: cluster) { living = ancestor }
+            }
+            return living
+        }
+        .then { [self] living, next in
+            guard let living, log.isOpen else { return next(.success(())) }
             context.log(
                 .warning, "an adopted cluster may still run; its objects are left alone",
                 ["cluster": living.text])
-            log.commit(.leaveAncestors, then: completion)
+            log.commit(.leaveAncestors, then: next)
         }
-        context.inBucket(
-            { bucket throws(BucketError) -> StoreID? in
-                var living: StoreID?
-                for ancestor in ancestors {
-                    let folder = ClusterFolder(of: ancestor, in: bucket)
-                    try folder.keep(for: cluster)
-                    if isOwner, try !folder.yields(to: cluster) { living = ancestor }
-                }
-                return living
-            }, then: checked)
+        .run(then: completion)
     }
 
     private func carryOutReleases(then completion: @escaping Completion<Void>) {
         let due = remote.ownership.releases.filter { $0.dueNumber <= remote.lastNumber }
-        forEach(due[...], then: completion, run: carryOut)
+        forEach(due, then: completion, run: carryOut)
     }
 
     private func carryOut(_ release: Ownership.Release, then completion: @escaping Completion<Void>)
     {
         let (cluster, ancestors) = (context.clusterID, remote.ancestors)
-        let attempted = step(of: completion) { [self] (progress: Progress) in
-            let id = release.cluster.text
-            switch progress {
-            case .waiting: return completion(.success(()))
-            case .done: context.log(.notice, "a release has taken effect", ["cluster": id])
-            case .refuted:
-                context.log(
-                    .warning, "a released cluster still runs; its objects stay", ["cluster": id])
+        context.inBucket { bucket throws(BucketError) -> Progress in
+            let folder = ClusterFolder(of: release.cluster, in: bucket)
+            guard try folder.yields(to: cluster) else { return .refuted }
+            for used in ancestors + [cluster] {
+                try ClusterFolder(of: used, in: bucket).remove(heir: release.cluster)
             }
-            log.commit(
-                .endRelease(release.cluster),
-                if: { $0.ownership.release(of: release.cluster) == release }, then: completion)
+            guard release.deletesFolder else { return .done }
+            return try folder.remove() ? .done : .waiting
         }
-        context.inBucket(
-            { bucket throws(BucketError) -> Progress in
-                let folder = ClusterFolder(of: release.cluster, in: bucket)
-                guard try folder.yields(to: cluster) else { return .refuted }
-                for used in ancestors + [cluster] {
-                    try ClusterFolder(of: used, in: bucket).remove(heir: release.cluster)
-                }
-                guard release.deletesFolder else { return .done }
-                return try folder.remove() ? .done : .waiting
-            }, then: attempted)
+        .then { [self] progress, next in record(progress, of: release, then: next) }
+        .run(then: completion)
+    }
+
+    /// Ends a release that is done or refuted.
+    private func record(
+        _ progress: Progress, of release: Ownership.Release,
+        then completion: @escaping Completion<Void>
+    ) {
+        let id = release.cluster.text
+        switch progress {
+        case .waiting: return completion(.success(()))
+        case .done: context.log(.notice, "a release has taken effect", ["cluster": id])
+        case .refuted:
+            context.log(
+                .warning, "a released cluster still runs; its objects stay", ["cluster": id])
+        }
+        log.commit(
+            .endRelease(release.cluster),
+            if: { $0.ownership.release(of: release.cluster) == release }, then: completion)
     }
 }

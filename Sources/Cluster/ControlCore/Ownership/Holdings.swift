@@ -17,13 +17,13 @@ struct Holdings {
     init(_ holdings: [ArchiveHolding]) { logs = Dictionary(grouping: holdings, by: \.log) }
 
     /// Asks all servers for the partitions of all topics.
-    static func gather(_ context: ControlContext, then resume: @escaping (Holdings) -> Void) {
+    static func gather(_ context: ControlContext, then completion: @escaping Completion<Holdings>) {
         let logs = context.state.topics.flatMap { topic in
             (0..<UInt32(topic.partitionCount)).map { LogID(topic: topic.id, partition: $0) }
         }
         let servers = context.view.reachable + [context.own]
         context.gather(ArchiveStatesCall(logs: logs), from: servers, atMost: surveyTime) {
-            resume(Holdings($0.values.flatMap(\.holdings)))
+            completion(.success(Holdings($0.values.flatMap(\.holdings))))
         }
     }
 

@@ -24,13 +24,12 @@ struct OwnershipLog {
         _ change: OwnershipChange, if condition: @escaping (RemoteState) -> Bool = { _ in true },
         then completion: @escaping Completion<Void>
     ) {
-        proposals.submit(
-            { state throws(Fault) in
-                try require(for: "a change of the bucket")
-                guard condition(state.remote) else { throw .bucketChanged }
-                try gate.mark(ClusterState.lastCopyLevel)
-                return [ClusterEvent(.ownership(change))]
-            }, then: finishing(completion))
+        proposals.propose(then: completion) { state throws(Fault) in
+            try require(for: "a change of the bucket")
+            guard condition(state.remote) else { throw .bucketChanged }
+            try gate.mark(ClusterState.lastCopyLevel)
+            return [ClusterEvent(.ownership(change))]
+        }
     }
 }
 

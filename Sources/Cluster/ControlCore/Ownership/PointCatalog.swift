@@ -35,18 +35,18 @@ package struct PointCatalog {
     ) {
         let own = context.clusterID
         let released = context.state.remote.ownership.releases.map(\.cluster)
-        let listed = step(of: completion) { (listings: [PointListing]) throws(Fault) in
+        context.inBucket { bucket throws(BucketError) in
+            try Self.clusters(wanted, in: bucket).map { cluster throws(BucketError) in
+                try Self.listing(of: cluster, limit: limit, without: released, in: bucket)
+            }
+        }
+        .map { listings throws(Fault) in
             if let wanted, listings.isEmpty { throw .noStoredCluster(named: wanted) }
             var listings = listings
-            for place in listings.indices { listings[place].isOwn = listings[place].cluster == own }
-            completion(.success(listings))
+            for index in listings.indices { listings[index].isOwn = listings[index].cluster == own }
+            return listings
         }
-        context.inBucket(
-            { bucket throws(BucketError) in
-                try Self.clusters(wanted, in: bucket).map { cluster throws(BucketError) in
-                    try Self.listing(of: cluster, limit: limit, without: released, in: bucket)
-                }
-            }, then: listed)
+        .run(then: completion)
     }
 
     private static func clusters(_ wanted: String?, in bucket: any Bucket) throws(BucketError)

@@ -24,8 +24,10 @@ final class BucketWatch {
         var origin: Ownership.Origin?
     }
 
-    /// The most milliseconds between two looks at the bucket after a failure, and otherwise.
-    private static let (retryPause, pause): (Int64, Int64) = (3000, 60_000)
+    /// The most milliseconds between two checks of the bucket.
+    private static let pause: Int64 = 60_000
+    /// The most milliseconds from a failed check to the next check.
+    private static let retryPause: Int64 = 3000
 
     let identity: BucketIdentity
     private let context: ControlContext
@@ -37,7 +39,7 @@ final class BucketWatch {
     private var inspectedToken: UInt64?
     private var occasion: Occasion?
     private var isLooking = false
-    private var nextLook = Int64.min
+    private var nextLook: Int64
     private var wantsPoint = false
     private var failures: [Work: String] = [:]
     private var permit = ArchivePermit()
@@ -51,6 +53,7 @@ final class BucketWatch {
         identity = BucketIdentity(context, log)
         inspector = FolderInspector(context: context, log: log)
         keeper = FolderKeeper(context, log)
+        nextLook = context.now.milliseconds
     }
 
     private var remote: RemoteState { context.state.remote }
@@ -76,7 +79,14 @@ final class BucketWatch {
     /// Whether the kept points may have become useless since the last call, so that a new one is due.
     func takeWishForPoint() -> Bool { exchange(&wantsPoint, with: false) }
 
-    // MARK: Troubles
+    /// Checks that the replicas may upload only to an inspected folder that no other cluster uses.
+    func checkInvariants() {
+        guard permit.cluster != nil else { return }
+        precondition(!remote.isDisputed, "uploads are permitted although the folder is disputed")
+        precondition(isInspected, "uploads are permitted although the folder was not inspected")
+    }
+
+    // MARK: Failures
 
     /// Notes the outcome of some work; `nil` for a success.
     func note(_ failure: String?, of work: Work) {
@@ -102,7 +112,7 @@ final class BucketWatch {
         let present = Occasion(
             token: remote.token, isDisputed: remote.isDisputed, origin: remote.ownership.origin)
         if let last = exchange(&occasion, with: present), last != present {
-            nextLook = .min
+            nextLook = context.now.milliseconds
             wantsPoint = wantsPoint || last.token != nil
             if present.token == nil { failures = [:] }
         }
@@ -139,15 +149,16 @@ final class BucketWatch {
         guard remote.token != nil || mayFound else { return }
         // Turns are not exactly a second apart.
         (isLooking, nextLook) = (true, now + min(Self.pause, settings.interval) * 9 / 10)
-        let finish: Completion<Void> = { [self] result in
-            isLooking = false
-            if case .failure(let fault) = result, fault != .disputed {
-                nextLook = min(nextLook, context.now.milliseconds + Self.retryPause)
+        Steps(identity.establish)
+            .then { [self] _, next in inspectIfDue(then: next) }
+            .run { [self] result in
+                isLooking = false
+                if case .failure(let fault) = result, fault != .disputed {
+                    nextLook = min(nextLook, context.now.milliseconds + Self.retryPause)
+                }
+                note(result, of: .identity)
+                follow()
             }
-            note(result, of: .identity)
-            follow()
-        }
-        identity.establish(then: step(of: finish) { [self] in inspectIfDue(then: finish) })
     }
 
     /// Inspects the folder before this server's first upload, and while no round does it.
@@ -162,7 +173,7 @@ final class BucketWatch {
     func checkFolder(then completion: @escaping Completion<Void>) {
         identity.verify { [self] result in
             guard case .failure = result else { return inspect(then: completion) }
-            if !isVerified { nextLook = .min }
+            if !isVerified { nextLook = context.now.milliseconds }
             follow()
             completion(result)
         }
@@ -170,15 +181,15 @@ final class BucketWatch {
 
     private func inspect(then completion: @escaping Completion<Void>) {
         let token = remote.token
-        inspector.inspect(
-            then: step(of: completion) { [self] (points: [PointName]) in
+        Steps(inspector.inspect)
+            .map { [self] points in
                 inspectedToken = token
                 follow()
                 if metadata.isControlling {
                     keeper.run(after: points) { self.note($0, of: .upkeep) }
                 }
-                completion(.success(()))
-            })
+            }
+            .run(then: completion)
     }
 }
 

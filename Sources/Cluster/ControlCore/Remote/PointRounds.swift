@@ -20,8 +20,18 @@ internal import Replication
 /// Each step sees all that was committed before the step began. So a restored offset of a transaction
 /// comes with the decision or with the markers, and with the records that were written before it.
 final class PointRounds {
-    /// The first and the longest pause between two calls for rows, in milliseconds.
-    private static let pauses: ClosedRange<Int64> = 20...1000
+    private enum Phase {
+        case idle
+        /// A round is collecting rows, or storing its restore point.
+        case running
+        /// The sweep after a round is choosing what to delete.
+        case awaitingSweep
+    }
+
+    /// The pauses between two requests for rows, in milliseconds.
+    private static let pollBackoff = Backoff<Int64>(first: 20, limit: 1000)
+    /// Milliseconds for which one request for rows waits for the leaders' responses.
+    private static let responseTimeout: Int64 = 1000
     /// Milliseconds for which a round waits for the rows of logs that are not uploaded.
     private static let sidePatience: Int64 = 1000
     /// The longest pause after a failed round, in milliseconds.
@@ -41,7 +51,7 @@ final class PointRounds {
     private let sweeper: Sweeper
     /// When the next round begins; `nil` before the first one of this controller.
     private var due: Int64?
-    private var isRunning = false
+    private var phase = Phase.idle
     private var pointCount = 0
     /// The newest kept point without its state, for the logs that do not finish in time.
     private var last: RestorePoint?
@@ -73,37 +83,50 @@ final class PointRounds {
         guard let settings = context.settings.remote, metadata.isControlling,
             let term = metadata.leadership?.term
         else {
-            (due, last) = (nil, nil)
+            due = nil
+            last = nil
             return
         }
-        let (remote, now) = (context.state.remote, context.now)
-        let age = remote.points.last.map {
-            now.wall.milliseconds(since: Timestamp(rawValue: $0.time))
-        }
-        due =
-            due ?? now.milliseconds + settings.interval
-            - min(max(0, age ?? .max), settings.interval)
-        if watch.takeWishForPoint() { due = now.milliseconds }
-        guard !isRunning, now.milliseconds >= due ?? .max, watch.isVerified, !remote.isDisputed,
+        let remote = context.state.remote
+        let now = context.now.milliseconds
+        let start = watch.takeWishForPoint() ? now : due ?? now + firstDelay(settings)
+        due = start
+        guard phase == .idle, now >= start, watch.isVerified, !remote.isDisputed,
             remote.restoration == nil
         else { return }
-        isRunning = true
-        due = now.milliseconds + settings.interval
-        run(in: term, settings) { [self] result in
-            watch.note(result, of: .point)
-            guard case .success(let name) = result else {
-                due = due.map { min($0, context.now.milliseconds + Self.retryPause) }
-                isRunning = false
-                return
-            }
-            pointCount += 1
-            let isDue = name.number % settings.sweepCount == 0 || sweeper.isHeldByHeirs
-            guard isDue, pointCount > Self.trialCount else {
-                isRunning = false
-                return
-            }
-            sweeper.begin { self.isRunning = false }
+        phase = .running
+        due = now + settings.interval
+        run(in: term, settings) { [self] result in endRound(with: result, settings) }
+    }
+
+    /// Checks that no round runs while a sweep chooses what to delete, and the sweeper's invariants.
+    func checkInvariants() {
+        precondition(
+            (phase == .awaitingSweep) == (sweeper.phase == .deciding),
+            "the round is \(phase) while the sweep is \(sweeper.phase)")
+        sweeper.checkInvariants()
+    }
+
+    /// The milliseconds until a new controller's first round: the rest of the newest point's interval.
+    private func firstDelay(_ settings: PointSettings) -> Int64 {
+        guard let newest = context.state.remote.points.last else { return 0 }
+        let age = context.now.wall.milliseconds(since: Timestamp(rawValue: newest.time))
+        return settings.interval - min(max(0, age), settings.interval)
+    }
+
+    /// Schedules a retry after a failed round, or begins a sweep if one is due.
+    private func endRound(with result: Result<PointName, Fault>, _ settings: PointSettings) {
+        watch.note(result, of: .point)
+        phase = .idle
+        guard case .success(let name) = result else {
+            due = due.map { min($0, context.now.milliseconds + Self.retryPause) }
+            return
         }
+        pointCount += 1
+        let isSweepDue = name.number % settings.sweepCount == 0 || sweeper.isHeldByHeirs
+        guard isSweepDue, pointCount > Self.trialCount else { return }
+        phase = .awaitingSweep
+        sweeper.begin { self.phase = .idle }
     }
 
     private func run(
@@ -112,42 +135,35 @@ final class PointRounds {
         var point = RestorePoint(
             of: context.clusterID, name: PointName(number: 0, random: context.random.next()),
             time: context.now.wall)
-        let (began, patience) = (
-            context.now.milliseconds, max(settings.interval, settings.patienceMin)
-        )
-        func collect(
-            _ part: WritableKeyPath<RestorePoint, [PointRow]>, quarters: Int64,
-            _ done: @escaping Completion<Void>
-        ) {
-            let pass = Pass(
-                round: context.random.next(), term: term, time: point.time,
-                began: context.now.milliseconds, deadline: began + patience * quarters / 4)
-            let collected = step(of: done) { (rows: [PointRow]) in
-                point[keyPath: part] = rows
-                done(.success(()))
-            }
-            do throws(Fault) {
-                let logs = part == \.partitions ? partitions() : try groupLogs()
-                poll(pass, for: logs, after: last?[keyPath: part] ?? [], then: collected)
-            } catch {
-                done(.failure(error))
-            }
-        }
-        let steps: [(@escaping Completion<Void>) -> Void] = [
-            watch.checkFolder, loadLast,
-            { collect(\.offsets, quarters: 1, $0) },
-            { collect(\.transactions, quarters: 2, $0) },
-            { collect(\.partitions, quarters: 4, $0) },
-            proposals.catchUp,
-        ]
+        let round = Round(
+            term: term, time: point.time, began: context.now.milliseconds,
+            timeout: max(settings.interval, settings.patienceMin))
         let attemptCount = context.state.remote.attemptCount
-        let collected = step(of: completion) { [self] (_: Void) throws(Fault) in
-            guard context.state.remote.attemptCount == attemptCount else {
-                throw Fault(.overloaded, "a restore has replaced logs that the round has asked")
+        Steps(watch.checkFolder)
+            .then { [self] _, next in loadLast(then: next) }
+            .then { [self] _, next throws(Fault) in
+                let pass = beginPass(of: round, endingAfterQuarters: 1)
+                poll(pass, for: try groupLogs(), after: last?.offsets ?? [], then: next)
             }
-            store(point, in: term, keeping: settings.count, then: completion)
-        }
-        forEach(steps[...], then: collected) { $0($1) }
+            .map { rows in point.offsets = rows }
+            .then { [self] _, next throws(Fault) in
+                let pass = beginPass(of: round, endingAfterQuarters: 2)
+                poll(pass, for: try groupLogs(), after: last?.transactions ?? [], then: next)
+            }
+            .map { rows in point.transactions = rows }
+            .then { [self] _, next in
+                let pass = beginPass(of: round, endingAfterQuarters: 4)
+                poll(pass, for: partitions(), after: last?.partitions ?? [], then: next)
+            }
+            .map { rows in point.partitions = rows }
+            .then { [proposals] _, next in proposals.catchUp(then: next) }
+            .then { [self] _, next throws(Fault) in
+                guard context.state.remote.attemptCount == attemptCount else {
+                    throw Fault(.overloaded, "a restore has replaced logs that the round has asked")
+                }
+                store(point, in: term, keeping: settings.count, then: next)
+            }
+            .run(then: completion)
     }
 
     private func loadLast(then completion: @escaping Completion<Void>) {
@@ -162,26 +178,46 @@ final class PointRounds {
                 // The sweep reports it, and new points must not depend on it.
                 return nil
             }
-        } then: { [self] result in
-            completion(result.map { last = $0 })
         }
+        .map { [self] point in last = point }
+        .run(then: completion)
     }
 
     // MARK: Collecting rows
 
-    /// One pass over some logs.
-    private struct Pass {
-        let round: UInt64
+    /// The values that all passes of a round share.
+    private struct Round {
+        /// The controller's term; a change of term fails the round.
         let term: Term
+        /// The time of the restore point.
         let time: Timestamp
+        /// The start of the round, in milliseconds of the monotonic clock.
+        let began: Int64
+        /// Milliseconds for which the passes together wait for uploads.
+        let timeout: Int64
+    }
+
+    /// One pass of a round, which collects a row for each of a list of logs.
+    private struct Pass {
+        /// A random number by which the leaders recognize repeated requests of this pass.
+        let id: UInt64
+        let round: Round
         let began: Int64
         let deadline: Int64
         var rows: [LogID: PointRow] = [:]
-        var pause = PointRounds.pauses.lowerBound
+        var backoff = PointRounds.pollBackoff
+        var hasPolled = false
     }
 
     /// A log, and whether the round waits for all its records.
     private typealias Wanted = (log: LogID, isUploaded: Bool)
+
+    /// Begins a pass that must end when some quarters of the round's timeout have elapsed.
+    private func beginPass(of round: Round, endingAfterQuarters quarters: Int64) -> Pass {
+        Pass(
+            id: context.random.next(), round: round, began: context.now.milliseconds,
+            deadline: round.began + round.timeout * quarters / 4)
+    }
 
     private func groupLogs() throws(Fault) -> [Wanted] {
         let hasFolder = try GroupFolder(in: context.directory).exists()
@@ -208,14 +244,14 @@ final class PointRounds {
         _ pass: Pass, for logs: [Wanted], after earlier: [PointRow],
         then completion: @escaping Completion<[PointRow]>
     ) {
-        guard metadata.leadership?.term == pass.term else {
+        guard metadata.leadership?.term == pass.round.term else {
             return completion(.failure(Proposals.noController))
         }
         let now = context.now.milliseconds
         let missing = logs.filter { pass.rows[$0.log] == nil }
         let deadline =
             missing.contains(where: \.isUploaded) ? pass.deadline : pass.began + Self.sidePatience
-        guard !missing.isEmpty, now < deadline || pass.pause == Self.pauses.lowerBound else {
+        guard !missing.isEmpty, now < deadline || !pass.hasPolled else {
             // The facts of a standalone server's log have moved, and its row does not stand in.
             let hasMoved = earlier.contains { $0.log.group == .consumerGroups }
             guard !hasMoved || !missing.contains(where: { $0.log.topic == GroupsTopic.id }) else {
@@ -223,34 +259,47 @@ final class PointRounds {
             }
             return completion(.success(rows(of: logs, pass, after: earlier)))
         }
-        var next = pass
-        next.pause = min(2 * pass.pause, Self.pauses.upperBound)
-        let asked = Dictionary(grouping: missing.map(\.log)) { leader(of: $0) ?? context.own }
-        var openCount = asked.count
+        requestRows(of: missing, for: pass, totalCount: logs.count) { [self] updated in
+            let remaining = logs.filter { updated.rows[$0.log] != nil || !isDeleted($0.log) }
+            poll(updated, for: remaining, after: earlier, then: completion)
+        }
+    }
+
+    /// Asks the leaders once for the missing rows, then pauses unless the pass has `totalCount` rows.
+    private func requestRows(
+        of missing: [Wanted], for pass: Pass, totalCount: Int, then resume: @escaping (Pass) -> Void
+    ) {
+        var pass = pass
+        pass.hasPolled = true
+        let logsByLeader = Dictionary(grouping: missing.map(\.log)) {
+            leader(of: $0) ?? context.own
+        }
+        var openCount = logsByLeader.count
         let uploaded = Set(missing.filter(\.isUploaded).map(\.log))
-        for (server, logs) in asked.sorted(by: { $0.key < $1.key }) {
-            context.call(server, ArchiveCall(round: pass.round, logs: logs)) { result in
+        for (server, logs) in logsByLeader.sorted(by: { $0.key < $1.key }) {
+            context.call(server, ArchiveCall(round: pass.id, logs: logs)) { result in
                 openCount -= 1
-                // The call is repeated; so it is for a leader that lacks the latest settings.
-                for row in (try? result.get().rows) ?? []
+                // The next request repeats a failed call. It also asks again for an uploaded log
+                // whose row has no time: that leader has not applied the latest settings yet.
+                for row in result.value?.rows ?? []
                 where row.time != .none || !uploaded.contains(row.log) {
-                    next.rows[row.log] = row
+                    pass.rows[row.log] = row
                 }
             }
         }
-        context.wait(atMost: Self.pauses.upperBound) {
+        context.wait(atMost: Self.responseTimeout) {
             openCount == 0
-        } then: { [self] _ in
-            context.wait(atMost: pass.pause) {
-                next.rows.count == logs.count
-            } then: { [self] _ in
-                let isDeleted = { (log: LogID) in
-                    log.group != .consumerGroups && self.context.state.topic(id: log.topic) == nil
-                }
-                let kept = logs.filter { next.rows[$0.log] != nil || !isDeleted($0.log) }
-                poll(next, for: kept, after: earlier, then: completion)
+        } then: { [context] _ in
+            context.wait(atMost: pass.backoff.next()) {
+                pass.rows.count == totalCount
+            } then: { _ in
+                resume(pass)
             }
         }
+    }
+
+    private func isDeleted(_ log: LogID) -> Bool {
+        log.group != .consumerGroups && context.state.topic(id: log.topic) == nil
     }
 
     private func leader(of log: LogID) -> UInt32? { context.view.leader(of: log.group)?.server }
@@ -263,7 +312,7 @@ final class PointRounds {
             var row = pass.rows[log] ?? earlier[log] ?? PointRow(log: log, state: nil, term: known)
             row.term = max(row.term, known)
             if !isUploaded || pass.rows[log] != nil {
-                row.time = isUploaded ? pass.time : .none
+                row.time = isUploaded ? pass.round.time : .none
             } else if row.time == .none {
                 // A log that the last point lacks had no records at its time.
                 row.time = (earlier[log] == nil ? last?.time : nil) ?? Timestamp(rawValue: 0)
@@ -279,45 +328,68 @@ final class PointRounds {
         _ collected: RestorePoint, in term: Term, keeping count: Int,
         then completion: @escaping Completion<PointName>
     ) {
+        Steps { [self] next in announce(collected, in: term, then: next) }
+            .then { [self] point, next in upload(point, then: next) }
+            .then { [self] point, next in keep(point, in: term, countMax: count, then: next) }
+            .run(then: completion)
+    }
+
+    /// Commits the next point number, and continues with the point completed by the cluster's state.
+    private func announce(
+        _ collected: RestorePoint, in term: Term,
+        then completion: @escaping Completion<RestorePoint>
+    ) {
         var point = collected
-        let kept = step(of: completion) { [self] (_: Void) in
-            point.state = ClusterState()
-            last = point
-            completion(.success(point.name))
-        }
-        let written = step(of: completion) { [self] (_: Void) in
-            commit(in: term, then: kept) { _ in
-                .keep(point.summary, countMax: UInt32(clamping: count))
-            }
-        }
-        let announced = step(of: completion) { [context] (_: Void) in
-            context.inBucket(
-                { [point] bucket throws(BucketError) in try point.write(to: bucket) }, then: written
-            )
-        }
-        commit(in: term, then: announced) { [context] state in
+        commit(in: term) { [context] state in
             let topics = Set(state.topics.map(\.id))
             point.partitions.removeAll { !topics.contains($0.log.topic) }
             point.state = state.recording(context.topicDefaults)
             point.name.number = state.remote.lastNumber + 1
             return .announce(number: point.name.number)
+        } then: { result in
+            completion(result.map { point })
         }
     }
 
-    private func commit(
-        in term: Term, then completion: @escaping Completion<Void>,
-        _ decide: @escaping (ClusterState) -> RemoteChange.Action
+    private func upload(_ point: RestorePoint, then completion: @escaping Completion<RestorePoint>)
+    {
+        context.inBucket { bucket throws(BucketError) in try point.write(to: bucket) }
+            .map { _ in point }
+            .run(then: completion)
+    }
+
+    /// Commits that an uploaded point is one of the `countMax` retained points.
+    private func keep(
+        _ point: RestorePoint, in term: Term, countMax: Int,
+        then completion: @escaping Completion<PointName>
     ) {
-        proposals.offer(
-            { [metadata] state throws(Fault) in
-                guard metadata.isControlling, metadata.leadership?.term == term,
-                    state.remote.restoration == nil
-                else { throw Proposals.noController }
-                return [ClusterEvent(decide(state))]
-            },
-            then: step(of: completion) { outcomes throws(Fault) in
-                for case .refused(let fault) in outcomes { throw fault }
-                completion(.success(()))
-            })
+        commit(in: term) { _ in
+            .keep(point.summary, countMax: UInt32(clamping: countMax))
+        } then: { [self] result in
+            if case .success = result {
+                last = point
+                last?.state = ClusterState()
+            }
+            completion(result.map { point.name })
+        }
+    }
+
+    /// Commits an action, unless this server has lost the controller's term or a restore has begun.
+    private func commit(
+        in term: Term, _ decide: @escaping (ClusterState) -> RemoteChange.Action,
+        then completion: @escaping Completion<Void>
+    ) {
+        Steps { [metadata, proposals] next in
+            proposals.offer(
+                { state throws(Fault) in
+                    guard metadata.isControlling, metadata.leadership?.term == term,
+                        state.remote.restoration == nil
+                    else { throw Proposals.noController }
+                    return [ClusterEvent(decide(state))]
+                }, then: next)
+        }
+        .map(Proposals.requireAccepted)
+        .discardingValue()
+        .run(then: completion)
     }
 }

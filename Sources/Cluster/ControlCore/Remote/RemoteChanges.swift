@@ -45,27 +45,39 @@ package final class RemoteChanges {
             try gate.require(
                 ClusterState.lastCopyLevel, for: "skipping missing objects", else: .invalidArgument)
         }
-        proposals.catchUp(
-            then: step(of: completion) { [self] () throws(Fault) in
-                try checkIsNew(
-                    then: step(of: completion) { [self] in plan(request, then: completion) })
-            })
+        Steps(proposals.catchUp)
+            .then { [self] _, next throws(Fault) in try checkIsNew(then: next) }
+            .then { [self] _, next in plan(request, then: next) }
+            .then { [self] planned, next in
+                guard request.isConfirmed else { return next(.success(planned.plan)) }
+                proposals.submit { [self] state throws(Fault) in
+                    try begin(planned.source, request, in: state)
+                } then: { result in
+                    next(result.map { _ in planned.plan })
+                }
+            }
+            .run(then: completion)
     }
 
     /// Ends the restore that is under way; continues with whether there was one.
     package func abortRestore(then completion: @escaping Completion<Bool>) throws(Fault) {
         try gate.require(
             ClusterState.lastCopyLevel, for: "aborting a restore", else: .invalidArgument)
-        proposals.catchUp(
-            then: step(of: completion) { [self] in
-                let remote = context.state.remote
-                let abort = ClusterEvent(.abort(attempt: remote.attemptCount))
-                proposals.submit(
-                    { _ in remote.restoration == nil ? [] : [abort] },
-                    then: step(of: completion) { [self] _ in
-                        leaveFolders { completion($0.map { remote.restoration != nil }) }
-                    })
-            })
+        Steps(proposals.catchUp)
+            .then { [self] _, next in commitAbort(then: next) }
+            .then { [self] wasRestoring, next in leaveFolders { next($0.map { wasRestoring }) } }
+            .run(then: completion)
+    }
+
+    /// Commits the abort of the running restore, if any; continues with whether a restore was running.
+    private func commitAbort(then completion: @escaping Completion<Bool>) {
+        let remote = context.state.remote
+        let isRestoring = remote.restoration != nil
+        proposals.submit { _ in
+            isRestoring ? [ClusterEvent(.abort(attempt: remote.attemptCount))] : []
+        } then: { result in
+            completion(result.map { _ in isRestoring })
+        }
     }
 
     /// Removes this cluster's markers from the folders that it does not need, so that their sweeps go on.
@@ -73,44 +85,40 @@ package final class RemoteChanges {
         guard watch.isVerified else { return completion(.success(())) }
         let heir = context.clusterID
         let needed = context.state.remote.ancestors + [heir]
-        context.inBucket(
-            { bucket throws(BucketError) in
-                for cluster in try ClusterFolder.clusters(in: bucket)
-                where !needed.contains(cluster) {
-                    let folder = ClusterFolder(of: cluster, in: bucket)
-                    if try folder.heirs().contains(heir) { try folder.remove(heir: heir) }
-                }
-            }, then: completion)
+        context.inBucket { bucket throws(BucketError) in
+            for cluster in try ClusterFolder.clusters(in: bucket)
+            where !needed.contains(cluster) {
+                let folder = ClusterFolder(of: cluster, in: bucket)
+                if try folder.heirs().contains(heir) { try folder.remove(heir: heir) }
+            }
+        }
+        .run(then: completion)
     }
 
     /// Reads the point and checks some of its logs; a restore checks each log again when it builds it.
-    private func plan(_ request: RestoreRequest, then completion: @escaping Completion<RestorePlan>)
-    {
+    private func plan(
+        _ request: RestoreRequest,
+        then completion: @escaping Completion<(source: RestoreSource, plan: RestorePlan)>
+    ) {
         let (state, now, heir) = (context.state, context.now.wall, context.clusterID)
         let pending = state.remote.restoration.flatMap {
             $0.source == request.cluster ? $0.point : nil
         }
-        context.run(
-            { bucket throws(Fault) -> (RestoreSource, RestorePlan) in
-                let source = try Self.read(
-                    request.point ?? pending?.number, of: request.cluster, in: bucket)
-                var plan = RestorePlan(source, replacing: state)
-                try onBucket { () throws(BucketError) in
-                    try plan.check(source, from: request.checkStart, in: bucket, now: now)
-                }
-                guard request.isConfirmed else { return (source, plan) }
-                if !request.skipsMissing { try plan.requireNoLoss() }
-                try onBucket { () throws(BucketError) in
-                    try Self.mark(source, for: heir, in: bucket)
-                }
-                return (source, plan)
-            },
-            then: step(of: completion) { [self] source, plan in
-                guard request.isConfirmed else { return completion(.success(plan)) }
-                proposals.submit(
-                    { state throws(Fault) in try self.begin(source, request, in: state) },
-                    then: { completion($0.map { _ in plan }) })
-            })
+        context.inBackground { bucket throws(Fault) in
+            let source = try Self.read(
+                request.point ?? pending?.number, of: request.cluster, in: bucket)
+            var plan = RestorePlan(source, replacing: state)
+            try onBucket { () throws(BucketError) in
+                try plan.check(source, from: request.checkStart, in: bucket, now: now)
+            }
+            guard request.isConfirmed else { return (source, plan) }
+            if !request.skipsMissing { try plan.requireNoLoss() }
+            try onBucket { () throws(BucketError) in
+                try Self.mark(source, for: heir, in: bucket)
+            }
+            return (source, plan)
+        }
+        .run(then: completion)
     }
 
     /// Continues if no topic of a user has had a record.
@@ -198,7 +206,7 @@ package final class RemoteChanges {
                 seeds.append(
                     source.seed(
                         of: log, on: servers[seeds.count % servers.count],
-                        after: topic.id == groups.id ? last : 0, known: known,
+                        after: topic.id == groups.id ? last : nil, known: known,
                         attempt: attempt))
             }
         }

@@ -92,16 +92,16 @@ struct RestoreSource: Sendable {
     /// The seed of a partition, with a term above all that its clients may have seen.
     ///
     /// - Parameters:
-    ///   - assignment: The partition's present assignment; 0 if it does not exist yet.
+    ///   - assignment: The partition's present assignment; `nil` if it does not exist yet.
     ///   - known: The highest term of the partition that is known besides the point's.
     func seed(
-        of log: LogID, on server: UInt32, after assignment: UInt32, known: Term, attempt: UInt32
+        of log: LogID, on server: UInt32, after assignment: UInt32?, known: Term, attempt: UInt32
     ) -> Restoration.Seed {
         let row = rows[log]
         let last = max(known, row?.term ?? .zero, row?.state?.manifest.serial.term ?? .zero)
         return Restoration.Seed(
             log: log, server: server,
-            assignment: (assignment == 0 ? 1 : assignment &+ Self.assignmentGap) &+ attempt,
+            assignment: (assignment.map { $0 &+ Self.assignmentGap } ?? 1) &+ attempt,
             term: min(last.rawValue + Survivors.termGap, Term.max.rawValue - 1))
     }
 }

@@ -15,6 +15,14 @@ internal import Replication
 /// A server that restarts goes on where the state says, and keeps the folders that it has built. A
 /// missing or damaged object halts the restore on all servers, until an operator repeats or aborts it.
 final class Restorer {
+    private enum Phase {
+        case ready
+        /// A step is running.
+        case working
+        /// A step has failed, and is retried at this time of the monotonic clock.
+        case backingOff(until: Int64)
+    }
+
     /// Milliseconds for which seeds are built before the progress is recorded.
     private static let reportInterval: Int64 = 1000
     /// Milliseconds after a failure before the next attempt.
@@ -26,8 +34,7 @@ final class Restorer {
     private let watch: BucketWatch
     private let reconciler: ReplicaReconciler
     private let gate: FeatureGate
-    /// The time of the next step; `.max` while one runs.
-    private var nextStep = Int64.min
+    private var phase = Phase.ready
     private var source: RestoreSource?
 
     init(
@@ -51,45 +58,76 @@ final class Restorer {
             restoration.seeds[$0].server == context.own && !restoration.seeds[$0].isBuilt
         }
         let finishes = metadata.isControlling && restoration.builtCount == restoration.seeds.count
-        guard context.now.milliseconds >= nextStep, watch.isVerified, !own.isEmpty || finishes
-        else {
-            return
-        }
-        nextStep = .max
-        let finish: Completion<Void> = { [self] in end(attempt, $0) }
-        let loaded = step(of: finish) { [self] (source: RestoreSource) in
-            self.source = source
-            guard finishes else {
-                let deadline = context.now.milliseconds + Self.reportInterval
-                return build(
-                    own[...], of: restoration, attempt, from: source, until: deadline, then: finish)
+        guard isReady, watch.isVerified, !own.isEmpty || finishes else { return }
+        phase = .working
+        Steps { [self] next in loadSource(of: restoration, then: next) }
+            .then { [self] source, next in
+                if finishes {
+                    finish(restoration, attempt, from: source, then: next)
+                } else {
+                    let deadline = context.now.milliseconds + Self.reportInterval
+                    build(
+                        own[...], of: restoration, attempt, from: source, until: deadline,
+                        then: next)
+                }
             }
-            let state = restoration.importsState ? source.importedState(context) : nil
-            proposals.submit(
-                { _ in [ClusterEvent(.finish(attempt: attempt, imported: state))] },
-                then: finishing(finish))
+            .run { [self] result in end(attempt, result) }
+    }
+
+    /// Checks that a restore builds each log on one server only.
+    func checkInvariants() {
+        guard let seeds = context.state.remote.restoration?.seeds else { return }
+        let logCount = Set(seeds.map(\.log)).count
+        precondition(
+            logCount == seeds.count, "a restore has \(seeds.count) seeds for \(logCount) logs")
+    }
+
+    private var isReady: Bool {
+        switch phase {
+        case .ready: true
+        case .working: false
+        case .backingOff(let retryTime): context.now.milliseconds >= retryTime
         }
-        if let source, source.point.cluster == restoration.source,
-            source.point.name == restoration.point
-        {
-            return loaded(.success(source))
+    }
+
+    /// Continues with the restore point, which is read from the bucket only once.
+    private func loadSource(
+        of restoration: Restoration, then completion: @escaping Completion<RestoreSource>
+    ) {
+        let name = restoration.point
+        let cluster = restoration.source
+        if let source, source.point.cluster == cluster, source.point.name == name {
+            return completion(.success(source))
         }
-        let (name, cluster) = (restoration.point, restoration.source)
-        context.inBucket(
-            { bucket throws(BucketError) in
-                RestoreSource(try RestorePoint(name, of: cluster, in: bucket))
-            },
-            then: loaded)
+        context.inBucket { bucket throws(BucketError) in
+            RestoreSource(try RestorePoint(name, of: cluster, in: bucket))
+        }
+        .map { [self] loaded in
+            source = loaded
+            return loaded
+        }
+        .run(then: completion)
+    }
+
+    /// As the controller, commits the event that turns all built seeds into replicas.
+    private func finish(
+        _ restoration: Restoration, _ attempt: UInt32, from source: RestoreSource,
+        then completion: @escaping Completion<Void>
+    ) {
+        let state = restoration.importsState ? source.importedState(context) : nil
+        proposals.propose(then: completion) { _ in
+            [ClusterEvent(.finish(attempt: attempt, imported: state))]
+        }
     }
 
     /// Goes on after a step: at once, after a pause, or not at all if another attempt would fail too.
     private func end(_ attempt: UInt32, _ result: Result<Void, Fault>) {
         guard case .failure(let fault) = result else {
             watch.note(nil, of: .restore)
-            nextStep = .min
+            phase = .ready
             return keepUp()
         }
-        nextStep = context.now.milliseconds + Self.pause
+        phase = .backingOff(until: context.now.milliseconds + Self.pause)
         guard [.dataLoss, .unsupportedFormat].contains(fault.code),
             gate.level >= ClusterState.lastCopyLevel
         else { return watch.note(result, of: .restore) }
@@ -106,9 +144,9 @@ final class Restorer {
         then completion: @escaping Completion<Void>
     ) {
         guard let place = places.first, built.isEmpty || context.now.milliseconds < deadline else {
-            return proposals.submit(
-                { _ in [ClusterEvent(.built(attempt: attempt, seeds: built))] },
-                then: finishing(completion))
+            return proposals.propose(then: completion) { _ in
+                [ClusterEvent(.built(attempt: attempt, seeds: built))]
+            }
         }
         let builder = SeedBuilder(
             seed: restoration.seeds[place], source: source, filtersGroups: restoration.importsState,
@@ -116,12 +154,13 @@ final class Restorer {
             identity: context.settings.identity, directory: context.directory,
             now: context.now.wall,
             random: context.random.next())
-        let next = step(of: completion) { [self] (_: Void) in
-            reconciler.noteBuilt(builder.folder)
-            build(
-                places.dropFirst(), of: restoration, attempt, from: source, until: deadline,
-                after: built + [UInt32(place)], then: completion)
-        }
-        context.run({ bucket throws(Fault) in try builder.run(bucket) }, then: next)
+        context.inBackground { bucket throws(Fault) in try builder.run(bucket) }
+            .then { [self] _, next in
+                reconciler.noteBuilt(builder.folder)
+                build(
+                    places.dropFirst(), of: restoration, attempt, from: source, until: deadline,
+                    after: built + [UInt32(place)], then: next)
+            }
+            .run(then: completion)
     }
 }

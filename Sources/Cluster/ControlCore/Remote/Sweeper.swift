@@ -13,12 +13,25 @@ internal import Replication
 ///
 /// A deposed controller may go on deleting, since garbage stays garbage.
 final class Sweeper {
-    private typealias Findings = (sweep: Sweep, logs: [LogID], heirs: [StoreID])
+    enum Phase {
+        case idle
+        /// The sweep is listing the bucket and choosing what to delete; no round may run.
+        case deciding
+        case deleting
+    }
+
+    /// The result of listing the cluster's folder.
+    private enum Listing {
+        /// These clusters use objects in the folder, so nothing may be deleted.
+        case inherited(by: [StoreID])
+        /// The logs that have objects in the folder, and the sweep with the retained points read.
+        case logs([LogID], Sweep)
+    }
 
     private let context: ControlContext
     private let proposals: Proposals
     private let watch: BucketWatch
-    private var isRunning = false
+    private(set) var phase = Phase.idle
     /// Whether the last sweep has found heirs, so that the next round looks again.
     private(set) var isHeldByHeirs = false
     /// The state by which each log was last cleaned, so that an idle one causes no request.
@@ -39,62 +52,89 @@ final class Sweeper {
     ///
     /// - Parameter decided: Called once the next round may begin.
     func begin(decided: @escaping () -> Void) {
-        guard !isRunning else { return decided() }
+        guard phase == .idle else { return decided() }
         let remote = context.state.remote
         guard !remote.isHolding else {
             end(.success(()))
             return decided()
         }
-        isRunning = true
-        let failed: Completion<Void> = { [self] result in
-            decided()
-            end(result)
-        }
-        let listed = step(of: failed) { [self] (found: Findings) throws(Fault) in
-            isHeldByHeirs = !found.heirs.isEmpty
-            guard !found.heirs.contains(context.clusterID) else {
-                throw Fault(
-                    .storageFailed,
-                    "nothing is deleted in the bucket since a copy of this cluster has used it; "
-                        + "stop the copy, then run cordwood remote adopt")
-            }
-            guard !isHeldByHeirs else {
-                let heirs = found.heirs.filter { remote.ownership.release(of: $0) == nil }
-                guard !heirs.isEmpty else { return failed(.success(())) }
-                throw Fault(
-                    .storageFailed,
-                    "nothing is deleted in the bucket while other clusters use its objects: "
-                        + heirs.map(\.text).joined(separator: ", ")
-                        + "; run cordwood remote release for each that is gone")
-            }
-            // A topic that is created after this state has no folder in the listing.
-            proposals.catchUp(
-                then: step(of: failed) { [self] () throws(Fault) in
-                    let present = context.state.remote
-                    guard present.lastNumber == remote.lastNumber, !present.isDisputed,
-                        present.attemptCount == remote.attemptCount
-                    else { throw Proposals.noController }
-                    delete(found.logs, by: found.sweep)
-                    decided()
-                })
-        }
+        phase = .deciding
         let sweep = Sweep(of: context.clusterID, remote)
-        context.run({ bucket throws(Fault) in try Self.prepare(sweep, in: bucket) }, then: listed)
+        context.inBucket { bucket throws(BucketError) in try Self.list(for: sweep, in: bucket) }
+            .then { [self] listing, next throws(Fault) in
+                try confirm(listing, madeIn: remote, then: next)
+            }
+            .run { [self] result in
+                if case .success(.logs(let logs, let sweep)) = result {
+                    delete(logs, by: sweep)
+                    decided()
+                } else {
+                    decided()
+                    end(result.map { _ in })
+                }
+            }
     }
 
-    private static func prepare(_ sweep: Sweep, in bucket: any Bucket) throws(Fault)
-        -> Findings
+    /// Checks that no log with a recorded loss can be swept.
+    func checkInvariants() {
+        for loss in context.state.remote.losses {
+            precondition(
+                lastLosses[loss.log] != nil, "the sweeper has missed the loss in \(loss.log.text)")
+        }
+    }
+
+    /// Deletes the expired restore points, then lists the folder; blocks.
+    private static func list(for sweep: Sweep, in bucket: any Bucket) throws(BucketError) -> Listing
     {
         var sweep = sweep
-        return try onBucket { () throws(BucketError) in
-            let heirs = try sweep.expirePoints(in: bucket)
-            guard heirs.isEmpty else { return (sweep, [], heirs) }
-            try sweep.readPoints(in: bucket)
-            return (sweep, try sweep.logs(in: bucket), [])
+        let heirs = try sweep.expirePoints(in: bucket)
+        guard heirs.isEmpty else { return .inherited(by: heirs) }
+        try sweep.readPoints(in: bucket)
+        return .logs(try sweep.logs(in: bucket), sweep)
+    }
+
+    /// Continues with the listing, unless an heir objects or the state has changed since `remote`.
+    private func confirm(
+        _ listing: Listing, madeIn remote: RemoteState,
+        then completion: @escaping Completion<Listing>
+    ) throws(Fault) {
+        if case .inherited(let heirs) = listing {
+            isHeldByHeirs = true
+            try requireReleased(heirs, in: remote)
+            return completion(.success(listing))
         }
+        isHeldByHeirs = false
+        // A topic that is created after this catch-up has no folder in the listing.
+        Steps(proposals.catchUp)
+            .map { [context] _ throws(Fault) in
+                let present = context.state.remote
+                guard present.lastNumber == remote.lastNumber, !present.isDisputed,
+                    present.attemptCount == remote.attemptCount
+                else { throw Proposals.noController }
+                return listing
+            }
+            .run(then: completion)
+    }
+
+    /// Throws an error for the operator unless the release of every heir is already pending.
+    private func requireReleased(_ heirs: [StoreID], in remote: RemoteState) throws(Fault) {
+        guard !heirs.contains(context.clusterID) else {
+            throw Fault(
+                .storageFailed,
+                "nothing is deleted in the bucket since a copy of this cluster has used it; "
+                    + "stop the copy, then run cordwood remote adopt")
+        }
+        let unreleased = heirs.filter { remote.ownership.release(of: $0) == nil }
+        guard !unreleased.isEmpty else { return }
+        throw Fault(
+            .storageFailed,
+            "nothing is deleted in the bucket while other clusters use its objects: "
+                + unreleased.map(\.text).joined(separator: ", ")
+                + "; run cordwood remote release for each that is gone")
     }
 
     private func delete(_ logs: [LogID], by sweep: Sweep) {
+        phase = .deleting
         var topics = sweep.topics.union(context.state.topics.map(\.id))
         if !context.settings.layout.hasPeers { topics.insert(GroupID.consumerGroups.topic) }
         cleaned =
@@ -106,34 +146,45 @@ final class Sweeper {
                 ? sweep.bounds[$0]?.lowest != cleaned[$0] : orphans.contains($0)
         }
         orphans = Set(logs.filter { !topics.contains($0.topic) })
-        var (count, loss) = (0, Fault?.none)
-        let finish: Completion<Void> = { [self] result in
-            if count > 0 {
-                context.log(.notice, "deleted objects in the bucket", ["count": "\(count)"])
+        var deletedCount = 0
+        var loss: Fault?
+        Steps { [self] next in
+            forEach(due, then: next) { [self] log, done in
+                deleteGarbage(of: log, isOrphan: !topics.contains(log.topic), by: sweep) { result in
+                    guard let fault = result.failure, fault.code == .dataLoss else {
+                        return done(result.map { deletedCount += $0 })
+                    }
+                    // A lost manifest affects only its own log, so the sweep continues.
+                    loss = fault
+                    done(.success(()))
+                }
+            }
+        }
+        .run { [self] result in
+            if deletedCount > 0 {
+                context.log(.notice, "deleted objects in the bucket", ["count": "\(deletedCount)"])
             }
             end(loss.map { .failure($0) } ?? result)
         }
-        forEach(due[...], then: finish) { [self] log, done in
-            guard sweep.mayContinue(in: context.state.remote) else {
-                return done(.failure(.disputed))
-            }
-            let isGone = !topics.contains(log.topic)
-            guard isGone || !isHeld(log, from: sweep) else { return done(.success(())) }
-            context.inBucket { bucket throws(BucketError) -> Int? in
-                isGone ? try sweep.remove(log, in: bucket) : try sweep.clean(log, in: bucket)
-            } then: { [self] result in
-                if case .failure(let fault) = result, fault.code == .dataLoss {
-                    // The other logs do not depend on this one's manifest.
-                    loss = fault
-                    return done(.success(()))
-                }
-                done(
-                    result.map { deleted in
-                        count += deleted ?? 0
-                        if deleted != nil { cleaned[log] = sweep.bounds[log]?.lowest }
-                    })
-            }
+    }
+
+    /// Deletes the unreferenced objects of a log, or all objects of an orphan; continues with their number.
+    private func deleteGarbage(
+        of log: LogID, isOrphan: Bool, by sweep: Sweep, then completion: @escaping Completion<Int>
+    ) {
+        guard sweep.mayContinue(in: context.state.remote) else {
+            return completion(.failure(.disputed))
         }
+        guard isOrphan || !isHeld(log, from: sweep) else { return completion(.success(0)) }
+        context.inBucket { bucket throws(BucketError) -> Int? in
+            isOrphan ? try sweep.remove(log, in: bucket) : try sweep.clean(log, in: bucket)
+        }
+        .map { [self] count in
+            guard let count else { return 0 }
+            cleaned[log] = sweep.bounds[log]?.lowest
+            return count
+        }
+        .run(then: completion)
     }
 
     /// Whether a log has lost objects, or had so lately that the points may not name their substitutes.
@@ -145,13 +196,13 @@ final class Sweeper {
     func follow() {
         let remote = context.state.remote
         for loss in remote.losses { lastLosses[loss.log] = remote.lastNumber + 1 }
-        if !isRunning {
+        if phase == .idle {
             lastLosses = lastLosses.filter { $0.value >= remote.points.last?.name.number ?? 0 }
         }
     }
 
     private func end(_ result: Result<Void, Fault>) {
-        isRunning = false
+        phase = .idle
         watch.note(result, of: .sweep)
     }
 }

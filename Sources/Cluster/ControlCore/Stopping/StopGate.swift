@@ -63,6 +63,13 @@ package final class StopGate {
     /// Notes that the server stops now, whether or not it has waited.
     func leave() { finish(.overridden) }
 
+    /// Checks that the other servers are told `leaving` exactly when the wait has ended.
+    func checkInvariants() {
+        precondition(
+            (phase == .leaving) == (outcome != nil),
+            "the phase is \(phase), and the outcome is \(String(describing: outcome))")
+    }
+
     // MARK: Checks
 
     private func check() {
@@ -111,11 +118,8 @@ package final class StopGate {
         logObstacle(at: now)
         // A random pause that grows with the time of a check separates servers that block each other.
         let spread = UInt64(Self.pauseMin + 4 * min(now - start, Self.answerTime))
-        context.wait(atMost: Self.pauseMin + Int64(context.random.next() % spread)) {
-            false
-        } then: { [self] _ in
-            check()
-        }
+        context.after(
+            milliseconds: Self.pauseMin + Int64(context.random.next() % spread), then: check)
     }
 
     private func logObstacle(at now: Int64) {

@@ -13,7 +13,7 @@ final class Announcer {
     private let context: ControlContext
     private var policy: LeaderPolicy?
     /// When the other servers are told the time again.
-    private var nextClock = Int64.min
+    private var nextClock: Int64
     /// The ``Replication/NodeTime/machineOrigin`` of each server's clock, this one's included.
     private var origins: [UInt32: Timestamp] = [:]
 
@@ -21,7 +21,10 @@ final class Announcer {
     /// date and remove records by it.
     private static let clockInterval: Int64 = 10_000
 
-    init(_ context: ControlContext) { self.context = context }
+    init(_ context: ControlContext) {
+        self.context = context
+        nextClock = context.now.milliseconds
+    }
 
     /// Passes a change on, before the view has it.
     func announce(_ change: ViewChange) {
