@@ -520,6 +520,7 @@ let package = Package(
         tests("Cluster/AccessCoreTests", ["TestSupport"]),
         tests("Cluster/ArchiveCoreTests", ["TestSupport", "SimulatedDisk"], exclude: ["Golden"]),
         tests("Cluster/ClusterCoreTests"),
+        tests("Cluster/CompletionsTests"),
         tests("Cluster/ControlCoreTests", ["TestSupport", "SimulatedDisk"]),
         tests("Cluster/HostCoreTests", ["SimulatedDisk"]),
         tests("Cluster/ParticipationTests", ["TestSupport"]),
