@@ -371,7 +371,7 @@ package struct TransactionCore: Sendable {
             id: id, producer: current.producer, ticket: current.ticket)
         effects.append(.task(.call(ending.uncalled.map { .end(transaction, outcome, $0) })))
         slot.ending?.uncalled = []
-        slot.ending?.pause = min(2 * ending.pause, Self.pause / 2)
+        slot.ending?.backoff.increase()
         slot.dueTime = .max
     }
 
@@ -392,7 +392,7 @@ package struct TransactionCore: Sendable {
             slot.ending?.unfinished.remove(participant)
         } else {
             slot.ending?.uncalled.append(participant)
-            slot.dueTime = min(slot.dueTime, now + (slot.ending?.pause ?? 0))
+            slot.dueTime = min(slot.dueTime, now + (slot.ending?.backoff.pause ?? 0))
         }
         guard slot.ending?.unfinished.isEmpty == true else { return put(slot, of: id) }
         slot.state?.current = nil

@@ -79,7 +79,8 @@ package final class S3Client: Sendable {
         _ call: Call, patience: Duration, interpret: (Reply) throws(Failure) -> Value?
     ) throws(BucketError) -> Value {
         let start = ContinuousClock.now
-        var backoff = host.backoffRange.lowerBound
+        var backoff = Backoff(
+            first: host.backoffRange.lowerBound, limit: host.backoffRange.upperBound)
         var refusals: [(credentials: Credentials, error: BucketError)] = []
         while true {
             try checkOpen()
@@ -103,13 +104,13 @@ package final class S3Client: Sendable {
             if ![.missingObject, .stopped].contains(failure.error.reason) {
                 counts.withLock { $0.failedAttempts += 1 }
             }
-            let pause = max(host.backoffRange.lowerBound, backoff * Double.random(in: 0.5...1))
+            let pause = max(
+                host.backoffRange.lowerBound, backoff.next() * Double.random(in: 0.5...1))
             guard failure.isTemporary, start.duration(to: .now) + pause < patience else {
                 throw failure.error
             }
             logger.debug("retrying a call of the bucket", metadata: ["error": "\(failure.error)"])
             do { try transport.pause(pause) } catch { throw error.error }
-            backoff = min(backoff * 2, host.backoffRange.upperBound)
         }
     }
 

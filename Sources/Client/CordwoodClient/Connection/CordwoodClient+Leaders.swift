@@ -28,7 +28,7 @@ extension CordwoodClient {
                 if description.partitions.allSatisfy(\.replicas.isEmpty) {
                     return await outage.wait()
                 }
-                var backoff = Backoff()
+                var backoff = JitteredBackoff()
                 await backoff.wait()
                 // The server may still lead, if only the connection was lost.
                 lost = nil

@@ -5,7 +5,7 @@
 /// An outage starts when a stream is lost, not at the last response: an idle server is not down.
 struct Outage: Sendable {
     private var since: ContinuousClock.Instant?
-    private var backoff = Backoff()
+    private var backoff = JitteredBackoff()
 
     /// Records the loss of a stream.
     ///

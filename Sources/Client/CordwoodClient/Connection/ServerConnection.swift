@@ -162,7 +162,7 @@ final class ServerConnection: Sendable {
         let end = ContinuousClock.now + limit
         var options = Self.options(timeout: limit)
         options.waitForReady = true
-        var backoff = Backoff()
+        var backoff = JitteredBackoff()
         while true {
             // The transport may still take the lost connection for an open one.
             await backoff.wait()

@@ -304,7 +304,7 @@ final class ServerPool: Sendable {
         }
         guard let entry else { return false }
         // The transport may still take the lost connection for an open one.
-        var backoff = Backoff()
+        var backoff = JitteredBackoff()
         await backoff.wait()
         let limit = min(Self.probeMax, configuration.connectTimeout)
         guard await entry.server.probe(within: limit), !Task.isCancelled else { return false }
@@ -454,7 +454,7 @@ final class ServerPool: Sendable {
                     let leader = await follow(address, for: partition)
                     hopCount += 1
                     if leader == nil || leader === server || hopCount > Self.hopsMax {
-                        var backoff = Backoff()
+                        var backoff = JitteredBackoff()
                         await backoff.wait()
                         hopCount = 0
                     }

@@ -95,10 +95,10 @@ extension ProducerEngine {
                     }
                 } onResponse: { response in
                     acceptance.mark()
-                    var backoff = Backoff()
+                    var backoff = JitteredBackoff()
                     for try await answer in response.messages {
                         if try await self.settleOldest(of: lane, answer, backoff: &backoff) {
-                            backoff = Backoff()
+                            backoff = JitteredBackoff()
                         }
                     }
                 }
@@ -135,7 +135,8 @@ extension ProducerEngine {
     ///
     /// - Returns: Whether the batch is finished; otherwise it is sent again, after a pause.
     private func settleOldest(
-        of lane: ProducerLane, _ answer: Cordwood_V1_ProduceStreamResponse, backoff: inout Backoff
+        of lane: ProducerLane, _ answer: Cordwood_V1_ProduceStreamResponse,
+        backoff: inout JitteredBackoff
     ) async throws(CordwoodError) -> Bool {
         guard let oldest = state.withLock({ $0.accumulator.oldestInFlight(in: lane.number) })
         else {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 internal import GroupCore
 internal import Participation
 internal import Records
@@ -24,7 +25,7 @@ struct Slot: Sendable {
         /// Those without a call under way.
         var uncalled: [Participant]
         /// The milliseconds between a failed call and the next.
-        var pause: Int64 = 5
+        var backoff = Backoff<Int64>(first: 5, limit: 500)
     }
 
     /// The durable state, except that an ended transaction leaves it at once; `nil` for an unknown id.

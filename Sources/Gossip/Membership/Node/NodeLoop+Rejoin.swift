@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 internal import Logging
 internal import NIOCore
 internal import NIOPosix
@@ -9,8 +10,8 @@ internal import SwimCore
 
 /// The state of the rounds in which the node contacts its seeds.
 struct Rejoin {
-    /// The pause after the next round.
-    var pause: Duration
+    /// The pauses between rounds.
+    var backoff: Backoff<Duration>
     var scheduled: Scheduled<Void>?
     /// Whether a lookup or a join is in progress.
     var isAsking = false
@@ -65,7 +66,7 @@ extension NodeLoop {
         guard !isClosed, !settings.seeds.isEmpty, core.phase == .running, isAlone,
             !rejoin.isAsking, rejoin.scheduled == nil
         else { return }
-        rejoin.pause = settings.rejoinPauseMin
+        rejoin.backoff.reset()
         rejoin.roundCount = 0
         rejoin.loggedReason = ""
         askSeeds()
@@ -144,8 +145,7 @@ extension NodeLoop {
     private func roundEnded(_ reason: String) {
         rejoin.isAsking = false
         guard !isClosed, isAlone else { return }
-        let pause = rejoin.pause
-        rejoin.pause = min(pause * 2, settings.rejoinPauseMax)
+        let pause = rejoin.backoff.next()
         rejoin.roundCount += 1
         // The first round often fails because the servers of a cluster start at the same time.
         if rejoin.roundCount > 1, reason != rejoin.loggedReason {

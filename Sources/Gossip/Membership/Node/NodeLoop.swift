@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 internal import CoreMetrics
 internal import Logging
 internal import NIOCore
@@ -77,7 +78,8 @@ final class NodeLoop {
         keyringWriter = settings.keyringFile.map {
             KeyringWriter(file: KeyringFile(path: $0), eventLoop: eventLoop)
         }
-        rejoin = Rejoin(pause: settings.rejoinPauseMin)
+        rejoin = Rejoin(
+            backoff: Backoff(first: settings.rejoinPauseMin, limit: settings.rejoinPauseMax))
         closed = eventLoop.makePromise()
     }
 

@@ -202,27 +202,25 @@ struct DiskGuardian {
 /// Free bytes are no proof: inodes, a quota or the file system's own data may have run out. If
 /// writes fail again soon after a successful test, the next test waits longer.
 struct RoomTrial {
-    /// The shortest and the longest wait before a test, in milliseconds.
-    static let pauses: ClosedRange<Int64> = 500...60_000
-
     private(set) var isNeeded = false
     private var next: Int64 = 0
-    private var pause = pauses.lowerBound
+    /// The milliseconds before a test.
+    private var backoff = Backoff<Int64>(first: 500, limit: 60_000)
     private var lastSuccess: Int64?
 
     /// Schedules a test after a write found no space.
     mutating func begin(at now: Int64) {
         guard !isNeeded else { return }
         isNeeded = true
-        let isRelapse = lastSuccess.map { now - $0 < 2 * pause + 10_000 } ?? false
-        pause = isRelapse ? min(2 * pause, Self.pauses.upperBound) : Self.pauses.lowerBound
-        next = now + pause
+        let isRelapse = lastSuccess.map { now - $0 < 2 * backoff.pause + 10_000 } ?? false
+        if isRelapse { backoff.increase() } else { backoff.reset() }
+        next = now + backoff.pause
     }
 
     func isDue(at now: Int64) -> Bool { now >= next }
 
     /// Schedules the next test after a failed one.
-    mutating func fail(at now: Int64) { next = now + pause }
+    mutating func fail(at now: Int64) { next = now + backoff.pause }
 
     /// Ends the tests after a successful one.
     mutating func succeed(at now: Int64) {

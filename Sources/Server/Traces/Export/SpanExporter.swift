@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
+
 /// A collector of spans, over one of OTLP's protocols.
 public protocol SpanCollector: Sendable {
     /// Sends an `ExportTraceServiceRequest`.
@@ -81,7 +83,8 @@ public struct SpanExporter: Sendable {
 
     private func send(_ batch: [SpanRecord], attemptsMax: Int) async {
         let request = messages.request(batch)
-        var pause = firstPause
+        // Twice the longest sleep, so that the jitter never shortens a pause at the limit.
+        var backoff = Backoff(first: firstPause, limit: Self.pauseMax * 2)
         for attempt in 1...attemptsMax {
             switch await collector.send(request) {
             case .taken(let refused):
@@ -92,14 +95,13 @@ public struct SpanExporter: Sendable {
             case .refused(let reason): return drop(batch, reason)
             case .busy(let reason, let wanted):
                 guard attempt < attemptsMax else { return drop(batch, reason) }
+                // The jitter keeps servers apart that have failed together.
+                let pause = backoff.next() * Double.random(in: 0.5...1.5)
                 do {
-                    // The jitter keeps servers apart that have failed together.
-                    try await Task.sleep(
-                        for: min(wanted ?? pause * Double.random(in: 0.5...1.5), Self.pauseMax))
+                    try await Task.sleep(for: min(wanted ?? pause, Self.pauseMax))
                 } catch {
                     return drop(batch, reason)
                 }
-                pause *= 2
             }
         }
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Bytes
 import SerfCore
 import SerfWire
 import TestSupport
@@ -132,7 +133,7 @@ import Testing
 
     @Test("of more addresses than may be asked at once, all get their turn") func turns() {
         let endpoints = (1...5).map { Endpoint(address: .v4(UInt32($0)), port: 1) }
-        var rejoin = Rejoin(pause: .seconds(1))
+        var rejoin = Rejoin(backoff: Backoff(first: .seconds(1), limit: .seconds(1)))
         #expect(rejoin.round(of: endpoints, countMax: 5) == endpoints)
         let rounds = (0..<3).map { _ in
             rejoin.round(of: endpoints, countMax: 2).map { $0.address.bytes[3] }

@@ -23,9 +23,6 @@ struct WALFiles {
         var end: UInt64?
     }
 
-    /// Milliseconds before another attempt after a failure; doubled with each.
-    private static let pauses: ClosedRange<Int64> = 1000...300_000
-
     private let settings: WALSettings
     private var nonces: SplitMix64
     /// `nil` before the first reset, and after a failure.
@@ -39,7 +36,9 @@ struct WALFiles {
     private var joining: Member?
     /// The position of the next batch in the current file.
     private var position = 0
-    private var (retryTime, pause): (Int64, Int64) = (.min, Self.pauses.lowerBound)
+    private var retryTime = Int64.min
+    /// The milliseconds before another attempt after a failure.
+    private var backoff = Backoff<Int64>(first: 1000, limit: 300_000)
     private var nextCheck = Int64.min
     /// Whether to keep at most four files, since the disk is nearly full.
     var isShortOfSpace = false
@@ -104,8 +103,7 @@ struct WALFiles {
     }
 
     private mutating func pauseUpkeep(at now: Int64) {
-        retryTime = now + pause
-        pause = min(2 * pause, Self.pauses.upperBound)
+        retryTime = now + backoff.next()
     }
 
     // MARK: Upkeep
@@ -176,7 +174,7 @@ struct WALFiles {
             manifest = changed
             free += live.prefix(releasedCount)
             live.removeFirst(releasedCount)
-            if releasedCount > 0, isSound { pause = Self.pauses.lowerBound }
+            if releasedCount > 0, isSound { backoff.reset() }
             if let joined { live.append(joined) }
             // A batch may have failed meanwhile.
             if !isSound, !live.isEmpty { close(through: live.count - 1, nextSequence) }
