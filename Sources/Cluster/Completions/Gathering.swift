@@ -9,13 +9,15 @@ package func gather<Element, Value>(
 ) {
     guard !elements.isEmpty else { return resume([]) }
     var results = [Result<Value, Fault>?](repeating: nil, count: elements.count)
-    var (next, openCount) = (0, elements.count)
+    var next = 0
+    var openCount = elements.count
     func begin() {
         guard next < elements.count else { return }
         let place = next
         next += 1
         operation(elements[place]) { result in
-            (results[place], openCount) = (result, openCount - 1)
+            results[place] = result
+            openCount = openCount - 1
             if openCount == 0 { resume(results.compactMap(\.self)) } else { begin() }
         }
     }

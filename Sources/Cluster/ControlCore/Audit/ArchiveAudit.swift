@@ -21,7 +21,8 @@ final class ArchiveAudit {
         let isRestoring: Bool
 
         init(_ remote: RemoteState) {
-            (token, pointCount) = (remote.token, remote.points.count)
+            token = remote.token
+            pointCount = remote.points.count
             isRestoring = remote.restoration != nil
         }
 
@@ -66,7 +67,10 @@ final class ArchiveAudit {
         _ context: ControlContext, _ metadata: MetadataLog, _ watch: BucketWatch,
         _ checks: ArchiveChecks
     ) {
-        (self.context, self.metadata, self.watch, self.checks) = (context, metadata, watch, checks)
+        self.context = context
+        self.metadata = metadata
+        self.watch = watch
+        self.checks = checks
         let interval = context.settings.remote?.interval ?? 0
         nextAudit = context.now.milliseconds + interval
         nextRepetition = context.now.milliseconds
@@ -77,7 +81,8 @@ final class ArchiveAudit {
 
     /// Derives the effects of a new state.
     func follow() {
-        let (remote, now) = (context.state.remote, context.now.milliseconds)
+        let remote = context.state.remote
+        let now = context.now.milliseconds
         let present = Landmarks(remote)
         if let landmarks, present.unsettle(landmarks) { nextAudit = now }
         landmarks = present
@@ -113,9 +118,11 @@ final class ArchiveAudit {
         if metadata.isControlling, now >= nextAudit {
             nextAudit = now + settings.interval * Int64(settings.sweepCount)
             // The loss of a log that is gone ends only with a check.
-            (queue, postponed) = (Set(checks.allLogs + recorded).sorted(by: >), [])
+            queue = Set(checks.allLogs + recorded).sorted(by: >)
+            postponed = []
         } else if now >= nextRepetition {
-            (queue, postponed) = (postponed.union(recorded).sorted(by: >), [])
+            queue = postponed.union(recorded).sorted(by: >)
+            postponed = []
             if !queue.isEmpty { backoff.increase() }
         }
         checkNext()

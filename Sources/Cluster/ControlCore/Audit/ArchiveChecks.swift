@@ -44,7 +44,9 @@ final class ArchiveChecks {
     private let gate: FeatureGate
 
     init(_ context: ControlContext, _ proposals: Proposals, _ gate: FeatureGate) {
-        (self.context, self.proposals, self.gate) = (context, proposals, gate)
+        self.context = context
+        self.proposals = proposals
+        self.gate = gate
     }
 
     func register(in handlers: inout PeerHandlers) {
@@ -128,7 +130,8 @@ final class ArchiveChecks {
         var inspection = ArchiveInspection(
             of: verdict.log, state, in: context.state.remote.ancestors + [context.clusterID],
             now: context.now.wall)
-        (inspection.reading, inspection.damaged) = (reading, damaged)
+        inspection.reading = reading
+        inspection.damaged = damaged
         context.inBucket { [inspection] bucket throws(BucketError) in try inspection.run(bucket) }
             .then { [self] inventory, next in
                 verdict.objectCount = inventory.objectCount
@@ -178,7 +181,8 @@ final class ArchiveChecks {
     private static func event(
         for verdicts: [Verdict], since before: RemoteState, in state: ClusterState
     ) -> ClusterEvent? {
-        var (losses, intact) = ([ArchiveLoss](), [LogID]())
+        var losses: [ArchiveLoss] = []
+        var intact: [LogID] = []
         for verdict in verdicts {
             let recorded = state.remote.loss(of: verdict.log)
             let isOvertaken = recorded != before.loss(of: verdict.log)

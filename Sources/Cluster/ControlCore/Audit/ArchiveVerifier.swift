@@ -41,7 +41,9 @@ package final class ArchiveVerifier {
     private let checks: ArchiveChecks
 
     init(_ context: ControlContext, _ watch: BucketWatch, _ checks: ArchiveChecks) {
-        (self.context, self.watch, self.checks) = (context, watch, checks)
+        self.context = context
+        self.watch = watch
+        self.checks = checks
     }
 
     /// Checks the next logs, and records the findings; the last part also checks the restore points.
@@ -103,7 +105,8 @@ package final class ArchiveVerifier {
     private func checkPoints(
         isDeep: Bool, for earlier: Report, then completion: @escaping Completion<Report>
     ) {
-        let (cluster, names) = (context.clusterID, context.state.remote.points.map(\.name))
+        let cluster = context.clusterID
+        let names = context.state.remote.points.map(\.name)
         context.inBucket { bucket throws(BucketError) in
             let listed = Set(try ClusterFolder(of: cluster, in: bucket).points())
             var flaws: [(point: PointName, reason: String)] = []

@@ -27,9 +27,10 @@ final class ConfiguredDefaults {
         _ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog,
         _ gate: FeatureGate
     ) {
-        (self.context, self.proposals, self.metadata, self.gate) = (
-            context, proposals, metadata, gate
-        )
+        self.context = context
+        self.proposals = proposals
+        self.metadata = metadata
+        self.gate = gate
     }
 
     /// Whether the configuration decides, as on a standalone server or one that is founding a cluster.

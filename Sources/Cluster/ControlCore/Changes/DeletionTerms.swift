@@ -19,7 +19,8 @@ struct DeletionTerms {
     private let gate: FeatureGate
 
     init(_ context: ControlContext, _ gate: FeatureGate) {
-        (self.context, self.gate) = (context, gate)
+        self.context = context
+        self.gate = gate
     }
 
     /// Asks the replicas of the partitions without a connected leader for their terms.

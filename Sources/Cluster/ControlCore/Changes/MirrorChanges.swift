@@ -15,7 +15,9 @@ package final class MirrorChanges {
     private let gate: FeatureGate
 
     init(_ context: ControlContext, _ proposals: Proposals, _ gate: FeatureGate) {
-        (self.context, self.proposals, self.gate) = (context, proposals, gate)
+        self.context = context
+        self.proposals = proposals
+        self.gate = gate
     }
 
     /// Throws unless all servers know mirrors.

@@ -83,7 +83,8 @@ package final class ClusterEntry {
     private func initialLevel(with start: ServerStart) -> [ClusterEvent] {
         guard gate.marked > ClusterState.accessLevel else { return [] }
         var start = start
-        (start.featureLevel, start.namedListeners) = (min(start.featureLevel, gate.marked), [])
+        start.featureLevel = min(start.featureLevel, gate.marked)
+        start.namedListeners = []
         return [
             .server(.start(context.own, start)),
             .server(.raiseFeatureLevel(to: start.featureLevel)),

@@ -414,10 +414,15 @@ package final class MajorityRecovery {
                 switch Survivors.outlook(of: left.map(\.survivor)) {
                 case .election: continue
                 case .restoration(let id): source = id.server
-                case .damage(let id): (source, isDamaged) = (id.server, true)
+                case .damage(let id):
+                    source = id.server
+                    isDamaged = true
                 case .loss: source = nil
                 }
-                if let server = blockers[group] { (source, isDamaged) = (server, true) }
+                if let server = blockers[group] {
+                    source = server
+                    isDamaged = true
+                }
                 losses.partitions.append(
                     ClusterLosses.Partition(
                         topic: topic.name, number: number, replicaCount: placement.replicas.count,

@@ -33,7 +33,8 @@ final class PeerDirectory {
     ///
     /// Under another number it would open that server's replicas empty, and remove its own.
     func checkIdentity() throws(Fault) {
-        let (state, identity) = (context.state, context.settings.identity)
+        let state = context.state
+        let identity = context.settings.identity
         // A member's directory may be opened without its cluster.
         if membership == nil, try context.directory.readMembership() != nil { return }
         guard identity.contradicts(state, asMemberOf: membership?.cluster) else { return }
@@ -49,7 +50,8 @@ final class PeerDirectory {
 
     /// Follows the changes of servers among events; returns whether there were any.
     func follow(_ events: [ClusterEvent]) -> Bool {
-        var (haveServersChanged, isRemoval) = (false, false)
+        var haveServersChanged = false
+        var isRemoval = false
         for event in events {
             switch event {
             case .server(.filesAreGone), .server(.takeProducerIDs): break

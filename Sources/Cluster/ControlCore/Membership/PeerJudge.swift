@@ -34,8 +34,13 @@ package struct PeerJudge: Sendable {
             name: String = "",
             clusterName: String = "", address: String = ""
         ) {
-            (self.server, self.store, self.start, self.lineage) = (server, store, start, lineage)
-            (self.name, self.clusterName, self.address) = (name, clusterName, address)
+            self.server = server
+            self.store = store
+            self.start = start
+            self.lineage = lineage
+            self.name = name
+            self.clusterName = clusterName
+            self.address = address
         }
     }
 

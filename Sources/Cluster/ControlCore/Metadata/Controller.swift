@@ -54,7 +54,8 @@ final class Controller {
         isSettling = true
         proposals.offer { state in
             let events = groups.compactMap { settled -> ClusterEvent? in
-                let (id, number) = (settled.group.topic, settled.group.partition)
+                let id = settled.group.topic
+                let number = settled.group.partition
                 guard let placement = state.placement(of: settled.group),
                     placement.assignment == settled.assignment, !placement.isSettled
                 else { return nil }
@@ -100,7 +101,8 @@ final class Controller {
 
     private func control(_ state: ClusterState) -> [ClusterEvent] {
         guard context.settings.layout.hasPeers, state.clusterID != nil else { return [] }
-        let (view, now) = (context.view, context.now.milliseconds)
+        let view = context.view
+        let now = context.now.milliseconds
         let silent = view.silent
         tenure.silence.advance(to: now, silent: silent, of: state.servers.count)
         let lost = tenure.silence.silent(for: context.settings.replaceAfterMilliseconds)

@@ -126,7 +126,8 @@ final class MetadataLog {
         for record in records {
             builder.append(key: record.key, value: record.value, timestamp: context.now.wall)
         }
-        let (batch, term) = (builder.finish(), leadership?.term)
+        let batch = builder.finish()
+        let term = leadership?.term
         appendCount += 1
         Steps { [context] next in context.commit({ .append(batch, inTerm: term, $0) }, then: next) }
             .then(awaitApplied)

@@ -136,7 +136,13 @@ final class ControlContext {
     }
 
     /// Drops all callbacks.
-    func abandon() { (waits, calls, requests, commits, tasks) = ([], [:], [:], [:], [:]) }
+    func abandon() {
+        waits = []
+        calls = [:]
+        requests = [:]
+        commits = [:]
+        tasks = [:]
+    }
 
     // MARK: Tickets
 

@@ -91,6 +91,8 @@ package struct ControlNotice: Sendable {
     package var event: Event?
 
     package init(level: Level, message: String, fields: KeyValuePairs<String, String>) {
-        (self.level, self.message, self.fields) = (level, message, fields)
+        self.level = level
+        self.message = message
+        self.fields = fields
     }
 }

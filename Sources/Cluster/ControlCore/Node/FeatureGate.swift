@@ -68,6 +68,7 @@ final class FeatureGate {
     func mark(_ level: UInt16) throws(Fault) {
         guard level > marked else { return }
         try context.directory.write(featureLevel: level)
-        (marked, hasReportedFailure) = (level, false)
+        marked = level
+        hasReportedFailure = false
     }
 }

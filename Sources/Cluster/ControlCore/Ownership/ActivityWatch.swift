@@ -88,7 +88,8 @@ final class ActivityWatch {
     }
 
     private func look(at clusters: [StoreID], then completion: @escaping Completion<Findings>) {
-        let (began, interval) = (context.now.milliseconds, context.settings.remote?.interval ?? 0)
+        let began = context.now.milliseconds
+        let interval = context.settings.remote?.interval ?? 0
         context.inBucket { bucket throws(BucketError) in
             try clusters.map { cluster throws(BucketError) in
                 try ClusterActivity(of: cluster, in: bucket, ownInterval: interval)

@@ -13,7 +13,8 @@ struct AncestorAdoption {
     private let remote: RemoteState
 
     init(_ request: FolderRequest, _ remote: RemoteState) {
-        (self.request, self.remote) = (request, remote)
+        self.request = request
+        self.remote = remote
     }
 
     private var context: ControlContext { request.context }
@@ -60,7 +61,8 @@ struct AncestorAdoption {
     private static func losses(
         of remote: RemoteState, _ ownEnds: [LogID: Offset], in bucket: any Bucket
     ) throws(BucketError) -> [BucketPlan.Loss] {
-        var (origin, ends) = (remote.ownership.origin, ownEnds)
+        var origin = remote.ownership.origin
+        var ends = ownEnds
         var losses: [BucketPlan.Loss] = []
         for ancestor in remote.ancestors.reversed() {
             let folder = ClusterFolder(of: ancestor, in: bucket)

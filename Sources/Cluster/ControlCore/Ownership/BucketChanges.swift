@@ -18,8 +18,11 @@ package final class BucketChanges {
         _ context: ControlContext, _ watch: BucketWatch, _ log: OwnershipLog,
         _ topics: TopicChanges, _ defaults: DefaultsChanges
     ) {
-        (self.context, self.watch, self.log) = (context, watch, log)
-        (self.topics, self.defaults) = (topics, defaults)
+        self.context = context
+        self.watch = watch
+        self.log = log
+        self.topics = topics
+        self.defaults = defaults
     }
 
     func register(in handlers: inout PeerHandlers) {

@@ -29,7 +29,8 @@ final class BucketIdentity {
     private var mark: BucketMark?
 
     init(_ context: ControlContext, _ log: OwnershipLog) {
-        (self.context, self.log) = (context, log)
+        self.context = context
+        self.log = log
         // Without the file, an emptied bucket is taken for wrong settings, which loses nothing.
         mark = try? BucketMark.read(in: context.directory.path, on: context.directory.fileSystem)
         sighting = mark?.sighting

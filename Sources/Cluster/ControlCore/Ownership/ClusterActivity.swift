@@ -26,7 +26,8 @@ struct ClusterActivity: Sendable, Equatable {
     /// - Parameter ownInterval: Stands in for the interval of a cluster that has left no trace of it.
     init(of cluster: StoreID, in bucket: any Bucket, ownInterval: Int64) throws(BucketError) {
         let folder = ClusterFolder(of: cluster, in: bucket)
-        let (label, names) = (try folder.label(), try folder.points())
+        let label = try folder.label()
+        let names = try folder.points()
         var times: [Int64] = []
         for name in names.suffix(label == nil ? 4 : 1) {
             if let point = try folder.summary(of: name) { times.append(max(0, point.time)) }
@@ -35,7 +36,10 @@ struct ClusterActivity: Sendable, Equatable {
         let gaps = zip(times.dropFirst(), times).map { $0 - $1 }
             .filter(ClusterLabel.intervals.contains).sorted()
         let interval = label?.interval ?? (gaps.isEmpty ? ownInterval : gaps[gaps.count / 2])
-        (self.cluster, name, newest, time) = (cluster, label?.name, names.last, times.last)
+        self.cluster = cluster
+        name = label?.name
+        newest = names.last
+        time = times.last
         quietTime = max(Self.quietTimeMin, 3 * interval)
         exists = names.isEmpty ? try folder.exists() : true
     }

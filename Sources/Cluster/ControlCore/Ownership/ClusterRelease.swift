@@ -35,13 +35,16 @@ struct ClusterRelease {
                 .invalidArgument, "this cluster needs the objects of cluster \(cluster.text)",
                 hint: "It was restored from that one; see `cordwood remote adopt --help`.")
         }
-        (self.cluster, self.request, self.remote) = (cluster, request, remote)
+        self.cluster = cluster
+        self.request = request
+        self.remote = remote
     }
 
     private var context: ControlContext { request.context }
 
     func run(then completion: @escaping Completion<BucketPlan>) {
-        let (cluster, used) = (cluster, remote.ancestors + [context.clusterID])
+        let cluster = cluster
+        let used = remote.ancestors + [context.clusterID]
         context.inBucket { bucket throws(BucketError) in
             var isHeir = false
             for folder in used.map({ ClusterFolder(of: $0, in: bucket) }) where !isHeir {
@@ -124,7 +127,8 @@ struct ClusterRelease {
         _ kinship: Kinship, _ findings: ActivityWatch.Findings, _ own: [BucketPlan.Loss],
         then completion: @escaping Completion<BucketPlan>
     ) {
-        let (settings, released) = (request.settings, findings.activities[0])
+        let settings = request.settings
+        let released = findings.activities[0]
         let isLossless = kinship.isHeir && own.isEmpty
         let deletesFolder = isLossless || request.consent == .acceptingLoss
         // The original deletes nothing meanwhile, so a drill is not held for all kept points.

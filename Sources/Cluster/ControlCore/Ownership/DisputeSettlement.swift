@@ -12,13 +12,15 @@ struct DisputeSettlement {
     private let remote: RemoteState
 
     init(_ request: FolderRequest, _ remote: RemoteState) {
-        (self.request, self.remote) = (request, remote)
+        self.request = request
+        self.remote = remote
     }
 
     private var context: ControlContext { request.context }
 
     func run(then completion: @escaping Completion<BucketPlan>) {
-        let (cluster, remote) = (context.clusterID, remote)
+        let cluster = context.clusterID
+        let remote = remote
         context.inBucket { bucket throws(BucketError) in
             let points = try ClusterFolder(of: cluster, in: bucket).points()
             return remote.isDisputed && points.contains(where: remote.isForeign)
@@ -34,7 +36,8 @@ struct DisputeSettlement {
     private func compare(
         after findings: ActivityWatch.Findings, then completion: @escaping Completion<BucketPlan>
     ) {
-        let (cluster, hasCopy) = (context.clusterID, !findings.activities.isEmpty)
+        let cluster = context.clusterID
+        let hasCopy = !findings.activities.isEmpty
         Steps { next in Holdings.gather(context, then: next) }
             .map { holdings in holdings.uploadedEnds }
             .then { ends, next in
@@ -88,7 +91,8 @@ struct DisputeSettlement {
 
     /// The marker goes last: it protects the folder until the hold does.
     private func settle(_ change: OwnershipChange, then completion: @escaping Completion<Void>) {
-        let (cluster, isDisputed) = (context.clusterID, remote.isDisputed)
+        let cluster = context.clusterID
+        let isDisputed = remote.isDisputed
         context.inBucket { bucket throws(BucketError) in
             guard isDisputed else { return }
             try ClusterFolder(of: cluster, in: bucket).removeClaims()

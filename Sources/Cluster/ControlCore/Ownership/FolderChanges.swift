@@ -20,7 +20,9 @@ package final class FolderChanges {
     private let activity: ActivityWatch
 
     init(_ context: ControlContext, _ watch: BucketWatch, _ log: OwnershipLog) {
-        (self.context, self.watch, self.log) = (context, watch, log)
+        self.context = context
+        self.watch = watch
+        self.log = log
         activity = ActivityWatch(context)
     }
 
@@ -29,7 +31,8 @@ package final class FolderChanges {
     package func adopt(_ consent: Consent, then completion: @escaping Completion<BucketPlan>)
         throws(Fault)
     {
-        let (request, cluster) = (try request(consent, for: "an adoption"), context.clusterID)
+        let request = try request(consent, for: "an adoption")
+        let cluster = context.clusterID
         Steps(log.proposals.catchUp)
             .then { [context] _, next in
                 context.inBucket { bucket throws(BucketError) in

@@ -23,7 +23,8 @@ struct FolderInspector {
 
     /// Continues with the stored points, or fails with ``Faults/Fault/disputed``.
     func inspect(then completion: @escaping Completion<[PointName]>) {
-        let (cluster, wasDisputed) = (context.clusterID, remote.isDisputed)
+        let cluster = context.clusterID
+        let wasDisputed = remote.isDisputed
         context.inBucket { bucket throws(BucketError) in
             let folder = ClusterFolder(of: cluster, in: bucket)
             return Listing(
@@ -86,7 +87,8 @@ struct FolderInspector {
     private func dropVanished(
         besides stored: [PointName], then completion: @escaping Completion<Void>
     ) {
-        let (cluster, stored) = (context.clusterID, Set(stored))
+        let cluster = context.clusterID
+        let stored = Set(stored)
         let unlisted = Array(remote.points.lazy.map(\.name).prefix { !stored.contains($0) })
         guard !unlisted.isEmpty, log.isOpen else { return completion(.success(())) }
         context.inBucket { bucket throws(BucketError) -> UInt64? in

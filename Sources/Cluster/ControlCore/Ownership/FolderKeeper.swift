@@ -20,7 +20,8 @@ final class FolderKeeper {
     private var labeledToken: UInt64?
 
     init(_ context: ControlContext, _ log: OwnershipLog) {
-        (self.context, self.log) = (context, log)
+        self.context = context
+        self.log = log
     }
 
     private var remote: RemoteState { context.state.remote }
@@ -42,7 +43,8 @@ final class FolderKeeper {
     }
 
     private func writeLabel(then completion: @escaping Completion<Void>) {
-        let (cluster, token) = (context.clusterID, remote.token)
+        let cluster = context.clusterID
+        let token = remote.token
         guard let settings = context.settings.remote, labeledToken != token else {
             return completion(.success(()))
         }
@@ -57,7 +59,8 @@ final class FolderKeeper {
     /// Deletes the points from before this cluster's restore, which nobody must take for its backup.
     private func deleteEmpty(among points: [PointName], then completion: @escaping Completion<Void>)
     {
-        let (cluster, last) = (context.clusterID, remote.ownership.origin?.lastEmptyNumber ?? 0)
+        let cluster = context.clusterID
+        let last = remote.ownership.origin?.lastEmptyNumber ?? 0
         let empty = points.filter { $0.number <= last }
         guard !empty.isEmpty else { return completion(.success(())) }
         context.inBucket { bucket throws(BucketError) in
@@ -68,9 +71,9 @@ final class FolderKeeper {
 
     /// Replaces this cluster's lost markers, and gives up an adoption that an ancestor has refuted.
     private func checkAncestors(then completion: @escaping Completion<Void>) {
-        let (cluster, ancestors, isOwner) = (
-            context.clusterID, remote.ancestors, remote.ownsAncestors
-        )
+        let cluster = context.clusterID
+        let ancestors = remote.ancestors
+        let isOwner = remote.ownsAncestors
         guard !ancestors.isEmpty else { return completion(.success(())) }
         context.inBucket { bucket throws(BucketError) -> StoreID? in
             var living: StoreID?
@@ -98,7 +101,8 @@ final class FolderKeeper {
 
     private func carryOut(_ release: Ownership.Release, then completion: @escaping Completion<Void>)
     {
-        let (cluster, ancestors) = (context.clusterID, remote.ancestors)
+        let cluster = context.clusterID
+        let ancestors = remote.ancestors
         context.inBucket { bucket throws(BucketError) -> Progress in
             let folder = ClusterFolder(of: release.cluster, in: bucket)
             guard try folder.yields(to: cluster) else { return .refuted }

@@ -48,7 +48,9 @@ final class BucketWatch {
         _ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog,
         _ gate: FeatureGate
     ) {
-        (self.context, self.metadata, self.gate) = (context, metadata, gate)
+        self.context = context
+        self.metadata = metadata
+        self.gate = gate
         let log = OwnershipLog(proposals: proposals, gate: gate)
         identity = BucketIdentity(context, log)
         inspector = FolderInspector(context: context, log: log)
@@ -148,7 +150,8 @@ final class BucketWatch {
         let mayFound = metadata.isControlling && gate.level >= ClusterState.objectStorageLevel
         guard remote.token != nil || mayFound else { return }
         // Turns are not exactly a second apart.
-        (isLooking, nextLook) = (true, now + min(Self.pause, settings.interval) * 9 / 10)
+        isLooking = true
+        nextLook = now + min(Self.pause, settings.interval) * 9 / 10
         Steps(identity.establish)
             .then { [self] _, next in inspectIfDue(then: next) }
             .run { [self] result in

@@ -60,9 +60,10 @@ final class PointRounds {
         _ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog,
         _ watch: BucketWatch
     ) {
-        (self.context, self.proposals, self.metadata, self.watch) = (
-            context, proposals, metadata, watch
-        )
+        self.context = context
+        self.proposals = proposals
+        self.metadata = metadata
+        self.watch = watch
         sweeper = Sweeper(context, proposals, watch)
     }
 
@@ -167,7 +168,8 @@ final class PointRounds {
     }
 
     private func loadLast(then completion: @escaping Completion<Void>) {
-        let (cluster, name) = (context.clusterID, context.state.remote.points.last?.name)
+        let cluster = context.clusterID
+        let name = context.state.remote.points.last?.name
         guard name != last?.name else { return completion(.success(())) }
         last = nil
         guard let name else { return completion(.success(())) }

@@ -23,7 +23,10 @@ package final class RemoteChanges {
     init(
         _ context: ControlContext, _ proposals: Proposals, _ watch: BucketWatch, _ gate: FeatureGate
     ) {
-        (self.context, self.proposals, self.watch, self.gate) = (context, proposals, watch, gate)
+        self.context = context
+        self.proposals = proposals
+        self.watch = watch
+        self.gate = gate
     }
 
     /// Says what a point brings back, and begins to restore it if that is confirmed.
@@ -100,7 +103,9 @@ package final class RemoteChanges {
         _ request: RestoreRequest,
         then completion: @escaping Completion<(source: RestoreSource, plan: RestorePlan)>
     ) {
-        let (state, now, heir) = (context.state, context.now.wall, context.clusterID)
+        let state = context.state
+        let now = context.now.wall
+        let heir = context.clusterID
         let pending = state.remote.restoration.flatMap {
             $0.source == request.cluster ? $0.point : nil
         }
@@ -124,7 +129,8 @@ package final class RemoteChanges {
     /// Continues if no topic of a user has had a record.
     private func checkIsNew(then completion: @escaping Completion<Void>) throws(Fault) {
         try context.state.checkIsRestorable()
-        let (servers, state) = (context.state.servers.map(\.number), context.state)
+        let servers = context.state.servers.map(\.number)
+        let state = context.state
         context.gather(
             RemainsCall(lost: [], isFinal: false), from: servers, atMost: Self.surveyTime
         ) { responses in

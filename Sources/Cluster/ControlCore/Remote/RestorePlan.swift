@@ -47,7 +47,8 @@ package struct RestorePlan: Sendable, Equatable {
     package var nextCheck: Int?
 
     init(_ source: RestoreSource, replacing state: ClusterState) {
-        (cluster, point) = (source.point.cluster, source.point.summary)
+        cluster = source.point.cluster
+        point = source.point.summary
         lacksDefaults = source.point.state.topicDefaults.isEmpty
         deletedTopics = state.topics.map(\.name).filter { !TopicName.isInternal($0) }
         topics = source.point.state.topics.filter { !TopicName.isInternal($0.name) }.map { stored in

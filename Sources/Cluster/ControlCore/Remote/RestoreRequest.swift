@@ -14,6 +14,8 @@ package struct RestoreRequest: Sendable {
     package var checkStart = 0
 
     package init(_ cluster: StoreID, point: UInt64?, isConfirmed: Bool) {
-        (self.cluster, self.point, self.isConfirmed) = (cluster, point, isConfirmed)
+        self.cluster = cluster
+        self.point = point
+        self.isConfirmed = isConfirmed
     }
 }

@@ -38,7 +38,8 @@ struct RestoredFacts {
         where try isEnding(key, value) {
             facts.append((key, value))
         }
-        var (builder, size) = (BatchBuilder(), 0)
+        var builder = BatchBuilder()
+        var size = 0
         for (number, fact) in facts.enumerated() {
             builder.append(key: fact.key, value: fact.value, timestamp: now)
             size += fact.key.count + (fact.value?.count ?? 0)
@@ -99,7 +100,8 @@ struct RestoredFacts {
             // The terms of the new cluster's controllers begin anew.
             committed.importRound = min(committed.importRound, 1)
             if committed.offset > end, !topic.isMirror {
-                (committed.offset, committed.leaderEpoch) = (end, -1)
+                committed.offset = end
+                committed.leaderEpoch = -1
             }
             return .offset(group: group, partition, committed)
         case .shareState(let group, let partition, let state?) where isHere(group):

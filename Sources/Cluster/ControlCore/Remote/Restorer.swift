@@ -41,10 +41,12 @@ final class Restorer {
         _ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog,
         _ watch: BucketWatch, _ reconciler: ReplicaReconciler, _ gate: FeatureGate
     ) {
-        (self.reconciler, self.gate) = (reconciler, gate)
-        (self.context, self.proposals, self.metadata, self.watch) = (
-            context, proposals, metadata, watch
-        )
+        self.reconciler = reconciler
+        self.gate = gate
+        self.context = context
+        self.proposals = proposals
+        self.metadata = metadata
+        self.watch = watch
     }
 
     /// Takes the next step of a restoration, if this server has one.

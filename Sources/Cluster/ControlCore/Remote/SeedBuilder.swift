@@ -91,7 +91,8 @@ struct SeedBuilder: Sendable {
     {
         var tail = TailReader(inventory, in: bucket)
         var entries = try onBucket { () throws(BucketError) in try tail.next() }
-        let (state, end) = (inventory.state, inventory.state.end)
+        let state = inventory.state
+        let end = inventory.state.end
         if end.index > LogIndex(1) {
             // No replica compares the term before the first entry with that of the lost cluster.
             try onLog { () throws(LogError) in

@@ -45,7 +45,9 @@ final class Sweeper {
     private var lastLosses: [LogID: UInt64] = [:]
 
     init(_ context: ControlContext, _ proposals: Proposals, _ watch: BucketWatch) {
-        (self.context, self.proposals, self.watch) = (context, proposals, watch)
+        self.context = context
+        self.proposals = proposals
+        self.watch = watch
     }
 
     /// Begins a sweep after a round, unless the last one is still deleting.

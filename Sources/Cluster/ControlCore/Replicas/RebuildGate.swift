@@ -101,7 +101,8 @@ final class RebuildGate {
 
     private func decide(by report: ServerReport, of leader: UInt32) {
         let own = context.own
-        var (stopping, rebuilding): ([StopPermit], [GroupID]) = ([], [])
+        var stopping: [StopPermit] = []
+        var rebuilding: [GroupID] = []
         for leadership in report.leaderships {
             let group = GroupID(topic: leadership.topic, partition: Int(leadership.partition))
             guard let replica = unsound[group] else { continue }

@@ -168,7 +168,8 @@ final class ReplicaReconciler {
     }
 
     private func compare(_ applied: AppliedTopic, into plan: inout Plan) {
-        let (topic, before) = (applied.topic, entries[applied.topic.id])
+        let topic = applied.topic
+        let before = entries[applied.topic.id]
         let isHeld = holdsGroupLog && topic.id == GroupsTopic.id
         let assignment = assignment
         var entry = Entry(applied: applied, folders: [], goals: [])
@@ -180,9 +181,8 @@ final class ReplicaReconciler {
             if goal != (isKnown ? before?.goals[number] : nil) {
                 context.command(.setGoal(goal, of: group))
             }
-            let (old, new) = (
-                isKnown ? before?.folders[number] : nil, assignment.folder(topic, number)
-            )
+            let old = isKnown ? before?.folders[number] : nil
+            let new = assignment.folder(topic, number)
             entry.goals.append(goal)
             entry.folders.append(new)
             if let old, old != new { plan.leaving.append(old) }

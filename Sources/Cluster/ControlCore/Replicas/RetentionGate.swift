@@ -43,7 +43,9 @@ final class RetentionGate {
         guard !isWaiting, !submitted.isEmpty || !passes.isEmpty else { return }
         let expired = submitted.values.sorted { $0.group < $1.group }
         let planned = passes.values.sorted { $0.group < $1.group }
-        (isWaiting, submitted, passes) = (true, [:], [:])
+        isWaiting = true
+        submitted = [:]
+        passes = [:]
         proposals.catchUp { [self] result in
             isWaiting = false
             defer { confirm() }

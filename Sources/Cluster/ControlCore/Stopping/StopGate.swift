@@ -134,7 +134,8 @@ package final class StopGate {
     private func finish(_ result: Outcome) {
         guard outcome == nil else { return }
         let hasWaited = phase != .serving
-        (phase, outcome) = (.leaving, result)
+        phase = .leaving
+        outcome = result
         guard hasWaited, !context.view.others.isEmpty else { return }
         switch result {
         case .safe: context.log(.notice, "shutting down: no majority depends on this server")

@@ -111,10 +111,14 @@ package struct ClusterView: Sendable {
         case .note(let note, let server): apply(note, from: server, at: now)
         case .report(let report): apply(report, at: now)
         case .oldCopy(let server): refusals.noteOldCopy(of: server, at: now)
-        case .state(let state): (self.state, isMoving) = (state, state.movingCount > 0)
+        case .state(let state):
+            self.state = state
+            isMoving = state.movingCount > 0
         case .forget(let groups):
             for group in groups {
-                (leaders[group], doubted[group], inSync[group]) = (nil, nil, nil)
+                leaders[group] = nil
+                doubted[group] = nil
+                inSync[group] = nil
             }
         case .relayed(let notes): relay(notes)
         case .admission(let store, let name, let refusal):
@@ -326,7 +330,8 @@ package struct ClusterView: Sendable {
     }
 
     package func leadership(of group: GroupID, _ placement: Placement) -> PartitionLeadership {
-        let (leader, inSync) = (leader(of: group), inSync(of: group))
+        let leader = leader(of: group)
+        let inSync = inSync(of: group)
         let replicas = placement.wanted.servers
         return PartitionLeadership(
             leader: leader?.server, term: leader?.term ?? .zero, replicas: replicas,

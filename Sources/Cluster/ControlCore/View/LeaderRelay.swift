@@ -47,7 +47,8 @@ final class LeaderRelay {
     /// Asks the last relays and one more server about the silent ones.
     func keepUp() {
         guard !isAsking else { return }
-        let (view, now) = (context.view, context.now.milliseconds)
+        let view = context.view
+        let now = context.now.milliseconds
         let silent = view.others.filter { view.silence(of: $0, at: now) ?? 0 >= Self.silenceMin }
         let reachable = view.reachable
         guard !silent.isEmpty, !reachable.isEmpty else { return take([:]) }

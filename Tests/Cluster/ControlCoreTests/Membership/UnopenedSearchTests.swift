@@ -76,7 +76,8 @@ struct UnopenedSearchTests {
 
     @Test("finds the earlier files of a rebuild unless the newest replica has a later entry")
     func rebuild() throws {
-        let (ahead, level) = (replica(2, term: 6, votes: false), replica(2, term: 5, votes: false))
+        let ahead = replica(2, term: 6, votes: false)
+        let level = replica(2, term: 5, votes: false)
         let source = replica(1, term: 5)
         #expect(try search(besides: [source, ahead], paths: aside) == ["2 meta.damaged/log"])
         #expect(try search(besides: [source, level], paths: aside) == [])

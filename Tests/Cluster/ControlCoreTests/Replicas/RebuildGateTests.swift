@@ -138,7 +138,8 @@ struct RebuildGateTests {
         #expect(server.firstOrder(in: 0..<6) == nil)
         server.inSync = [3]
         #expect(server.firstOrder(in: 6..<20) == nil)
-        (server.inSync, server.unsound) = ([2, 3], [3])
+        server.inSync = [2, 3]
+        server.unsound = [3]
         #expect(server.firstOrder(in: 20..<21)?.order == .stop)
     }
 
@@ -159,9 +160,11 @@ struct RebuildGateTests {
         ] as [([[UInt32]], Set<UInt32>, Set<UInt32>)])
     func neededLeader(voters: [[UInt32]], unsound: Set<UInt32>, silent: Set<UInt32>) throws {
         var server = try Server(1, unsound: [1])
-        (server.inSync, server.stalled) = ([], voters)
+        server.inSync = []
+        server.stalled = voters
         #expect(server.firstOrder(in: 0..<5) == nil)
-        (server.unsound, server.silent) = (unsound, silent)
+        server.unsound = unsound
+        server.silent = silent
         #expect(server.firstOrder(in: 5..<60) == nil)
     }
 

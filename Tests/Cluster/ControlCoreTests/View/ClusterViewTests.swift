@@ -115,7 +115,8 @@ struct ClusterViewTests {
         cluster.apply(.server(.setMode(2, .maintenance)))
         #expect(view(after: .state(cluster)).leaderPolicy.eligible == [1, 3])
         cluster = state
-        let (here, there) = (ReplicaSet(voters: [1]), ReplicaSet(voters: [2]))
+        let here = ReplicaSet(voters: [1])
+        let there = ReplicaSet(voters: [2])
         cluster.apply(.topic(.create(id: group.topic, name: "a", partitions: [here], settings: [])))
         cluster.apply(.topic(.place(id: group.topic, partition: 0, assignment: 1, there)))
         #expect(view(after: .state(cluster)).leaderPolicy.isMoving)
@@ -137,7 +138,8 @@ struct ClusterViewTests {
 
     @Test("no new server counts as refused that another member has admitted meanwhile")
     func admittedElsewhere() {
-        let (store, fault) = (StoreID(rawValue: 7), Fault(.invalidArgument, "the name is taken"))
+        let store = StoreID(rawValue: 7)
+        let fault = Fault(.invalidArgument, "the name is taken")
         let refused = view(after: .admission(store, name: "four", refusal: fault)).refusals
         #expect(refused.present(at: 1, besides: [StoreID(rawValue: 8)]).map(\.name) == ["four"])
         #expect(refused.present(at: 1, besides: [store]).isEmpty)
