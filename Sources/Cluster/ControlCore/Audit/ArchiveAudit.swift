@@ -108,7 +108,7 @@ final class ArchiveAudit {
     }
 
     /// Queues the checks that are due.
-    func keepUp() {
+    func tick() {
         follow()
         guard let settings = context.settings.remote, !isRunning, queue.isEmpty else {
             return checkNext()

@@ -69,7 +69,7 @@ final class ConfiguredDefaults {
     }
 
     /// Repeats the steps that have failed, as on a full disk.
-    func keepUp() {
+    func tick() {
         updateFile()
         if metadata.isControlling { beginKeeping() }
     }

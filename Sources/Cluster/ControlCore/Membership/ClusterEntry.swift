@@ -47,7 +47,7 @@ package final class ClusterEntry {
     }
 
     /// Registers the named listeners if the feature level has risen since the start.
-    func keepUp() {
+    func tick() {
         guard !isRegistering, !registration(context.state).isEmpty else { return }
         isRegistering = true
         // The next round of upkeep repeats a failed attempt.

@@ -65,7 +65,7 @@ final class PeerDirectory {
         return haveServersChanged || isRemoval
     }
 
-    func keepUp() {
+    func tick() {
         guard let time = partingTime, context.now.milliseconds >= time else { return }
         partingTime = nil
         connect()

@@ -32,7 +32,7 @@ final class Controller {
     private let deletions: DeletionConfirmer
     private var tenure = Tenure()
     private var goal: GroupGoal?
-    private var isKeepingUp = false
+    private var isTicking = false
     private var isSettling = false
     private var isConfirming = false
 
@@ -79,18 +79,18 @@ final class Controller {
     }
 
     /// Begins a round, unless the last one is not over yet.
-    func keepUp() {
+    func tick() {
         if !metadata.isControlling {
             // The next controller cannot know for how long servers were silent, and chooses anew.
             tenure = Tenure()
             setGoal(nil)
         }
-        guard !isKeepingUp else { return }
-        isKeepingUp = true
+        guard !isTicking else { return }
+        isTicking = true
         proposals.offer { [self] state throws(Fault) in
             try deletions.confirm(in: state) + (metadata.isControlling ? control(state) : [])
         } then: { [self] result in
-            isKeepingUp = false
+            isTicking = false
             // The next round tries again, and the loss of a controller is named elsewhere.
             guard case .failure(let fault) = result else { return compact() }
             context.log(.debug, "cluster housekeeping postponed", ["reason": "\(fault)"])

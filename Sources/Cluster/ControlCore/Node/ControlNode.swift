@@ -67,12 +67,12 @@ package final class ControlNode {
     /// Fails each request that has no reply yet.
     private var open: [UInt64: (Fault) -> Void] = [:]
     private var stopFault: Fault?
-    private var nextUpkeep: Int64
+    private var nextTick: Int64
 
     /// Limit of requests without a reply.
     private static let requestsMax = 10_000
     /// Milliseconds between two rounds of upkeep.
-    private static let upkeepInterval: Int64 = 1000
+    private static let tickInterval: Int64 = 1000
 
     /// Applies the metadata log as far as it is known to be committed.
     ///
@@ -120,7 +120,7 @@ package final class ControlNode {
         rebuilds = RebuildGate(context)
         announcer = Announcer(context)
         relay = LeaderRelay(context, metadata)
-        nextUpkeep = now.milliseconds
+        nextTick = now.milliseconds
 
         proposals.register(in: &handlers)
         defaults.register(in: &handlers)
@@ -177,7 +177,7 @@ package final class ControlNode {
 
     /// The milliseconds after ``now`` until the next turn is due, if nothing happens before.
     package var idleMilliseconds: Int64 {
-        max(0, min(nextUpkeep, context.nextDeadline ?? .max) - now.milliseconds)
+        max(0, min(nextTick, context.nextDeadline ?? .max) - now.milliseconds)
     }
 
     // MARK: Inputs
@@ -190,13 +190,13 @@ package final class ControlNode {
         let events = metadata.follow(snapshot)
         guard !events.isEmpty else { return }
         gate.follow()
-        if peers.follow(events) { nextUpkeep = now.milliseconds }
+        if peers.follow(events) { nextTick = now.milliseconds }
         reconciler.follow(events)
         throttles.follow()
         bucket.follow()
         audit.follow()
         rounds.follow()
-        restorer.keepUp()
+        restorer.tick()
     }
 
     package func receive(_ input: ControlInput) {
@@ -282,7 +282,7 @@ package final class ControlNode {
     /// - Returns: The actions for the owner, to be performed in this order.
     package func endTurn() -> [ControlOutput] {
         if stopFault == nil {
-            if now.milliseconds >= nextUpkeep { keepUp() }
+            if now.milliseconds >= nextTick { tick() }
             // Each pass ends a wait or begins a proposal, and only inputs lead to further ones.
             while context.resumeWaits() || proposals.beginNext() {}
             announcer.updatePolicy()
@@ -308,18 +308,18 @@ package final class ControlNode {
         restorer.checkInvariants()
     }
 
-    private func keepUp() {
-        nextUpkeep = now.milliseconds + Self.upkeepInterval
+    private func tick() {
+        nextTick = now.milliseconds + Self.tickInterval
         gate.follow()
-        peers.keepUp()
-        announcer.keepUp()
-        relay.keepUp()
-        controller.keepUp()
-        entry.keepUp()
-        configuredDefaults.keepUp()
-        bucket.keepUp()
-        rounds.keepUp()
-        audit.keepUp()
-        restorer.keepUp()
+        peers.tick()
+        announcer.tick()
+        relay.tick()
+        controller.tick()
+        entry.tick()
+        configuredDefaults.tick()
+        bucket.tick()
+        rounds.tick()
+        audit.tick()
+        restorer.tick()
     }
 }

@@ -139,7 +139,7 @@ final class BucketWatch {
 
     // MARK: Looking at the bucket
 
-    func keepUp() {
+    func tick() {
         if !metadata.isControlling {
             for work in [Work.point, .sweep, .upkeep] { failures[work] = nil }
         }

@@ -79,7 +79,7 @@ final class PointRounds {
     func follow() { sweeper.follow() }
 
     /// Begins a round if one is due.
-    func keepUp() {
+    func tick() {
         follow()
         guard let settings = context.settings.remote, metadata.isControlling,
             let term = metadata.leadership?.term

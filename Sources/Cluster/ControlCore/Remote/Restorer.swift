@@ -50,7 +50,7 @@ final class Restorer {
     }
 
     /// Takes the next step of a restoration, if this server has one.
-    func keepUp() {
+    func tick() {
         let attempt = context.state.remote.attemptCount
         guard let restoration = context.state.remote.restoration, restoration.obstacle == nil else {
             source = nil
@@ -127,7 +127,7 @@ final class Restorer {
         guard case .failure(let fault) = result else {
             watch.note(nil, of: .restore)
             phase = .ready
-            return keepUp()
+            return tick()
         }
         phase = .backingOff(until: context.now.milliseconds + Self.pause)
         guard [.dataLoss, .unsupportedFormat].contains(fault.code),

@@ -65,7 +65,7 @@ final class Announcer {
         }
     }
 
-    func keepUp() {
+    func tick() {
         guard context.now.milliseconds >= nextClock else { return }
         nextClock = context.now.milliseconds + Self.clockInterval
         // The last change of the capacity was told only to the servers that were known then.

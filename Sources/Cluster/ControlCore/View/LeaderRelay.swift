@@ -45,7 +45,7 @@ final class LeaderRelay {
     }
 
     /// Asks the last relays and one more server about the silent ones.
-    func keepUp() {
+    func tick() {
         guard !isAsking else { return }
         let view = context.view
         let now = context.now.milliseconds
