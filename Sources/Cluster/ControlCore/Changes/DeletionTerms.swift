@@ -13,7 +13,7 @@ struct DeletionTerms {
     typealias Stored = [GroupID: [UInt32: Term]]
 
     /// Milliseconds for which a deletion waits for the terms of replicas.
-    private static let patience: Int64 = 1000
+    private static let timeout: Int64 = 1000
 
     private let context: ControlContext
     private let gate: FeatureGate
@@ -39,7 +39,7 @@ struct DeletionTerms {
         }
         context.gather(
             RemainsCall(lost: [], isFinal: false),
-            from: Set(servers).filter(view.isConnected).sorted(), atMost: Self.patience
+            from: Set(servers).filter(view.isConnected).sorted(), atMost: Self.timeout
         ) { responses in
             var stored: Stored = [:]
             for (server, response) in responses {

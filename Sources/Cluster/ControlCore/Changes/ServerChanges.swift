@@ -8,7 +8,7 @@ internal import HostCore
 /// Changes of servers and placements that operators ask for.
 package final class ServerChanges {
     /// Milliseconds for which a request waits for the drain of a stopped server.
-    private static let drainPatience: Int64 = 20_000
+    private static let drainTimeout: Int64 = 20_000
 
     private let context: ControlContext
     private let proposals: Proposals
@@ -106,7 +106,7 @@ package final class ServerChanges {
         Steps { [self] next in setMode(.draining, of: number, then: next) }
             .then { [self] _, next in
                 context.wait(
-                    atMost: Self.drainPatience, until: { self.isRemovable(number) }, orFail: late,
+                    atMost: Self.drainTimeout, until: { self.isRemovable(number) }, orFail: late,
                     then: next)
             }
             .run(then: completion)

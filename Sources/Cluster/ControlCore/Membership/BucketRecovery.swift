@@ -15,7 +15,7 @@ internal import Replication
 /// every remaining replica, or the archive of the newest replica is out of date.
 struct BucketRecovery {
     /// Milliseconds in which the replicas are built; less than the caller waits.
-    private static let patience: Int64 = 20_000
+    private static let timeout: Int64 = 20_000
 
     let context: ControlContext
     let proposals: Proposals
@@ -159,7 +159,7 @@ struct BucketRecovery {
 
     /// Continues once the restore has finished; fails if it halts or takes too long.
     private func awaitSeeds(count: Int, then completion: @escaping Completion<Void>) {
-        context.wait(atMost: Self.patience) {
+        context.wait(atMost: Self.timeout) {
             context.state.remote.restoration.map { $0.obstacle != nil } ?? true
         } then: { isDone in
             if let obstacle = context.state.remote.restoration?.obstacle {

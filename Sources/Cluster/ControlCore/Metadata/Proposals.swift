@@ -29,7 +29,7 @@ package final class Proposals {
         /// The time until which it waits for a controller.
         var deadline: Int64
         /// Milliseconds for which it retries once it is decided.
-        var patience: Int64
+        var timeout: Int64
         var isExclusive: Bool
         var completion: Completion<[ClusterOutcome]>
     }
@@ -38,7 +38,7 @@ package final class Proposals {
     private typealias Change = (event: ClusterEvent, request: ClusterEvent.RequestID)
 
     /// Milliseconds that a proposal waits for a controller, and then retries.
-    static let patience: Int64 = 10_000
+    static let timeout: Int64 = 10_000
     /// Milliseconds after its deadline at which a queued proposal is dropped: its caller has given up,
     /// and names may mean other things by then.
     private static let queueTime: Int64 = 20_000
@@ -87,8 +87,8 @@ package final class Proposals {
         Steps { [self] next in
             enqueue(
                 Proposal(
-                    decide: decide, deadline: context.now.milliseconds + Self.patience,
-                    patience: Self.patience, isExclusive: isExclusive, completion: next))
+                    decide: decide, deadline: context.now.milliseconds + Self.timeout,
+                    timeout: Self.timeout, isExclusive: isExclusive, completion: next))
         }
         .map(Self.requireAccepted)
         .run(then: completion)
@@ -122,12 +122,12 @@ package final class Proposals {
     ) {
         enqueue(
             Proposal(
-                decide: decide, deadline: context.now.milliseconds, patience: 0,
+                decide: decide, deadline: context.now.milliseconds, timeout: 0,
                 isExclusive: isExclusive, completion: completion))
     }
 
     func awaitController(
-        atMost milliseconds: Int64 = Proposals.patience, then completion: @escaping Completion<Void>
+        atMost milliseconds: Int64 = Proposals.timeout, then completion: @escaping Completion<Void>
     ) {
         context.wait(
             atMost: milliseconds, until: { self.hasController || self.metadata.refusal != nil },
@@ -152,7 +152,7 @@ package final class Proposals {
         }
         isBusy = true
         Steps { [self] next throws(Fault) in
-            try commit(proposal.decide(context.state), patience: proposal.patience, then: next)
+            try commit(proposal.decide(context.state), timeout: proposal.timeout, then: next)
         }
         .run { [self] result in
             isBusy = false
@@ -170,7 +170,7 @@ package final class Proposals {
     func abandon() { queue = [] }
 
     private func commit(
-        _ events: [ClusterEvent], patience: Int64,
+        _ events: [ClusterEvent], timeout: Int64,
         then completion: @escaping Completion<[ClusterOutcome]>
     ) throws(Fault) {
         let layout = context.settings.layout
@@ -179,7 +179,7 @@ package final class Proposals {
             guard let stored = try layout.stored(event, in: context.state) else { continue }
             pairs.append((event, (stored, ClusterEvent.RequestID(rawValue: context.random128()))))
         }
-        let deadline = context.now.milliseconds + patience
+        let deadline = context.now.milliseconds + timeout
         insist(pairs.map(\.stored)[...], after: [], until: deadline) { result in
             completion(
                 result.map { outcomes in
@@ -223,7 +223,7 @@ package final class Proposals {
         let left = deadline - context.now.milliseconds
         switch fault.code {
         case .notLeader, .unreachable, .deadlineExceeded: return left > 0
-        case .diskFull: return !metadata.appendsHere && left > Self.patience - Self.handOverTime
+        case .diskFull: return !metadata.appendsHere && left > Self.timeout - Self.handOverTime
         default: return false
         }
     }
@@ -264,12 +264,12 @@ package final class Proposals {
             }
         }
         // The next controller gives the outcome, even if this one has committed the change.
-        context.wait(atMost: Self.patience) {
+        context.wait(atMost: Self.timeout) {
             response != nil || self.context.view.controller != controller
         } then: { [metadata] _ in
             switch response ?? .failure(Self.noController) {
             case .success(let committed):
-                metadata.reach(committed.end, within: Self.patience) {
+                metadata.reach(committed.end, within: Self.timeout) {
                     completion($0.map { committed.outcome })
                 }
             case .failure(let fault): completion(.failure(fault))
@@ -314,7 +314,7 @@ package final class Proposals {
     package func catchUp(then completion: @escaping (Result<Void, Fault>) -> Void) {
         context.call(context.view.controller ?? context.own, CommittedCall()) { [self] result in
             switch result {
-            case .success(let end): metadata.reach(end, within: Self.patience / 2, then: completion)
+            case .success(let end): metadata.reach(end, within: Self.timeout / 2, then: completion)
             case .failure(let fault) where fault.code == .invalidArgument:
                 // The controller runs an earlier release. A change without effect is ordered as well.
                 propose(then: completion) { _ in [.producerIDsReserved(upTo: 0)] }
@@ -361,7 +361,7 @@ package final class Proposals {
             var outcome: Result<Offset, Fault>?
             context.commit(MetadataCommand.confirm) { outcome = $0 }
             // A call of this server to itself has no other timeout.
-            context.wait(atMost: Self.patience) {
+            context.wait(atMost: Self.timeout) {
                 outcome != nil
             } then: { _ in
                 completion(outcome ?? .failure(Self.noController))

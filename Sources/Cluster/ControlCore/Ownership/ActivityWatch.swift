@@ -27,7 +27,7 @@ final class ActivityWatch {
     }
 
     /// Milliseconds for which a request watches; less than its caller waits.
-    private static let patience: Int64 = 10_000
+    private static let timeout: Int64 = 10_000
     /// The most milliseconds between two looks.
     private static let pause: Int64 = 1000
     /// The most clusters whose points are remembered.
@@ -43,7 +43,7 @@ final class ActivityWatch {
         _ clusters: [StoreID], for consent: Consent, then completion: @escaping Completion<Findings>
     ) {
         guard consent != .preview else { return look(at: clusters, then: completion) }
-        let deadline = context.now.milliseconds + Self.patience
+        let deadline = context.now.milliseconds + Self.timeout
         Steps { [self] next in look(at: clusters, then: next) }
             .then { [self] findings, next throws(Fault) in
                 try watch(after: findings, until: deadline, then: next)

@@ -33,7 +33,7 @@ final class PointRounds {
     /// Milliseconds for which one request for rows waits for the leaders' responses.
     private static let responseTimeout: Int64 = 1000
     /// Milliseconds for which a round waits for the rows of logs that are not uploaded.
-    private static let sidePatience: Int64 = 1000
+    private static let localLogTimeout: Int64 = 1000
     /// The longest pause after a failed round, in milliseconds.
     private static let retryPause: Int64 = 10_000
 
@@ -252,7 +252,8 @@ final class PointRounds {
         let now = context.now.milliseconds
         let missing = logs.filter { pass.rows[$0.log] == nil }
         let deadline =
-            missing.contains(where: \.isUploaded) ? pass.deadline : pass.began + Self.sidePatience
+            missing.contains(where: \.isUploaded)
+            ? pass.deadline : pass.began + Self.localLogTimeout
         guard !missing.isEmpty, now < deadline || !pass.hasPolled else {
             // The facts of a standalone server's log have moved, and its row does not stand in.
             let hasMoved = earlier.contains { $0.log.group == .consumerGroups }

@@ -10,7 +10,7 @@ internal import Replication
 /// A server that was down or cut off can lead a partition before it learns that retention was raised.
 final class RetentionGate {
     /// Failures in a row after which the log reports the pause: an election causes one or two.
-    private static let patience = 3
+    private static let failuresBeforeWarning = 3
 
     private let context: ControlContext
     private let proposals: Proposals
@@ -54,11 +54,13 @@ final class RetentionGate {
                 guard context.now.verdict.isCompared else { return }
                 if !expired.isEmpty { context.command(.applyRetention(expired)) }
                 for pass in planned { context.command(.clean(pass)) }
-                if failureCount >= Self.patience { context.log(.notice, "retention has resumed") }
+                if failureCount >= Self.failuresBeforeWarning {
+                    context.log(.notice, "retention has resumed")
+                }
                 failureCount = 0
             case .failure(let fault):
                 failureCount += 1
-                guard failureCount == Self.patience else { return }
+                guard failureCount == Self.failuresBeforeWarning else { return }
                 context.log(
                     .warning,
                     "retention is paused until the controller confirms the topics' settings",

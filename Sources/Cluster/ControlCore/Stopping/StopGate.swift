@@ -26,7 +26,7 @@ package final class StopGate {
     }
 
     /// Milliseconds without a controller after which the cluster counts as down.
-    private static let controllerPatience: Int64 = 10_000
+    private static let controllerTimeout: Int64 = 10_000
     /// Milliseconds in which the servers have to answer a call.
     private static let answerTime = Int64(StopPhaseCall.timeout / .milliseconds(1))
     /// The shortest pause between two checks, in milliseconds.
@@ -111,7 +111,7 @@ package final class StopGate {
         let now = context.now.milliseconds
         obstacle = found
         controllerLoss = result.hasController ? nil : controllerLoss ?? now
-        if let controllerLoss, now - controllerLoss >= Self.controllerPatience {
+        if let controllerLoss, now - controllerLoss >= Self.controllerTimeout {
             return finish(.noController)
         }
         phase = .waiting

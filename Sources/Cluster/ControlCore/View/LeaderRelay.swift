@@ -26,7 +26,7 @@ final class LeaderRelay {
     /// Milliseconds of silence before others are asked: by then they have noticed a server's end too.
     private static let silenceMin: Int64 = 1000
     /// The rounds after which the controller hands over.
-    private static let patience = 3
+    private static let roundsBeforeHandOver = 3
 
     init(_ context: ControlContext, _ metadata: MetadataLog) {
         self.context = context
@@ -89,7 +89,7 @@ final class LeaderRelay {
                     of: Set(responses[server]?.connected ?? []).union([server]))
         }
         outreachedCount = heir != nil && metadata.isControlling ? outreachedCount + 1 : 0
-        guard let heir, outreachedCount >= Self.patience else { return }
+        guard let heir, outreachedCount >= Self.roundsBeforeHandOver else { return }
         outreachedCount = 0
         context.log(
             .notice, "transferring the controller role to a server with better connectivity",
