@@ -13,10 +13,10 @@ package func gather<Element, Value>(
     var openCount = elements.count
     func begin() {
         guard next < elements.count else { return }
-        let place = next
+        let index = next
         next += 1
-        operation(elements[place]) { result in
-            results[place] = result
+        operation(elements[index]) { result in
+            results[index] = result
             openCount = openCount - 1
             if openCount == 0 { resume(results.compactMap(\.self)) } else { begin() }
         }

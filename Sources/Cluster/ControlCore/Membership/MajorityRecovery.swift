@@ -450,18 +450,18 @@ extension ClusterLosses {
     fileprivate func withDamage(of later: ClusterLosses) -> ClusterLosses {
         var losses = self
         let empty = Set(later.partitions.filter { $0.end == 0 }.map { "\($0.topic)-\($0.number)" })
-        for (place, own) in partitions.enumerated()
+        for (index, own) in partitions.enumerated()
         where own.end > 0 && !own.isDamaged && empty.contains("\(own.topic)-\(own.number)") {
-            losses.partitions[place] = Partition(
+            losses.partitions[index] = Partition(
                 topic: own.topic, number: own.number, replicaCount: own.replicaCount, remaining: [],
                 source: nil, end: 0)
         }
         for damaged in later.partitions where damaged.isDamaged {
-            let place = partitions.firstIndex {
+            let index = partitions.firstIndex {
                 $0.topic == damaged.topic && $0.number == damaged.number
             }
-            if let place {
-                losses.partitions[place] = damaged
+            if let index {
+                losses.partitions[index] = damaged
             } else {
                 losses.partitions.append(damaged)
             }

@@ -119,7 +119,7 @@ package struct PeerJudge: Sendable {
 
     /// Notes the end of a connection that had opened.
     package mutating func closed(to other: Peer) {
-        if let place = connections.firstIndex(of: other) { connections.remove(at: place) }
+        if let index = connections.firstIndex(of: other) { connections.remove(at: index) }
     }
 
     /// The connected servers that have told their addresses, ascending by number.
@@ -230,9 +230,10 @@ package struct PeerJudge: Sendable {
     /// The copies of members that were refused lately, in the order of their last attempts.
     package func refusedCopies(at now: Int64) -> [ServerReport.Refusal] {
         copies.filter { now - $0.lastAttempt < Self.reportAge }.map { copy in
-            let place = copy.peer.address.isEmpty ? "" : " at \(copy.peer.address)"
+            let location = copy.peer.address.isEmpty ? "" : " at \(copy.peer.address)"
             return ServerReport.Refusal(
-                name: "a copy of server \(copy.peer.server)\(place)", reason: copy.refusal.reason)
+                name: "a copy of server \(copy.peer.server)\(location)", reason: copy.refusal.reason
+            )
         }
     }
 

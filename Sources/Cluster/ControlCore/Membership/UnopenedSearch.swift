@@ -76,12 +76,14 @@ final class UnopenedSearch {
         let outlook = Survivors.outlook(of: open.map(\.survivor))
         guard outlook != .election else { return [] }
         let source = open.first { outlook == .restoration($0.survivor.id) }
-        return places(of: group).flatMap { place -> [Finding] in
+        return assignments(of: group).flatMap { assigned -> [Finding] in
             func suspect(isAside: Bool) -> Finding {
-                let log = UnopenedLog(group: group, assignment: place.assignment, isAside: isAside)
-                return Finding(server: place.server, log: log)
+                let log = UnopenedLog(
+                    group: group, assignment: assigned.assignment, isAside: isAside)
+                return Finding(server: assigned.server, log: log)
             }
-            guard let replica = open.first(where: { $0.survivor.id.server == place.server }) else {
+            guard let replica = open.first(where: { $0.survivor.id.server == assigned.server })
+            else {
                 return [suspect(isAside: false), suspect(isAside: true)]
             }
             guard let source, !replica.survivor.votes,
@@ -91,7 +93,7 @@ final class UnopenedSearch {
         }
     }
 
-    private func places(of group: GroupID) -> [(server: UInt32, assignment: UInt32)] {
+    private func assignments(of group: GroupID) -> [(server: UInt32, assignment: UInt32)] {
         let state = context.state
         guard group != .metadata else { return state.servers.map { ($0.number, 0) } }
         return state.placement(of: group)?.replicas.map { ($0.server, $0.assignment) } ?? []

@@ -141,17 +141,17 @@ final class Restorer {
 
     /// Builds some of the seeds at these places, and records that.
     private func build(
-        _ places: ArraySlice<Int>, of restoration: Restoration, _ attempt: UInt32,
+        _ indexes: ArraySlice<Int>, of restoration: Restoration, _ attempt: UInt32,
         from source: RestoreSource, until deadline: Int64, after built: [UInt32] = [],
         then completion: @escaping Completion<Void>
     ) {
-        guard let place = places.first, built.isEmpty || context.now.milliseconds < deadline else {
+        guard let index = indexes.first, built.isEmpty || context.now.milliseconds < deadline else {
             return proposals.propose(then: completion) { _ in
                 [ClusterEvent(.built(attempt: attempt, seeds: built))]
             }
         }
         let builder = SeedBuilder(
-            seed: restoration.seeds[place], source: source, filtersGroups: restoration.importsState,
+            seed: restoration.seeds[index], source: source, filtersGroups: restoration.importsState,
             skipsMissing: restoration.skipsMissing, cluster: context.clusterID,
             identity: context.settings.identity, directory: context.directory,
             now: context.now.wall,
@@ -160,8 +160,8 @@ final class Restorer {
             .then { [self] _, next in
                 reconciler.noteBuilt(builder.folder)
                 build(
-                    places.dropFirst(), of: restoration, attempt, from: source, until: deadline,
-                    after: built + [UInt32(place)], then: next)
+                    indexes.dropFirst(), of: restoration, attempt, from: source, until: deadline,
+                    after: built + [UInt32(index)], then: next)
             }
             .run(then: completion)
     }
