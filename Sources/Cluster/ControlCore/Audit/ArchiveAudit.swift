@@ -15,7 +15,7 @@ internal import Replication
 /// which its replicas have met a lost object.
 final class ArchiveAudit {
     /// The facts of the state whose change makes all archives suspect.
-    private struct Landmarks {
+    private struct AuditTriggers {
         let token: UInt64?
         let pointCount: Int
         let isRestoring: Bool
@@ -26,7 +26,7 @@ final class ArchiveAudit {
             isRestoring = remote.restoration != nil
         }
 
-        func unsettle(_ earlier: Landmarks) -> Bool {
+        func requireAudit(since earlier: AuditTriggers) -> Bool {
             earlier.token != nil && token != earlier.token || pointCount < earlier.pointCount
                 || earlier.isRestoring && !isRestoring
         }
@@ -43,11 +43,11 @@ final class ArchiveAudit {
 
     private let context: ControlContext
     private let metadata: MetadataLog
-    private let watch: BucketWatch
+    private let monitor: BucketMonitor
     private let checks: ArchiveChecks
-    private var landmarks: Landmarks?
-    private var told = KnownLosses()
-    private var toldLosses: [ArchiveLoss] = []
+    private var lastTriggers: AuditTriggers?
+    private var reportedLosses = KnownLosses()
+    private var recordedLosses: [ArchiveLoss] = []
     /// The findings that the cluster's feature level cannot record.
     private var unrecorded: [LogID: String] = [:]
     /// The logs to check by their listings, the next one last.
@@ -64,12 +64,12 @@ final class ArchiveAudit {
     private var backoff: Backoff<Int64>
 
     init(
-        _ context: ControlContext, _ metadata: MetadataLog, _ watch: BucketWatch,
+        _ context: ControlContext, _ metadata: MetadataLog, _ monitor: BucketMonitor,
         _ checks: ArchiveChecks
     ) {
         self.context = context
         self.metadata = metadata
-        self.watch = watch
+        self.monitor = monitor
         self.checks = checks
         let interval = context.settings.remote?.interval ?? 0
         nextAudit = context.now.milliseconds + interval
@@ -83,17 +83,20 @@ final class ArchiveAudit {
     func follow() {
         let remote = context.state.remote
         let now = context.now.milliseconds
-        let present = Landmarks(remote)
-        if let landmarks, present.unsettle(landmarks) { nextAudit = now }
-        landmarks = present
-        guard remote.losses != toldLosses || remote.ancestors != told.ancestors else { return }
-        for loss in remote.losses where told.byGroup[loss.log.group]?.reason != loss.reason {
+        let present = AuditTriggers(remote)
+        if let lastTriggers, present.requireAudit(since: lastTriggers) { nextAudit = now }
+        lastTriggers = present
+        guard remote.losses != recordedLosses || remote.ancestors != reportedLosses.ancestors else {
+            return
+        }
+        for loss in remote.losses
+        where reportedLosses.byGroup[loss.log.group]?.reason != loss.reason {
             let fields: KeyValuePairs = [
                 "log": context.state.name(of: loss.log) ?? loss.log.text, "reason": loss.reason,
             ]
             context.log(.error, "an object in the bucket is missing or damaged", fields)
         }
-        toldLosses = remote.losses
+        recordedLosses = remote.losses
         backoff.reset()
         nextRepetition = now + backoff.pause
         tellReplicas()
@@ -131,7 +134,7 @@ final class ArchiveAudit {
     /// Checks that the replicas know the recorded losses, and that no log is queued twice.
     func checkInvariants() {
         precondition(
-            toldLosses == context.state.remote.losses,
+            recordedLosses == context.state.remote.losses,
             "the replicas were not told of a change in the recorded losses")
         precondition(
             zip(queue, queue.dropFirst()).allSatisfy { $0 > $1 },
@@ -139,7 +142,9 @@ final class ArchiveAudit {
     }
 
     private func checkNext() {
-        guard !isRunning, watch.isVerified, context.state.remote.restoration == nil else { return }
+        guard !isRunning, monitor.isVerified, context.state.remote.restoration == nil else {
+            return
+        }
         if let log = suspects.keys.min(), let suspicion = suspects.removeValue(forKey: log) {
             check([log], reading: suspicion.offsets.flatMap { $0.isEmpty ? nil : .init($0) })
         } else if !queue.isEmpty {
@@ -155,21 +160,21 @@ final class ArchiveAudit {
             isRunning = false
             nextRepetition = context.now.milliseconds + backoff.pause
             guard case .success(let verdicts) = result else {
-                watch.note(result, of: .audit)
+                monitor.recordOutcome(result, of: .audit)
                 postponed.formUnion(logs + queue)
                 queue = []
                 return
             }
-            note(verdicts)
+            apply(verdicts)
             checkNext()
         }
     }
 
-    private func note(_ verdicts: [ArchiveChecks.Verdict]) {
+    private func apply(_ verdicts: [ArchiveChecks.Verdict]) {
         for verdict in verdicts {
             switch verdict.finding {
             case .noLeader: postponed.insert(verdict.log)
-            case .lost(let loss) where !checks.records:
+            case .lost(let loss) where !checks.canRecord:
                 postponed.insert(verdict.log)
                 unrecorded[verdict.log] =
                     "\(loss.reason); the servers upload it again from feature level "
@@ -177,7 +182,7 @@ final class ArchiveAudit {
             case .intact, .lost: unrecorded[verdict.log] = nil
             }
         }
-        watch.note(nil, of: .audit)
+        monitor.recordOutcome(nil, of: .audit)
         tellReplicas()
     }
 
@@ -186,6 +191,6 @@ final class ArchiveAudit {
         known.unrecorded = unrecorded.sorted { $0.key < $1.key }.map { log, reason in
             ServerReport.Failure(topic: log.topic, partition: log.partition, reason: reason)
         }
-        if exchange(&told, with: known) != known { context.command(.noteLosses(known)) }
+        if exchange(&reportedLosses, with: known) != known { context.command(.noteLosses(known)) }
     }
 }

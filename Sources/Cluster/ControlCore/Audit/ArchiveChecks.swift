@@ -35,7 +35,7 @@ final class ArchiveChecks {
     /// The most logs of one check.
     static let logsMax = 32
     /// Milliseconds for which the servers are asked.
-    private static let surveyTime: Int64 = 2000
+    private static let surveyTimeout: Int64 = 2000
     /// The most inspections of a log whose manifest keeps changing.
     private static let passesMax = 3
 
@@ -58,7 +58,7 @@ final class ArchiveChecks {
     }
 
     /// Whether findings can be recorded.
-    var records: Bool { gate.level >= ClusterState.lastCopyLevel }
+    var canRecord: Bool { gate.level >= ClusterState.lastCopyLevel }
 
     /// All logs that may have an archive, ascending.
     var allLogs: [LogID] {
@@ -80,7 +80,7 @@ final class ArchiveChecks {
         let before = context.state.remote
         var verdicts: [Verdict] = []
         Steps { [self] next in survey(logs) { copies in next(.success(copies)) } }
-            .then { [self] (copies: [LogCopies], next) in
+            .then { [self] (copies: [LogReplicas], next) in
                 forEach(zip(logs, copies), then: next) { [self] pair, done in
                     let (log, copies) = pair
                     let damaged = before.loss(of: log)?.damaged ?? []
@@ -95,17 +95,17 @@ final class ArchiveChecks {
             .run(then: completion)
     }
 
-    private func survey(_ logs: [LogID], then resume: @escaping ([LogCopies]) -> Void) {
+    private func survey(_ logs: [LogID], then resume: @escaping ([LogReplicas]) -> Void) {
         let servers = logs.map(servers(of:))
         let asked = Set(servers.joined()).sorted()
-        context.gather(ArchiveStatesCall(logs: logs), from: asked, atMost: Self.surveyTime) {
+        context.gather(ArchiveStatesCall(logs: logs), from: asked, atMost: Self.surveyTimeout) {
             responses in
             resume(
                 zip(logs, servers).map { log, servers in
                     let holdings = responses.compactMapValues {
                         $0.holdings.first { $0.log == log }
                     }
-                    return LogCopies(servers: servers, holdings: holdings)
+                    return LogReplicas(servers: servers, holdings: holdings)
                 })
         }
     }
@@ -120,7 +120,7 @@ final class ArchiveChecks {
     }
 
     private func inspect(
-        _ earlier: Verdict, _ copies: LogCopies, reading: ArchiveInspection.Reading?,
+        _ earlier: Verdict, _ copies: LogReplicas, reading: ArchiveInspection.Reading?,
         damaged: [ArchiveLoss.DamagedObject], pass: Int,
         then completion: @escaping Completion<Verdict>
     ) {
@@ -138,13 +138,13 @@ final class ArchiveChecks {
                 verdict.readSize += inventory.readSize
                 verdict.unreadStart = verdict.unreadStart ?? inventory.unreadStart
                 guard inventory.flaw != nil else { return next(.success(verdict)) }
-                weigh(inventory, for: verdict, pass: pass, then: next)
+                confirmFlaw(inventory, for: verdict, pass: pass, then: next)
             }
             .run(then: completion)
     }
 
     /// Takes a finding if its state is still current: a sweep deletes the objects of older ones.
-    private func weigh(
+    private func confirmFlaw(
         _ inventory: ArchiveInventory, for earlier: Verdict, pass: Int,
         then completion: @escaping Completion<Verdict>
     ) {
@@ -166,7 +166,7 @@ final class ArchiveChecks {
         _ verdicts: [Verdict], since before: RemoteState,
         then completion: @escaping Completion<[Verdict]>
     ) throws(Fault) {
-        guard records, Self.event(for: verdicts, since: before, in: context.state) != nil else {
+        guard canRecord, Self.event(for: verdicts, since: before, in: context.state) != nil else {
             return completion(.success(verdicts))
         }
         try gate.mark(ClusterState.lastCopyLevel)

@@ -37,12 +37,12 @@ package final class ArchiveVerifier {
     private static let readSizeMax: UInt64 = 256 << 20
 
     private let context: ControlContext
-    private let watch: BucketWatch
+    private let monitor: BucketMonitor
     private let checks: ArchiveChecks
 
-    init(_ context: ControlContext, _ watch: BucketWatch, _ checks: ArchiveChecks) {
+    init(_ context: ControlContext, _ monitor: BucketMonitor, _ checks: ArchiveChecks) {
         self.context = context
-        self.watch = watch
+        self.monitor = monitor
         self.checks = checks
     }
 
@@ -55,7 +55,7 @@ package final class ArchiveVerifier {
         _ topics: [String], from cursor: Cursor?, isDeep: Bool,
         then completion: @escaping Completion<Report>
     ) throws(Fault) {
-        try watch.requireVerified()
+        try monitor.requireVerified()
         var wanted: Set<TopicID> = []
         for name in topics {
             wanted.insert(

@@ -21,7 +21,7 @@ final class ConfiguredDefaults {
     /// Whether the file lacks the defaults that act.
     private var isFileOutdated = false
     private var hasReportedFailure = false
-    private var isKeeping = false
+    private var isCommittingOverrides = false
 
     init(
         _ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog,
@@ -50,7 +50,7 @@ final class ConfiguredDefaults {
         }
         isFileOutdated = true
         updateFile()
-        beginKeeping()
+        beginCommittingOverrides()
     }
 
     private func change(from last: TopicDefaults, to configured: TopicDefaults) throws(Fault) {
@@ -71,7 +71,7 @@ final class ConfiguredDefaults {
     /// Repeats the steps that have failed, as on a full disk.
     func tick() {
         updateFile()
-        if metadata.isControlling { beginKeeping() }
+        if metadata.isControlling { beginCommittingOverrides() }
     }
 
     /// Continues once the configured defaults act.
@@ -111,11 +111,11 @@ final class ConfiguredDefaults {
         }
     }
 
-    private func beginKeeping() {
-        guard context.heldDefaults != nil, !isKeeping else { return }
-        isKeeping = true
+    private func beginCommittingOverrides() {
+        guard context.heldDefaults != nil, !isCommittingOverrides else { return }
+        isCommittingOverrides = true
         complete { [self] result in
-            isKeeping = false
+            isCommittingOverrides = false
             if case .failure(let fault) = result { report(fault) }
         }
     }

@@ -102,7 +102,8 @@ package final class DefaultsChanges {
         Steps { [context] next in
             context.call(context.view.controller ?? context.own, call, then: next)
         }
-        .then { [metadata] end, next in metadata.reach(end, within: Proposals.timeout, then: next)
+        .then { [metadata] end, next in
+            metadata.awaitApplied(end, within: Proposals.timeout, then: next)
         }
         .map { [context] _ throws(Fault) in
             try KeptSetting.all(

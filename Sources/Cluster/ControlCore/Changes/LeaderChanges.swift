@@ -9,7 +9,7 @@ internal import Replication
 /// Transfers of leadership that operators ask for, and those before a server stops.
 package final class LeaderChanges {
     /// Milliseconds until a transfer counts as failed.
-    private static let transferTime: Int64 = 5000
+    private static let transferTimeout: Int64 = 5000
 
     private let context: ControlContext
     private let stopping: StopGate
@@ -51,7 +51,7 @@ package final class LeaderChanges {
         }
         .then { [context] _, next in
             context.wait(
-                atMost: Self.transferTime,
+                atMost: Self.transferTimeout,
                 until: { context.view.leader(of: group)?.server == preferred }, orFail: late,
                 then: next)
         }

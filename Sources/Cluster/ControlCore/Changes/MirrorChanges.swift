@@ -57,7 +57,7 @@ package final class MirrorChanges {
                     + "and the cluster has \(gate.level)",
                 hint: "Upgrade all servers; or pause the mirror, delete its topics and remove it.")
         }
-        let terms = DeletionTerms(context, gate)
+        let terms = DeletionTermSurvey(context, gate)
         terms.ask(about: try context.state.topics(abandoning: name)) { [gate, proposals] stored in
             proposals.propose(then: completion) { state throws(Fault) in
                 let topics = try state.topics(abandoning: name, permitted: ids)

@@ -14,16 +14,16 @@ package final class ThrottleChanges {
     private let proposals: Proposals
     private let gate: FeatureGate
     /// The rate of the server's settings.
-    private var configured: Int
+    private var configuredRate: Int
     /// The rate that the replicas have.
-    private var acting: Int
+    private var effectiveRate: Int
 
     init(_ context: ControlContext, _ proposals: Proposals, _ gate: FeatureGate) {
         self.context = context
         self.proposals = proposals
         self.gate = gate
-        configured = context.settings.copyBytesPerSecond
-        acting = configured
+        configuredRate = context.settings.copyBytesPerSecond
+        effectiveRate = configuredRate
     }
 
     /// Sets throttles, and removes those without a limit.
@@ -49,7 +49,7 @@ package final class ThrottleChanges {
 
     /// Takes the rate of the server's settings, which acts unless a throttle is set.
     package func configure(bytesPerSecond: Int) {
-        configured = bytesPerSecond
+        configuredRate = bytesPerSecond
         follow()
     }
 
@@ -61,9 +61,9 @@ package final class ThrottleChanges {
             ?? state.throttle(.leader, of: Throttle.allServers)
         let rate =
             throttle.map { Int(min(max($0, Self.rates.lowerBound), Self.rates.upperBound)) }
-            ?? configured
-        guard rate != acting else { return }
-        acting = rate
+            ?? configuredRate
+        guard rate != effectiveRate else { return }
+        effectiveRate = rate
         context.command(.setCopyRate(bytesPerSecond: rate))
         context.log(
             .notice, "replication throttle changed",

@@ -172,7 +172,7 @@ package final class TopicChanges {
                 || (changes.map(\.name) + reset).contains(where: SettingsVerdict.dependsOnOthers))
         propose(validateOnly: validateOnly, isExclusive: isExclusive, then: completion) {
             [self] _ throws(Fault) in
-            let (topic, reset, _) = try judge(name, changes, reset, replacesAll: replacesAll)
+            let (topic, reset, _) = try validate(name, changes, reset, replacesAll: replacesAll)
             // Only the difference, and even if it looks void here: this server may not have applied a
             // change that another one has acknowledged.
             let isVoid = changes.isEmpty && reset.isEmpty
@@ -188,7 +188,7 @@ package final class TopicChanges {
         let changes = try checked(changes)
         Steps(proposals.awaitLatestState)
             .map { [self] _ throws(Fault) in
-                try judge(name, changes, reset, replacesAll: false).plan
+                try validate(name, changes, reset, replacesAll: false).plan
             }
             .run(then: completion)
     }
@@ -205,7 +205,7 @@ package final class TopicChanges {
     /// Checks a change against the state.
     ///
     /// - Returns: The changed topic, all names that are reset, and the consequences.
-    private func judge(
+    private func validate(
         _ name: String, _ changes: [TopicOverride], _ reset: [String], replacesAll: Bool
     ) throws(Fault) -> (topic: ClusterState.Topic, reset: [String], plan: SettingsPlan) {
         let named = changes.map(\.name) + reset
@@ -235,7 +235,7 @@ package final class TopicChanges {
     package func delete(
         _ name: String, id: TopicID? = nil, then completion: @escaping Completion<Void>
     ) {
-        let terms = DeletionTerms(context, gate)
+        let terms = DeletionTermSurvey(context, gate)
         terms.ask(about: context.state.topic(name).map { [$0] } ?? []) { [self] stored in
             proposals.propose(then: completion) { [self] _ throws(Fault) in
                 let topic = try changeable(name)

@@ -50,7 +50,8 @@ struct BucketRecovery {
 
     /// Checks the objects of the groups that would continue from a point, and notes their losses in it.
     func check(
-        _ source: RestoreSource?, for groups: [GroupID], _ remains: MajorityRecovery.Remains,
+        _ source: RestoreSource?, for groups: [GroupID],
+        _ remains: MajorityRecovery.ReplicasByGroup,
         then completion: @escaping Completion<RestoreSource?>
     ) {
         let rows = groups.compactMap { row(of: $0, in: source, besides: remains[$0] ?? []) }
@@ -108,7 +109,8 @@ struct BucketRecovery {
 
     /// Replaces the replicas of those groups that the point is ahead of; continues with the other groups.
     func restore(
-        _ groups: [GroupID], from source: RestoreSource?, _ remains: MajorityRecovery.Remains,
+        _ groups: [GroupID], from source: RestoreSource?,
+        _ remains: MajorityRecovery.ReplicasByGroup,
         then completion: @escaping Completion<[GroupID]>
     ) {
         let pending = Set(context.state.remote.restoration?.seeds.map(\.log.group) ?? [])
@@ -123,7 +125,8 @@ struct BucketRecovery {
 
     /// Commits the start of a restore, unless the `pending` groups are already being restored.
     private func begin(
-        restoring taken: [GroupID], from source: RestoreSource, _ remains: MajorityRecovery.Remains,
+        restoring taken: [GroupID], from source: RestoreSource,
+        _ remains: MajorityRecovery.ReplicasByGroup,
         pending: Set<GroupID>, then completion: @escaping Completion<Void>
     ) {
         proposals.propose(then: completion) { state in

@@ -16,7 +16,7 @@ package final class ClusterEntry {
     private let gate: FeatureGate
     private let defaults: ConfiguredDefaults
     /// This server's start with all its named listeners, once the cluster has recorded the start.
-    private var joined: ServerStart?
+    private var joinedStart: ServerStart?
     private var isRegistering = false
 
     init(
@@ -34,7 +34,7 @@ package final class ClusterEntry {
     /// Continues once this server has the cluster's state, the others know of the start, and the
     /// founder has created the group log. May be repeated after a failure.
     package func join(_ start: ServerStart, then completion: @escaping Completion<Void>) {
-        Steps { [self] next in found(with: start, then: next) }
+        Steps { [self] next in foundCluster(with: start, then: next) }
             .then { [self] _, next in record(start, then: next) }
             .then { [self] _, next in rename(then: next) }
             .then { [self] _, next in completeDefaults(then: next) }
@@ -66,7 +66,8 @@ package final class ClusterEntry {
             ? [.access(.setMode(.enforce))] : []
     }
 
-    private func found(with start: ServerStart, then completion: @escaping Completion<Void>) {
+    private func foundCluster(with start: ServerStart, then completion: @escaping Completion<Void>)
+    {
         let settings = context.settings
         guard context.own == ClusterState.founder else { return completion(.success(())) }
         proposals.propose(then: completion) { state in
@@ -81,9 +82,9 @@ package final class ClusterEntry {
     ///
     /// They come with the founding, before a server with a lower limit can join and copy those formats.
     private func initialLevel(with start: ServerStart) -> [ClusterEvent] {
-        guard gate.marked > ClusterState.accessLevel else { return [] }
+        guard gate.markedLevel > ClusterState.accessLevel else { return [] }
         var start = start
-        start.featureLevel = min(start.featureLevel, gate.marked)
+        start.featureLevel = min(start.featureLevel, gate.markedLevel)
         start.namedListeners = []
         return [
             .server(.start(context.own, start)),
@@ -105,7 +106,7 @@ package final class ClusterEntry {
         } then: { [self] result in
             switch result {
             case .success:
-                joined = start
+                joinedStart = start
                 context.publish(.joined)
                 completion(.success(()))
             // The server knows the cluster's level by now.
@@ -124,11 +125,11 @@ package final class ClusterEntry {
 
     /// The event that adds the named listeners to the recorded start, if it lacks them and may have them.
     private func registration(_ state: ClusterState) -> [ClusterEvent] {
-        guard state.featureLevel >= ClusterState.listenersLevel, let joined,
-            var start = state.server(context.own)?.start, start.id == joined.id,
-            start.namedListeners != joined.namedListeners
+        guard state.featureLevel >= ClusterState.listenersLevel, let joinedStart,
+            var start = state.server(context.own)?.start, start.id == joinedStart.id,
+            start.namedListeners != joinedStart.namedListeners
         else { return [] }
-        start.namedListeners = joined.namedListeners
+        start.namedListeners = joinedStart.namedListeners
         return [.server(.start(context.own, start))]
     }
 

@@ -21,27 +21,27 @@ internal import Replication
 /// The caller may be any remaining server. If it stops in between, the same command goes on.
 package final class MajorityRecovery {
     /// The replicas that the remaining servers have, by group.
-    typealias Remains = [GroupID: [RemainingReplica]]
+    typealias ReplicasByGroup = [GroupID: [RemainingReplica]]
 
     /// The replicas and the unopened files of the remaining servers.
     private struct Survey {
-        var remains: Remains
-        var findings: [UnopenedSearch.Finding]
+        var remains: ReplicasByGroup
+        var findings: [UnopenedLogSearch.Finding]
         /// The newest restore point, if there is one.
         var point: RestoreSource?
 
         /// The findings that count before all servers have the same metadata.
         ///
         /// Until then a server may lack the replica of a partition because it has never heard of it.
-        var obstacles: [UnopenedSearch.Finding] {
+        var obstacles: [UnopenedLogSearch.Finding] {
             findings.filter { $0.isCertain || $0.log.group == .metadata }
         }
     }
 
     /// Milliseconds in which restored groups have a leader; less than the caller waits.
-    private static let restorationTime: Int64 = 20_000
+    private static let restorationTimeout: Int64 = 20_000
     /// Milliseconds in which a server connects after its admission.
-    private static let connectionTime: Int64 = 10_000
+    private static let connectionTimeout: Int64 = 10_000
     /// The most repetitions of a listing of the replicas that keeps changing.
     private static let relistingsMax = 50
     /// Milliseconds between two listings of the replicas.
@@ -51,7 +51,7 @@ package final class MajorityRecovery {
     private let proposals: Proposals
     private let metadata: MetadataLog
     private let peers: PeerDirectory
-    private let unopened: UnopenedSearch
+    private let unopened: UnopenedLogSearch
     private let bucket: BucketRecovery
 
     init(
@@ -62,7 +62,7 @@ package final class MajorityRecovery {
         self.proposals = proposals
         self.metadata = metadata
         self.peers = peers
-        unopened = UnopenedSearch(context)
+        unopened = UnopenedLogSearch(context)
         bucket = BucketRecovery(context: context, proposals: proposals)
     }
 
@@ -116,14 +116,16 @@ package final class MajorityRecovery {
 
     /// Continues with the survey by which the partitions were restored.
     private func restoreAll(
-        without lost: Set<UInt32>, _ first: Remains, then completion: @escaping Completion<Survey>
+        without lost: Set<UInt32>, _ first: ReplicasByGroup,
+        then completion: @escaping Completion<Survey>
     ) {
         Steps { [self] next in restore([.metadata], first, then: next) }
             .then { [proposals] _, next in
                 proposals.propose(then: next) { _ in [.server(.giveUp(lost.sorted()))] }
             }
             .then { [self] _, next in awaitConnections(without: lost, then: next) }
-            .then { [self] _, next in awaitMetadata(on: remaining(without: lost), then: next) }
+            .then { [self] _, next in awaitMetadata(on: remainingServers(without: lost), then: next)
+            }
             // By now the empty replacements of lost replicas are open, and this server knows the
             // servers that joined while its metadata was out of date.
             .then { [self] _, next in survey(without: lost, isFinal: true, then: next) }
@@ -165,7 +167,7 @@ package final class MajorityRecovery {
     /// All partitions but those that have lost no server, and only lack a replica that is not open yet.
     ///
     /// A restoration would leave that replica out of the group, and no move would add it.
-    private func partitions(without lost: Set<UInt32>, _ remains: Remains) -> [GroupID] {
+    private func partitions(without lost: Set<UInt32>, _ remains: ReplicasByGroup) -> [GroupID] {
         context.state.topics.flatMap { topic in
             topic.placements.enumerated().compactMap { number, placement -> GroupID? in
                 let group = GroupID(topic: topic.id, partition: number)
@@ -183,9 +185,11 @@ package final class MajorityRecovery {
     private func survey(
         without lost: Set<UInt32>, isFinal: Bool, then completion: @escaping Completion<Survey>
     ) {
-        Steps<Remains> { [self] next throws(Fault) in
-            guard isFinal else { return try remains(without: lost, isFinal: false, then: next) }
-            stableRemains(without: lost, after: [:], relistings: Self.relistingsMax, then: next)
+        Steps<ReplicasByGroup> { [self] next throws(Fault) in
+            guard isFinal else {
+                return try listReplicas(without: lost, isFinal: false, then: next)
+            }
+            listUntilStable(without: lost, after: [:], relistings: Self.relistingsMax, then: next)
         }
         .then { [self] remains, next in searchBeyond(remains, without: lost, then: next) }
         .run(then: completion)
@@ -193,12 +197,14 @@ package final class MajorityRecovery {
 
     /// Completes a survey with the data outside open replicas: unopened files, and the bucket.
     private func searchBeyond(
-        _ remains: Remains, without lost: Set<UInt32>, then completion: @escaping Completion<Survey>
+        _ remains: ReplicasByGroup, without lost: Set<UInt32>,
+        then completion: @escaping Completion<Survey>
     ) {
         let groups = [GroupID.metadata] + partitions(without: lost, remains)
-        var findings: [UnopenedSearch.Finding] = []
+        var findings: [UnopenedLogSearch.Finding] = []
         Steps { [self] next in
-            unopened.search(groups, on: remaining(without: lost), besides: remains, then: next)
+            unopened.search(
+                groups, on: remainingServers(without: lost), besides: remains, then: next)
         }
         .map { found in findings = found }
         .then { [bucket] _, next in bucket.newestPoint(then: next) }
@@ -211,13 +217,13 @@ package final class MajorityRecovery {
     ///
     /// The servers answer one after the other. A group that changes its members meanwhile can seem to
     /// have no majority, and restoring it would drop what its leader acknowledges.
-    private func stableRemains(
-        without lost: Set<UInt32>, after earlier: Remains, relistings: Int,
-        then completion: @escaping Completion<Remains>
+    private func listUntilStable(
+        without lost: Set<UInt32>, after earlier: ReplicasByGroup, relistings: Int,
+        then completion: @escaping Completion<ReplicasByGroup>
     ) {
         Steps { [self] next in awaitConnections(without: lost, then: next) }
             .then { [self] _, next throws(Fault) in
-                try remains(without: lost, isFinal: true, then: next)
+                try listReplicas(without: lost, isFinal: true, then: next)
             }
             .then { [self] found, next throws(Fault) in
                 let isStable = ([.metadata] + partitions(without: lost, found)).allSatisfy {
@@ -231,7 +237,7 @@ package final class MajorityRecovery {
                     throw Fault(.overloaded, "replicas without a majority are still changing")
                 }
                 context.after(milliseconds: Self.relistingPause) { [self] in
-                    stableRemains(
+                    listUntilStable(
                         without: lost, after: found, relistings: relistings - 1, then: next)
                 }
             }
@@ -239,7 +245,7 @@ package final class MajorityRecovery {
     }
 
     /// Includes the voters and connected servers that this one's state lacks, since it may be behind.
-    private func remaining(without lost: Set<UInt32>) -> [UInt32] {
+    private func remainingServers(without lost: Set<UInt32>) -> [UInt32] {
         let view = context.view
         let newer = (view.controllers + view.connections).filter {
             $0 > view.state.lastServer && !peers.lost.contains($0)
@@ -253,8 +259,8 @@ package final class MajorityRecovery {
     private func awaitConnections(
         without lost: Set<UInt32>, then completion: @escaping Completion<Void>
     ) {
-        context.wait(atMost: Self.connectionTime) { [self] in
-            remaining(without: lost).allSatisfy(context.view.isConnected)
+        context.wait(atMost: Self.connectionTimeout) { [self] in
+            remainingServers(without: lost).allSatisfy(context.view.isConnected)
         } then: { _ in
             completion(.success(()))
         }
@@ -263,8 +269,9 @@ package final class MajorityRecovery {
     /// Asks all servers but the lost ones for their replicas.
     ///
     /// None may be missing: it could have records that the others lack.
-    private func remains(
-        without lost: Set<UInt32>, isFinal: Bool, then completion: @escaping Completion<Remains>
+    private func listReplicas(
+        without lost: Set<UInt32>, isFinal: Bool,
+        then completion: @escaping Completion<ReplicasByGroup>
     ) throws(Fault) {
         let view = context.view
         guard !view.controllers.isEmpty, !metadata.lacksEvents else {
@@ -272,7 +279,8 @@ package final class MajorityRecovery {
                 .unreachable, "server \(view.own) has not received the cluster metadata yet",
                 hint: "Try another server.")
         }
-        let silent = remaining(without: lost).filter { !view.isConnected($0) }.map { number in
+        let silent = remainingServers(without: lost).filter { !view.isConnected($0) }.map {
+            number in
             "server \(number)" + (view.state.server(number).map { " (\($0.name))" } ?? "")
         }
         guard silent.isEmpty else {
@@ -280,10 +288,10 @@ package final class MajorityRecovery {
                 .invalidArgument, "\(silent.joined(separator: ", ")) is down as well",
                 hint: "Start it, or include it in the command if it is permanently lost.")
         }
-        var remains: Remains = [:]
+        var remains: ReplicasByGroup = [:]
         let call = RemainsCall(lost: lost, isFinal: isFinal)
         Steps { [self] next in
-            forEach(remaining(without: lost), then: next) { [context] server, done in
+            forEach(remainingServers(without: lost), then: next) { [context] server, done in
                 context.call(server, call) { result in
                     for found in result.value?.replicas ?? [] {
                         remains[found.group, default: []].append(found)
@@ -314,7 +322,7 @@ package final class MajorityRecovery {
             }
         }
         handlers.add(RestoreCall.self) { [self] call, _, completion in
-            let deadline = context.now.milliseconds + Self.restorationTime
+            let deadline = context.now.milliseconds + Self.restorationTimeout
             Steps { [context] next in context.ask(.restore(call.orders), then: next) }
                 .then { [self] _, next in awaitLeaders(of: call.orders, until: deadline, then: next)
                 }
@@ -359,7 +367,7 @@ package final class MajorityRecovery {
 
     /// Makes the newest replica of each group without a majority its only voter.
     private func restore(
-        _ groups: [GroupID], _ remains: Remains, then completion: @escaping Completion<Void>
+        _ groups: [GroupID], _ remains: ReplicasByGroup, then completion: @escaping Completion<Void>
     ) {
         var orders: [UInt32: [GroupRestoration]] = [:]
         for group in groups {

@@ -17,11 +17,11 @@ package struct PeerBook: Sendable {
     /// The connected servers that have told their addresses.
     package var introduced: [PeerServer] = []
     /// The other members in the cluster's state.
-    private var named: [PeerServer] = []
+    private var members: [PeerServer] = []
     /// The highest number that the cluster had given in this state.
     private var lastServer: UInt32 = 0
     /// The servers that gossip shows as alive; of two with one store, the later one counts.
-    private var living: [PublishedServer] = []
+    private var alive: [PublishedServer] = []
     /// The other servers that gossip shows.
     private var gone: [PublishedServer] = []
 
@@ -29,13 +29,13 @@ package struct PeerBook: Sendable {
 
     /// Sets the other members of the cluster, and the highest number that it has given.
     package mutating func setNamed(_ members: [PeerServer], lastServer: UInt32) {
-        named = members
+        self.members = members
         self.lastServer = lastServer
     }
 
     /// Takes the members that gossip shows.
     package mutating func setMembers(_ members: [ClusterMember]) {
-        living = members.filter { $0.status == .alive }.compactMap(PublishedServer.init)
+        alive = members.filter { $0.status == .alive }.compactMap(PublishedServer.init)
         gone = members.filter { $0.status != .alive }.compactMap(PublishedServer.init)
     }
 
@@ -45,9 +45,9 @@ package struct PeerBook: Sendable {
     ///   - cluster: The id of this server's cluster.
     ///   - own: This server's number.
     package func servers(of cluster: StoreID, besides own: UInt32) -> [PeerServer] {
-        let living = living.filter { $0.cluster == cluster && !$0.address.isEmpty }
-        let published = gone.filter { $0.cluster == cluster && !$0.address.isEmpty } + living
-        var wanted = named
+        let alive = alive.filter { $0.cluster == cluster && !$0.address.isEmpty }
+        let published = gone.filter { $0.cluster == cluster && !$0.address.isEmpty } + alive
+        var wanted = members
         let found = published.reversed().map {
             PeerServer(number: $0.number, store: $0.store.rawValue, address: "")
         }
@@ -58,21 +58,21 @@ package struct PeerBook: Sendable {
         }
         return wanted.filter { $0.number != own }.sorted { $0.number < $1.number }.compactMap {
             server in
-            address(of: server, living: living, published: published).map {
+            address(of: server, alive: alive, published: published).map {
                 PeerServer(number: server.number, store: server.store, address: $0)
             }
         }
     }
 
     private func address(
-        of server: PeerServer, living: [PublishedServer], published: [PublishedServer]
+        of server: PeerServer, alive: [PublishedServer], published: [PublishedServer]
     ) -> String? {
         if let told = introduced.first(where: { $0.store == server.store }) { return told.address }
         let recorded = server.start?.incarnation ?? 0
-        let alive = living.last {
+        let member = alive.last {
             $0.store.rawValue == server.store && ($0.incarnation ?? .max) >= recorded
         }
-        if let alive { return alive.address }
+        if let member { return member.address }
         if !server.address.isEmpty { return server.address }
         return published.last { $0.store.rawValue == server.store }?.address
     }

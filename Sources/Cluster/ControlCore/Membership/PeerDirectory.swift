@@ -14,7 +14,7 @@ final class PeerDirectory {
     private let context: ControlContext
     private var membership: StoreMembership?
     /// When to end the connections to removed servers.
-    private var partingTime: Int64?
+    private var disconnectTime: Int64?
 
     init(_ context: ControlContext) throws(Fault) {
         self.context = context
@@ -46,7 +46,7 @@ final class PeerDirectory {
     }
 
     /// Whether a removed server is still connected.
-    var isParting: Bool { partingTime != nil }
+    var isParting: Bool { disconnectTime != nil }
 
     /// Follows the changes of servers among events; returns whether there were any.
     func follow(_ events: [ClusterEvent]) -> Bool {
@@ -60,14 +60,14 @@ final class PeerDirectory {
             default: break
             }
         }
-        if isRemoval { partingTime = context.now.milliseconds + Self.partingPause }
+        if isRemoval { disconnectTime = context.now.milliseconds + Self.partingPause }
         if haveServersChanged { connect() }
         return haveServersChanged || isRemoval
     }
 
     func tick() {
-        guard let time = partingTime, context.now.milliseconds >= time else { return }
-        partingTime = nil
+        guard let time = disconnectTime, context.now.milliseconds >= time else { return }
+        disconnectTime = nil
         connect()
     }
 

@@ -82,7 +82,7 @@ package struct PeerJudge: Sendable {
     /// The other end of each open connection, oldest first.
     private var connections: [Peer] = []
     /// The starts of members that have connected last.
-    private var seen: [UInt32: Peer] = [:]
+    private var lastConnected: [UInt32: Peer] = [:]
     /// Ascending by their last attempts.
     private var copies: [Copy] = []
 
@@ -96,7 +96,7 @@ package struct PeerJudge: Sendable {
         self.members = Dictionary(members.map { ($0.number, $0) }) { $1 }
         self.lastServer = lastServer
         // An old copy may have connected while its later starts were not known here.
-        seen = seen.filter { self.members[$0.key] != nil && !isOldCopy($0.value) }
+        lastConnected = lastConnected.filter { self.members[$0.key] != nil && !isOldCopy($0.value) }
     }
 
     // MARK: Connections
@@ -110,7 +110,7 @@ package struct PeerJudge: Sendable {
         guard other.server != 0 else { return false }
         connections.append(other)
         if members[other.server] != nil, holder(of: other)?.start == other.start {
-            seen[other.server] = other
+            lastConnected[other.server] = other
             // It was a restart, which came before the old connections had closed.
             copies.removeAll { $0.peer.server == other.server && $0.peer.start == other.start }
         }
@@ -150,11 +150,12 @@ package struct PeerJudge: Sendable {
     /// Returns why to refuse a server; `nil` accepts it.
     package mutating func judge(_ other: Peer, at now: Int64) -> Refusal? {
         let number = other.server
-        if hasAnotherName(other) {
+        if hasAnotherClusterName(other) {
             let refusal = Refusal(
                 reason:
                     "\(other.name) has the cluster.name \(other.clusterName), not \(clusterName)")
-            return members[number]?.store == other.store ? note(other, refusal, at: now) : refusal
+            return members[number]?.store == other.store
+                ? recordCopy(other, refusal, at: now) : refusal
         }
         if let refusal = dismissal(of: other) { return refusal }
         // A server without a number may only ask for admission.
@@ -168,7 +169,7 @@ package struct PeerJudge: Sendable {
             return holder.start == other.start ? nil : refuse(other, beside: holder, at: now)
         }
         // A directory that has started here before would have a higher incarnation.
-        if let known = seen[number]?.start, other.start != known,
+        if let known = lastConnected[number]?.start, other.start != known,
             other.start.incarnation <= known.incarnation
         {
             return Refusal(
@@ -181,7 +182,7 @@ package struct PeerJudge: Sendable {
     package func dismissal(of other: Peer) -> Refusal? {
         let number = other.server
         // This server may be the copy, whose state says nothing about the original.
-        guard number != 0, !hasAnotherName(other) else { return nil }
+        guard number != 0, !hasAnotherClusterName(other) else { return nil }
         if lost.contains(number) {
             return Refusal(
                 reason:
@@ -211,7 +212,7 @@ package struct PeerJudge: Sendable {
 
     /// Whether a server lacks the latest start that this server's state of the cluster has of it.
     package func isOldCopy(_ other: Peer) -> Bool {
-        guard !hasAnotherName(other), let member = members[other.server],
+        guard !hasAnotherClusterName(other), let member = members[other.server],
             member.store == other.store, let recorded = member.start, other.start != recorded
         else { return false }
         guard let lineage = StartLineage(other.lineage) else {
@@ -221,7 +222,7 @@ package struct PeerJudge: Sendable {
         return !lineage.includes(recorded)
     }
 
-    private func hasAnotherName(_ other: Peer) -> Bool {
+    private func hasAnotherClusterName(_ other: Peer) -> Bool {
         !other.clusterName.isEmpty && other.clusterName != clusterName
     }
 
@@ -247,10 +248,10 @@ package struct PeerJudge: Sendable {
             reason: "server \(other.server) is running and connected, and a second process has a "
                 + "copy of its data directory",
             isFinal: overlap >= Self.overlapMax && isRecorded(holder))
-        return note(other, refusal, at: now)
+        return recordCopy(other, refusal, at: now)
     }
 
-    private mutating func note(_ other: Peer, _ refusal: Refusal, at now: Int64) -> Refusal {
+    private mutating func recordCopy(_ other: Peer, _ refusal: Refusal, at now: Int64) -> Refusal {
         let known = copy(other)
         copies.removeAll { $0.peer.server == other.server && $0.peer.start == other.start }
         if copies.count == Self.copiesMax { copies.removeFirst() }

@@ -14,7 +14,7 @@ package import Replication
 /// ```
 final class Controller {
     /// The state that a controller keeps from one round to the next.
-    private struct Tenure {
+    private struct TermState {
         var silence = SilenceClock()
         var planner = PlacementPlanner()
         /// When the servers' topic defaults were last compared; `nil` before the first comparison.
@@ -30,7 +30,7 @@ final class Controller {
     private let peers: PeerDirectory
     private let defaults: DefaultsChanges
     private let deletions: DeletionConfirmer
-    private var tenure = Tenure()
+    private var termState = TermState()
     private var goal: GroupGoal?
     private var isTicking = false
     private var isSettling = false
@@ -82,13 +82,14 @@ final class Controller {
     func tick() {
         if !metadata.isControlling {
             // The next controller cannot know for how long servers were silent, and chooses anew.
-            tenure = Tenure()
+            termState = TermState()
             setGoal(nil)
         }
         guard !isTicking else { return }
         isTicking = true
         proposals.offer { [self] state throws(Fault) in
-            try deletions.confirm(in: state) + (metadata.isControlling ? control(state) : [])
+            try deletions.confirm(in: state)
+                + (metadata.isControlling ? controllerEvents(state) : [])
         } then: { [self] result in
             isTicking = false
             // The next round tries again, and the loss of a controller is named elsewhere.
@@ -99,23 +100,24 @@ final class Controller {
 
     // MARK: As the controller
 
-    private func control(_ state: ClusterState) -> [ClusterEvent] {
+    private func controllerEvents(_ state: ClusterState) -> [ClusterEvent] {
         guard context.settings.layout.hasPeers, state.clusterID != nil else { return [] }
         let view = context.view
         let now = context.now.milliseconds
         let silent = view.silent
-        tenure.silence.advance(to: now, silent: silent, of: state.servers.count)
-        let lost = tenure.silence.silent(for: context.settings.replaceAfterMilliseconds)
+        termState.silence.advance(to: now, silent: silent, of: state.servers.count)
+        let lost = termState.silence.silent(for: context.settings.replaceAfterMilliseconds)
         // Until they part, a removed server still receives the entry of its removal.
         if !peers.isParting { chooseVoters(state, silent: silent, lost: lost) }
-        let isCheckDue = tenure.lastDefaultsCheck.map { now >= $0 + Self.defaultsInterval } ?? true
+        let isCheckDue =
+            termState.lastDefaultsCheck.map { now >= $0 + Self.defaultsInterval } ?? true
         if state.topicDefaults.isEmpty, silent.isEmpty, isCheckDue {
-            tenure.lastDefaultsCheck = now
+            termState.lastDefaultsCheck = now
             defaults.adoptIfAgreed()
         }
         // Older releases cannot open a replica that joins its group later.
         guard state.featureLevel >= ClusterState.movingLevel else { return state.levelRaise }
-        let changes = tenure.planner.changes(
+        let changes = termState.planner.changes(
             of: state, silent: silent, lost: lost, capacities: view.capacities)
         if !changes.isEmpty {
             context.log(.notice, "placing replicas", ["partitions": "\(changes.count)"])

@@ -17,7 +17,7 @@ final class DeletionConfirmer {
     private let context: ControlContext
     private let metadata: MetadataLog
     /// The end of the applied events when each deletion that awaits this server was first seen.
-    private var seen: [TopicID: Offset] = [:]
+    private var firstSeenAt: [TopicID: Offset] = [:]
     private var durableEnd = Offset.zero
 
     init(_ context: ControlContext, _ metadata: MetadataLog) {
@@ -33,23 +33,25 @@ final class DeletionConfirmer {
         let durable = filterDurable(waiting)
         guard !durable.isEmpty else { return [] }
         let present = Set(try context.directory.partitions().known.map(\.topic))
-        let gone = durable.filter { !present.contains($0) }.prefix(Self.topicsMax)
-        guard !gone.isEmpty else { return [] }
+        let removed = durable.filter { !present.contains($0) }.prefix(Self.topicsMax)
+        guard !removed.isEmpty else { return [] }
         do throws(FileError) {
             // Otherwise a power cut could bring back folders of topics that nobody knows.
             try context.directory.syncPartitions()
         } catch {
             throw Fault(error)
         }
-        return [.server(.filesAreGone(context.own, of: Array(gone)))]
+        return [.server(.filesAreGone(context.own, of: Array(removed)))]
     }
 
     /// Returns the deletions that are known to be durable, and asks about the others for the next call.
     private func filterDurable(_ waiting: [TopicID]) -> [TopicID] {
         // A standalone server starts with all events of its log.
         guard context.settings.layout.hasPeers else { return waiting }
-        seen = Dictionary(waiting.map { ($0, seen[$0] ?? metadata.next) }) { first, _ in first }
-        let durable = waiting.filter { seen[$0].map { $0 <= durableEnd } == true }
+        firstSeenAt = Dictionary(waiting.map { ($0, firstSeenAt[$0] ?? metadata.next) }) {
+            first, _ in first
+        }
+        let durable = waiting.filter { firstSeenAt[$0].map { $0 <= durableEnd } == true }
         guard durable.count < waiting.count else { return durable }
         context.ask(.findDurableEvents) { [self] result in
             guard case .success(let response) = result else { return }

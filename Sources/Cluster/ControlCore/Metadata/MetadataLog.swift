@@ -16,7 +16,7 @@ final class MetadataLog {
     var leadership: (term: Term, end: Offset)?
     private var logStartOffset = Offset.zero
     /// The appends without an outcome, or whose records are not applied yet.
-    private var appendCount = 0
+    private var pendingAppendCount = 0
     /// The reason why the last turn could not apply all committed records.
     private var readFailure: Fault?
     /// The timestamp of the last applied record.
@@ -25,7 +25,7 @@ final class MetadataLog {
     /// The limit of a snapshot in bytes, which leaves some room in its batch.
     private static let snapshotSizeMax = 60 << 20
     /// Milliseconds in which a server has applied what its own replica has committed.
-    private static let applyTime: Int64 = 10_000
+    private static let applyTimeout: Int64 = 10_000
 
     init(_ context: ControlContext) {
         self.context = context
@@ -46,7 +46,7 @@ final class MetadataLog {
     var isControlling: Bool { leadership.map { next >= $0.end } ?? false }
 
     /// Whether this server is the controller, and has applied all events that it has appended.
-    var isDrained: Bool { isControlling && appendCount == 0 }
+    var isDrained: Bool { isControlling && pendingAppendCount == 0 }
 
     /// Whether changes are appended here.
     ///
@@ -106,7 +106,7 @@ final class MetadataLog {
     }
 
     /// Continues once all events before an offset are applied.
-    func reach(
+    func awaitApplied(
         _ end: Offset, within milliseconds: Int64, then completion: @escaping Completion<Void>
     ) {
         let fault = Fault(
@@ -128,22 +128,22 @@ final class MetadataLog {
         }
         let batch = builder.finish()
         let term = leadership?.term
-        appendCount += 1
+        pendingAppendCount += 1
         Steps { [context] next in context.commit({ .append(batch, inTerm: term, $0) }, then: next) }
-            .then(awaitApplied)
+            .then(finishAppend)
             .run { [self] result in
-                appendCount -= 1
+                pendingAppendCount -= 1
                 completion(result)
             }
     }
 
     /// Continues with `end` once the committed records before that offset are applied.
-    private func awaitApplied(_ end: Offset, then completion: @escaping Completion<Offset>)
+    private func finishAppend(_ end: Offset, then completion: @escaping Completion<Offset>)
         throws(Fault)
     {
         // The turn that reports the commit has already tried to read the records.
         if let readFailure, next < end { throw readFailure }
-        reach(end, within: Self.applyTime) { completion($0.map { end }) }
+        awaitApplied(end, within: Self.applyTimeout) { completion($0.map { end }) }
     }
 
     // MARK: Snapshots, as the controller
@@ -163,7 +163,7 @@ final class MetadataLog {
 
     /// Appends a snapshot of the state, unless another record could come before it.
     func appendSnapshot() {
-        guard appendCount == 0 else { return }
+        guard pendingAppendCount == 0 else { return }
         guard let snapshot = replay.makeSnapshot(sizeMax: Self.snapshotSizeMax) else {
             context.log(
                 .warning, "the metadata log keeps growing: its state is too large for a snapshot")

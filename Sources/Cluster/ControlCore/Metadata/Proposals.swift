@@ -41,11 +41,11 @@ package final class Proposals {
     static let timeout: Int64 = 10_000
     /// Milliseconds after its deadline at which a queued proposal is dropped: its caller has given up,
     /// and names may mean other things by then.
-    private static let queueTime: Int64 = 20_000
+    private static let queueTimeout: Int64 = 20_000
     /// Milliseconds in which a controller with a full disk hands over, if it can.
-    private static let handOverTime: Int64 = 3000
+    private static let handOverTimeout: Int64 = 3000
     /// Milliseconds for which the controller waits until the events in its log are applied.
-    private static let drainTime: Int64 = 3000
+    private static let drainTimeout: Int64 = 3000
     /// The pauses between attempts, in milliseconds; a change of controller ends a pause early.
     private static let retryBackoff = Backoff<Int64>(first: 25, limit: 400)
     /// The size of the events of one proposal up to which they share a batch, in bytes.
@@ -138,7 +138,7 @@ package final class Proposals {
     func beginNext() -> Bool {
         guard !isBusy, let proposal = queue.first else { return false }
         let mustWait = proposal.isExclusive && hasUnappliedEvents
-        let limit = proposal.deadline + (mustWait ? Self.drainTime : Self.queueTime)
+        let limit = proposal.deadline + (mustWait ? Self.drainTimeout : Self.queueTimeout)
         guard context.now.milliseconds <= limit else {
             queue.removeFirst().completion(.failure(Self.timedOut))
             return true
@@ -180,7 +180,7 @@ package final class Proposals {
             pairs.append((event, (stored, ClusterEvent.RequestID(rawValue: context.random128()))))
         }
         let deadline = context.now.milliseconds + timeout
-        insist(pairs.map(\.stored)[...], after: [], until: deadline) { result in
+        commitWithRetries(pairs.map(\.stored)[...], after: [], until: deadline) { result in
             completion(
                 result.map { outcomes in
                     zip(pairs, outcomes).map { pair, outcome in
@@ -191,7 +191,7 @@ package final class Proposals {
     }
 
     /// Repeats attempts until all changes have an outcome, or the time is over.
-    private func insist(
+    private func commitWithRetries(
         _ changes: ArraySlice<Change>, after earlier: [ClusterOutcome], until deadline: Int64,
         backoff: Backoff<Int64> = Proposals.retryBackoff,
         then completion: @escaping Completion<[ClusterOutcome]>
@@ -201,7 +201,7 @@ package final class Proposals {
         attempt(changes) { [self] result in
             switch result {
             case .success(let outcomes):
-                insist(
+                commitWithRetries(
                     changes.dropFirst(outcomes.count), after: earlier + outcomes, until: deadline,
                     then: completion)
             case .failure(let fault) where mayRetry(after: fault, until: deadline):
@@ -210,7 +210,7 @@ package final class Proposals {
                     hasController
                         && route != (context.view.leader(of: .metadata), metadata.appendsHere)
                 } then: { [self] _ in
-                    insist(
+                    commitWithRetries(
                         changes, after: earlier, until: deadline,
                         backoff: backoff, then: completion)
                 }
@@ -223,7 +223,7 @@ package final class Proposals {
         let left = deadline - context.now.milliseconds
         switch fault.code {
         case .notLeader, .unreachable, .deadlineExceeded: return left > 0
-        case .diskFull: return !metadata.appendsHere && left > Self.timeout - Self.handOverTime
+        case .diskFull: return !metadata.appendsHere && left > Self.timeout - Self.handOverTimeout
         default: return false
         }
     }
@@ -269,7 +269,7 @@ package final class Proposals {
         } then: { [metadata] _ in
             switch response ?? .failure(Self.noController) {
             case .success(let committed):
-                metadata.reach(committed.end, within: Self.timeout) {
+                metadata.awaitApplied(committed.end, within: Self.timeout) {
                     completion($0.map { committed.outcome })
                 }
             case .failure(let fault): completion(.failure(fault))
@@ -314,7 +314,8 @@ package final class Proposals {
     package func catchUp(then completion: @escaping (Result<Void, Fault>) -> Void) {
         context.call(context.view.controller ?? context.own, CommittedCall()) { [self] result in
             switch result {
-            case .success(let end): metadata.reach(end, within: Self.timeout / 2, then: completion)
+            case .success(let end):
+                metadata.awaitApplied(end, within: Self.timeout / 2, then: completion)
             case .failure(let fault) where fault.code == .invalidArgument:
                 // The controller runs an earlier release. A change without effect is ordered as well.
                 propose(then: completion) { _ in [.producerIDsReserved(upTo: 0)] }
@@ -351,7 +352,7 @@ package final class Proposals {
         handlers.add(ChangeCall.self) { [self] call, caller, completion in
             Steps { [self] next in
                 context.wait(
-                    atMost: Self.drainTime, until: { self.mayAppend(forwarded: call.event) },
+                    atMost: Self.drainTimeout, until: { self.mayAppend(forwarded: call.event) },
                     orFail: Self.timedOut, then: next)
             }
             .then { [self] _, next throws(Fault) in try append(call, of: caller, then: next) }
@@ -368,7 +369,7 @@ package final class Proposals {
             }
         }
         handlers.add(FollowCall.self) { [context, metadata] call, _, completion in
-            Steps { next in metadata.reach(call.end, within: 30_000, then: next) }
+            Steps { next in metadata.awaitApplied(call.end, within: 30_000, then: next) }
                 .then { _, next in context.ask(.flush, then: next) }
                 .map { _ in NoContent() }
                 .run(then: completion)

@@ -50,7 +50,7 @@ package final class ControlNode {
     private let context: ControlContext
     private let metadata: MetadataLog
     private let peers: PeerDirectory
-    private let gate: FeatureGate
+    private let featureGate: FeatureGate
     private let configuredDefaults: ConfiguredDefaults
     private let reconciler: ReplicaReconciler
     private let controller: Controller
@@ -58,14 +58,14 @@ package final class ControlNode {
     private let rebuilds: RebuildGate
     private let announcer: Announcer
     private let relay: LeaderRelay
-    private let bucket: BucketWatch
-    private let rounds: PointRounds
+    private let bucket: BucketMonitor
+    private let rounds: RestorePointRounds
     private let audit: ArchiveAudit
     private let restorer: Restorer
     private var handlers = PeerHandlers()
 
     /// Fails each request that has no reply yet.
-    private var open: [UInt64: (Fault) -> Void] = [:]
+    private var pendingRequests: [UInt64: (Fault) -> Void] = [:]
     private var stopFault: Fault?
     private var nextTick: Int64
 
@@ -85,37 +85,37 @@ package final class ControlNode {
     ) throws(Fault) {
         context = ControlContext(settings, directory: directory, now: now, seed: seed)
         metadata = MetadataLog(context)
-        gate = try FeatureGate(context)
+        featureGate = try FeatureGate(context)
         peers = try PeerDirectory(context)
         proposals = Proposals(context, metadata, peers)
         reconciler = ReplicaReconciler(context)
-        topics = TopicChanges(context, proposals, gate)
-        defaults = DefaultsChanges(context, proposals, metadata, gate)
-        configuredDefaults = ConfiguredDefaults(context, proposals, metadata, gate)
+        topics = TopicChanges(context, proposals, featureGate)
+        defaults = DefaultsChanges(context, proposals, metadata, featureGate)
+        configuredDefaults = ConfiguredDefaults(context, proposals, metadata, featureGate)
         servers = ServerChanges(context, proposals)
-        moves = PartitionMoves(context, servers, gate)
-        throttles = ThrottleChanges(context, proposals, gate)
-        groups = GroupChanges(proposals, gate)
-        schemas = SchemaChanges(context, proposals, metadata, gate)
-        access = AccessChanges(proposals, gate)
+        moves = PartitionMoves(context, servers, featureGate)
+        throttles = ThrottleChanges(context, proposals, featureGate)
+        groups = GroupChanges(proposals, featureGate)
+        schemas = SchemaChanges(context, proposals, metadata, featureGate)
+        access = AccessChanges(proposals, featureGate)
         stopping = StopGate(context)
         leaders = LeaderChanges(context, stopping)
         controller = Controller(context, proposals, metadata, peers, defaults)
-        entry = ClusterEntry(context, proposals, gate, configuredDefaults)
-        bucket = BucketWatch(context, proposals, metadata, gate)
-        rounds = PointRounds(context, proposals, metadata, bucket)
-        let checks = ArchiveChecks(context, proposals, gate)
+        entry = ClusterEntry(context, proposals, featureGate, configuredDefaults)
+        bucket = BucketMonitor(context, proposals, metadata, featureGate)
+        rounds = RestorePointRounds(context, proposals, metadata, bucket)
+        let checks = ArchiveChecks(context, proposals, featureGate)
         audit = ArchiveAudit(context, metadata, bucket, checks)
         verifier = ArchiveVerifier(context, bucket, checks)
-        restorer = Restorer(context, proposals, metadata, bucket, reconciler, gate)
-        remote = RemoteChanges(context, proposals, bucket, gate)
+        restorer = Restorer(context, proposals, metadata, bucket, reconciler, featureGate)
+        remote = RemoteChanges(context, proposals, bucket, featureGate)
         points = PointCatalog(context: context)
-        let ownership = OwnershipLog(proposals: proposals, gate: gate)
+        let ownership = OwnershipProposals(proposals: proposals, gate: featureGate)
         folders = FolderChanges(context, bucket, ownership)
         buckets = BucketChanges(context, bucket, ownership, topics, defaults)
-        mirrors = MirrorChanges(context, proposals, gate)
+        mirrors = MirrorChanges(context, proposals, featureGate)
         recovery = MajorityRecovery(context, proposals, metadata, peers)
-        producerIDs = ProducerIDs(context, proposals, gate)
+        producerIDs = ProducerIDs(context, proposals, featureGate)
         retention = RetentionGate(context, proposals)
         rebuilds = RebuildGate(context)
         announcer = Announcer(context)
@@ -147,7 +147,7 @@ package final class ControlNode {
             }
         }
         try peers.checkIdentity()
-        gate.follow()
+        featureGate.follow()
         peers.connect()
         try configuredDefaults.start()
         try reconciler.start()
@@ -189,7 +189,7 @@ package final class ControlNode {
         guard stopFault == nil else { return }
         let events = metadata.follow(snapshot)
         guard !events.isEmpty else { return }
-        gate.follow()
+        featureGate.follow()
         if peers.follow(events) { nextTick = now.milliseconds }
         reconciler.follow(events)
         throttles.follow()
@@ -229,13 +229,13 @@ package final class ControlNode {
     ) {
         let number = context.newTicket().number
         let finish: Completion<Value> = { [unowned self] result in
-            guard open.removeValue(forKey: number) != nil else { return }
+            guard pendingRequests.removeValue(forKey: number) != nil else { return }
             context.outputs.append(.reply { reply(result) })
         }
-        open[number] = { finish(.failure($0)) }
+        pendingRequests[number] = { finish(.failure($0)) }
         do throws(Fault) {
             if let stopFault { throw stopFault }
-            guard open.count <= Self.requestsMax else {
+            guard pendingRequests.count <= Self.requestsMax else {
                 throw Fault(
                     .overloaded,
                     "too many pending administrative requests: the limit is \(Self.requestsMax)")
@@ -260,7 +260,7 @@ package final class ControlNode {
     /// Fails all requests, and ignores further inputs.
     package func stop(because fault: Fault) {
         stopFault = fault
-        for number in open.keys.sorted() { open[number]?(fault) }
+        for number in pendingRequests.keys.sorted() { pendingRequests[number]?(fault) }
         context.abandon()
         proposals.abandon()
     }
@@ -286,7 +286,7 @@ package final class ControlNode {
             // Each pass ends a wait or begins a proposal, and only inputs lead to further ones.
             while context.resumeWaits() || proposals.beginNext() {}
             announcer.updatePolicy()
-            announcer.announceStep()
+            announcer.announceClockStep()
         }
         return takeOutputs()
     }
@@ -310,7 +310,7 @@ package final class ControlNode {
 
     private func tick() {
         nextTick = now.milliseconds + Self.tickInterval
-        gate.follow()
+        featureGate.follow()
         peers.tick()
         announcer.tick()
         relay.tick()

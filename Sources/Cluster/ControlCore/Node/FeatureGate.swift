@@ -11,12 +11,12 @@ internal import HostCore
 final class FeatureGate {
     private let context: ControlContext
     /// The level in `store.id`.
-    private(set) var marked: UInt16
+    private(set) var markedLevel: UInt16
     private var hasReportedFailure = false
 
     init(_ context: ControlContext) throws(Fault) {
         self.context = context
-        marked = try context.directory.readFeatureLevel()
+        markedLevel = try context.directory.readFeatureLevel()
         // A configured default acts without an event.
         guard !context.settings.layout.hasPeers else { return }
         try mark(TopicDefaults.featureLevel(of: context.settings.topicDefaults.entries))
@@ -26,7 +26,7 @@ final class FeatureGate {
     var level: UInt16 {
         context.settings.layout.hasPeers
             ? context.state.featureLevel
-            : min(ClusterState.knownLevel, max(marked, context.settings.featureLevelMax))
+            : min(ClusterState.knownLevel, max(markedLevel, context.settings.featureLevelMax))
     }
 
     /// Marks the directory with the cluster's level; the next call retries after a failure.
@@ -66,9 +66,9 @@ final class FeatureGate {
 
     /// Marks the directory before a format is used; a standalone server does so only then.
     func mark(_ level: UInt16) throws(Fault) {
-        guard level > marked else { return }
+        guard level > markedLevel else { return }
         try context.directory.write(featureLevel: level)
-        marked = level
+        markedLevel = level
         hasReportedFailure = false
     }
 }

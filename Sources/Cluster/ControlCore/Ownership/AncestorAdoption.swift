@@ -40,10 +40,10 @@ struct AncestorAdoption {
 
     /// Finds the records that only the ancestors have, then decides on the adoption.
     private func compare(
-        after findings: ActivityWatch.Findings, then completion: @escaping Completion<BucketPlan>
+        after findings: ActivityMonitor.Findings, then completion: @escaping Completion<BucketPlan>
     ) {
         let remote = remote
-        Steps { next in Holdings.gather(context, then: next) }
+        Steps { next in ReplicaOffsets.gather(context, then: next) }
             .map { holdings in holdings.uploadedEnds }
             .then { ends, next in
                 context.inBucket { bucket throws(BucketError) in
@@ -77,15 +77,15 @@ struct AncestorAdoption {
     }
 
     private func decide(
-        _ findings: ActivityWatch.Findings, _ losses: [BucketPlan.Loss],
+        _ findings: ActivityMonitor.Findings, _ losses: [BucketPlan.Loss],
         then completion: @escaping Completion<BucketPlan>
     ) throws(Fault) {
-        let hold = findings.hold(atLeast: request.settings.count, request.settings)
+        let hold = findings.holdCount(atLeast: request.settings.count, request.settings)
         let ancestors = Array(findings.activities.prefix(remote.ancestors.count))
         let effects =
             ancestors.map {
                 "Cluster \($0.text) must never run again. Its restore points, and the objects that "
-                    + "this cluster does not need, are deleted after \(request.settings.span(of: hold))."
+                    + "this cluster does not need, are deleted after \(request.settings.durationText(of: hold))."
             }
             + findings.activities.dropFirst(ancestors.count).map {
                 "Cluster \($0.text) uses these objects too; nothing is deleted until it is released."

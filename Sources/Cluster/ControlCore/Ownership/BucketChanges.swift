@@ -9,25 +9,25 @@ package import Faults
 /// An operator's requests after the loss of the bucket: replacing it, and giving it up.
 package final class BucketChanges {
     private let context: ControlContext
-    private let watch: BucketWatch
-    private let log: OwnershipLog
+    private let monitor: BucketMonitor
+    private let log: OwnershipProposals
     private let topics: TopicChanges
     private let defaults: DefaultsChanges
 
     init(
-        _ context: ControlContext, _ watch: BucketWatch, _ log: OwnershipLog,
+        _ context: ControlContext, _ monitor: BucketMonitor, _ log: OwnershipProposals,
         _ topics: TopicChanges, _ defaults: DefaultsChanges
     ) {
         self.context = context
-        self.watch = watch
+        self.monitor = monitor
         self.log = log
         self.topics = topics
         self.defaults = defaults
     }
 
     func register(in handlers: inout PeerHandlers) {
-        handlers.add(BucketUseCall.self) { [watch] _, _, completion in
-            completion(.success(.init(isInUse: watch.isInUse)))
+        handlers.add(BucketUseCall.self) { [monitor] _, _, completion in
+            completion(.success(.init(isInUse: monitor.isInUse)))
         }
     }
 
@@ -41,7 +41,7 @@ package final class BucketChanges {
     {
         guard context.settings.remote != nil else { throw .noBucket }
         try log.require(for: "replacing the bucket")
-        guard let token = context.state.remote.token, !watch.isVerified else {
+        guard let token = context.state.remote.token, !monitor.isVerified else {
             return completion(.success(BucketPlan()))
         }
         Steps(checkIsEmpty)
@@ -55,7 +55,7 @@ package final class BucketChanges {
                 guard try plan.isApproved(by: consent, alternative: Self.alternative) else {
                     return next(.success(plan))
                 }
-                watch.identity.renew(token) { next($0.map { plan }) }
+                monitor.identity.renew(token) { next($0.map { plan }) }
             }
             .run(then: completion)
     }
@@ -105,7 +105,7 @@ package final class BucketChanges {
     }
 
     private func commitAbandonment(
-        of token: UInt64, _ holdings: Holdings, then completion: @escaping Completion<Void>
+        of token: UInt64, _ holdings: ReplicaOffsets, then completion: @escaping Completion<Void>
     ) {
         Steps { [self] next in endTiering(by: holdings, then: next) }
             .then { [self] _, next throws(Fault) in try endTieringByDefault(then: next) }
@@ -113,7 +113,9 @@ package final class BucketChanges {
             .run(then: completion)
     }
 
-    private func endTiering(by holdings: Holdings, then completion: @escaping Completion<Void>) {
+    private func endTiering(
+        by holdings: ReplicaOffsets, then completion: @escaping Completion<Void>
+    ) {
         let tiered = context.state.topics.filter { topic in
             let isEnabled = context.topicDefaults.settings(of: topic).values.remote.isEnabled
             return !TopicName.isInternal(topic.name) && (isEnabled || holdings.hasArchive(topic))
@@ -147,17 +149,18 @@ package final class BucketChanges {
         "If the old bucket or a copy of it still exists, configure that instead."
 
     /// Continues with the offsets on the disks, unless a server still reaches the cluster's bucket.
-    private func survey(then completion: @escaping Completion<Holdings>) {
+    private func survey(then completion: @escaping Completion<ReplicaOffsets>) {
         Steps(log.proposals.catchUp)
             .then { [self] _, next in checkIsUnused(then: next) }
-            .then { [context] _, next in Holdings.gather(context, then: next) }
+            .then { [context] _, next in ReplicaOffsets.gather(context, then: next) }
             .run(then: completion)
     }
 
     /// Fails if any reachable server still uses the cluster's bucket.
     private func checkIsUnused(then completion: @escaping Completion<Void>) {
         let servers = context.view.reachable + [context.own]
-        context.gather(BucketUseCall(), from: servers, atMost: Holdings.surveyTime) { uses in
+        context.gather(BucketUseCall(), from: servers, atMost: ReplicaOffsets.surveyTimeout) {
+            uses in
             guard let user = uses.filter(\.value.isInUse).keys.min() else {
                 return completion(.success(()))
             }

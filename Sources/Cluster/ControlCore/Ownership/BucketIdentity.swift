@@ -21,14 +21,14 @@ final class BucketIdentity {
     }
 
     private let context: ControlContext
-    private let log: OwnershipLog
+    private let log: OwnershipProposals
     /// The result of the last check; `nil` before the first check.
     private var lastCheck: CheckResult?
     private var sighting: BucketMark.Sighting?
     /// The content of the file in the data directory.
     private var mark: BucketMark?
 
-    init(_ context: ControlContext, _ log: OwnershipLog) {
+    init(_ context: ControlContext, _ log: OwnershipProposals) {
         self.context = context
         self.log = log
         // Without the file, an emptied bucket is taken for wrong settings, which loses nothing.
@@ -52,10 +52,10 @@ final class BucketIdentity {
 
     /// Checks the identity, and writes it if the bucket is new or was emptied.
     func establish(then completion: @escaping Completion<Void>) {
-        guard let token else { return found(then: completion) }
+        guard let token else { return createFirstIdentity(then: completion) }
         verify { [self] result in
             guard case .failure(let absence) = result, lastCheck == .missing(token: token),
-                log.isOpen,
+                log.isSupported,
                 sighting == sighting(of: token)
             else { return completion(result) }
             renew(token) { [self] in
@@ -105,7 +105,7 @@ final class BucketIdentity {
     }
 
     /// Makes this server's bucket the first one of the cluster.
-    private func found(then completion: @escaping Completion<Void>) {
+    private func createFirstIdentity(then completion: @escaping Completion<Void>) {
         let token = context.random.next()
         Steps { [self] next in write(token, then: next) }
             .then { [log] _, next throws(Fault) in

@@ -13,7 +13,7 @@ internal import Records
 /// cluster that is no heir, go only if the operator accepts the loss.
 struct ClusterRelease {
     /// The place of the released cluster among the others.
-    private struct Kinship: Sendable {
+    private struct Dependencies: Sendable {
         /// Whether it uses objects of this cluster, or of an ancestor.
         var isHeir: Bool
         /// The clusters that use its objects.
@@ -51,19 +51,19 @@ struct ClusterRelease {
                 isHeir = try folder.heirs().contains(cluster)
             }
             let heirs = try ClusterFolder(of: cluster, in: bucket).heirs()
-            return Kinship(isHeir: isHeir, heirs: heirs.filter { $0 != cluster })
+            return Dependencies(isHeir: isHeir, heirs: heirs.filter { $0 != cluster })
         }
-        .then { kinship, next throws(Fault) in
-            try check(kinship)
-            watchAndCompare(kinship, then: next)
+        .then { dependencies, next throws(Fault) in
+            try check(dependencies)
+            watchAndCompare(dependencies, then: next)
         }
         .run(then: completion)
     }
 
-    private func check(_ kinship: Kinship) throws(Fault) {
+    private func check(_ dependencies: Dependencies) throws(Fault) {
         let pending = remote.ownership.release(of: cluster)
-        guard !kinship.isHeir, pending == nil else { return }
-        if let heir = kinship.heirs.first(where: { remote.ownership.release(of: $0) == nil }) {
+        guard !dependencies.isHeir, pending == nil else { return }
+        if let heir = dependencies.heirs.first(where: { remote.ownership.release(of: $0) == nil }) {
             throw Fault(
                 .invalidArgument,
                 "cluster \(cluster.text) does not use the objects of this one, and cluster "
@@ -78,31 +78,31 @@ struct ClusterRelease {
 
     /// Waits until the cluster and its heirs have stopped, then finds the records that would be lost.
     private func watchAndCompare(
-        _ kinship: Kinship, then completion: @escaping Completion<BucketPlan>
+        _ dependencies: Dependencies, then completion: @escaping Completion<BucketPlan>
     ) {
         Steps { next in
-            request.activity.watch([cluster] + kinship.heirs, for: request.consent, then: next)
+            request.activity.watch([cluster] + dependencies.heirs, for: request.consent, then: next)
         }
-        .then { findings, next in compare(kinship, after: findings, then: next) }
+        .then { findings, next in compare(dependencies, after: findings, then: next) }
         .run(then: completion)
     }
 
     private func compare(
-        _ kinship: Kinship, after findings: ActivityWatch.Findings,
+        _ dependencies: Dependencies, after findings: ActivityMonitor.Findings,
         then completion: @escaping Completion<BucketPlan>
     ) {
         let cluster = cluster
         context.inBucket { bucket throws(BucketError) in
-            try Self.records(of: cluster, areInheritedKept: kinship.isHeir, in: bucket)
+            try Self.records(of: cluster, areInheritedKept: dependencies.isHeir, in: bucket)
         }
         .then { own, next throws(Fault) in
-            guard own != nil || kinship.isHeir else {
+            guard own != nil || dependencies.isHeir else {
                 throw Fault(
                     .invalidArgument,
                     "cluster \(cluster.text) does not use the objects of this one, and has no folder "
                         + "in the bucket", hint: "cordwood remote points lists the clusters.")
             }
-            decide(kinship, findings, own ?? [], then: next)
+            decide(dependencies, findings, own ?? [], then: next)
         }
         .run(then: completion)
     }
@@ -124,33 +124,34 @@ struct ClusterRelease {
     }
 
     private func decide(
-        _ kinship: Kinship, _ findings: ActivityWatch.Findings, _ own: [BucketPlan.Loss],
+        _ dependencies: Dependencies, _ findings: ActivityMonitor.Findings,
+        _ own: [BucketPlan.Loss],
         then completion: @escaping Completion<BucketPlan>
     ) {
         let settings = request.settings
         let released = findings.activities[0]
-        let isLossless = kinship.isHeir && own.isEmpty
+        let isLossless = dependencies.isHeir && own.isEmpty
         let deletesFolder = isLossless || request.consent == .acceptingLoss
         // The original deletes nothing meanwhile, so a drill is not held for all kept points.
         let briefCount = min(settings.count, Int(clamping: settings.sweepCount))
-        let brief = findings.hold(atLeast: briefCount, settings)
-        let long = findings.hold(atLeast: settings.count, settings)
+        let shortHold = findings.holdCount(atLeast: briefCount, settings)
+        let longHold = findings.holdCount(atLeast: settings.count, settings)
         var effects = ["Cluster \(released.text) must never run again."]
-        if kinship.isHeir {
+        if dependencies.isHeir {
             effects.append(
                 "The objects that it has inherited are no longer kept for it after "
-                    + "\(settings.span(of: brief)).")
+                    + "\(settings.durationText(of: shortHold)).")
         }
         effects.append(
             isLossless
                 ? "Its folder, which has no records of its own, is deleted then."
-                : "With --accept-loss, its folder is deleted after \(settings.span(of: long)); "
+                : "With --accept-loss, its folder is deleted after \(settings.durationText(of: longHold)); "
                     + "otherwise it stays.")
         let plan = BucketPlan(effects: effects, losses: own, watchTime: findings.remainingTime)
         let pending = remote.ownership.release(of: cluster)
         let isNew = pending.map { deletesFolder && !$0.deletesFolder } ?? true
         guard request.consent != .preview, isNew else { return completion(.success(plan)) }
-        let hold = deletesFolder && !isLossless ? long : brief
+        let hold = deletesFolder && !isLossless ? longHold : shortHold
         request.claim(
             [released], committing: .release(cluster, hold: hold, deletesFolder: deletesFolder)
         ) { completion($0.map { plan }) }

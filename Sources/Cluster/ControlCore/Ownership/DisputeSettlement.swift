@@ -34,11 +34,11 @@ struct DisputeSettlement {
 
     /// Finds the records that only the newest point of the other cluster has.
     private func compare(
-        after findings: ActivityWatch.Findings, then completion: @escaping Completion<BucketPlan>
+        after findings: ActivityMonitor.Findings, then completion: @escaping Completion<BucketPlan>
     ) {
         let cluster = context.clusterID
         let hasCopy = !findings.activities.isEmpty
-        Steps { next in Holdings.gather(context, then: next) }
+        Steps { next in ReplicaOffsets.gather(context, then: next) }
             .map { holdings in holdings.uploadedEnds }
             .then { ends, next in
                 context.inBucket { bucket throws(BucketError) -> [BucketPlan.Loss] in
@@ -53,10 +53,10 @@ struct DisputeSettlement {
     }
 
     private func decide(
-        _ findings: ActivityWatch.Findings, _ losses: [BucketPlan.Loss],
+        _ findings: ActivityMonitor.Findings, _ losses: [BucketPlan.Loss],
         then completion: @escaping Completion<BucketPlan>
     ) throws(Fault) {
-        let hold = findings.hold(atLeast: request.settings.count, request.settings)
+        let hold = findings.holdCount(atLeast: request.settings.count, request.settings)
         let plan = BucketPlan(
             effects: effects(hasCopy: !findings.activities.isEmpty, hold: hold), losses: losses,
             watchTime: findings.remainingTime)
@@ -71,7 +71,7 @@ struct DisputeSettlement {
     }
 
     private func effects(hasCopy: Bool, hold: UInt32) -> [String] {
-        let span = request.settings.span(of: hold)
+        let span = request.settings.durationText(of: hold)
         guard remote.isDisputed else {
             return [
                 "Objects that only a copy of this cluster needs are deleted after \(span). The copy "

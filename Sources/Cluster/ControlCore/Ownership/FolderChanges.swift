@@ -15,15 +15,15 @@ package import Faults
 /// A cluster that comes back before the hold ends finds the claim, objects, and loses nothing.
 package final class FolderChanges {
     private let context: ControlContext
-    private let watch: BucketWatch
-    private let log: OwnershipLog
-    private let activity: ActivityWatch
+    private let monitor: BucketMonitor
+    private let log: OwnershipProposals
+    private let activity: ActivityMonitor
 
-    init(_ context: ControlContext, _ watch: BucketWatch, _ log: OwnershipLog) {
+    init(_ context: ControlContext, _ monitor: BucketMonitor, _ log: OwnershipProposals) {
         self.context = context
-        self.watch = watch
+        self.monitor = monitor
         self.log = log
-        activity = ActivityWatch(context)
+        activity = ActivityMonitor(context)
     }
 
     /// Takes the cluster's own folder back if another cluster has used it; otherwise takes over the
@@ -68,7 +68,7 @@ package final class FolderChanges {
 
     private func request(_ consent: Consent, for feature: String) throws(Fault) -> FolderRequest {
         guard let settings = context.settings.remote else { throw .noBucket }
-        try watch.requireVerified()
+        try monitor.requireVerified()
         try log.require(for: feature)
         return FolderRequest(
             consent: consent, context: context, log: log, activity: activity, settings: settings)
@@ -79,8 +79,8 @@ package final class FolderChanges {
 struct FolderRequest {
     let consent: Consent
     let context: ControlContext
-    let log: OwnershipLog
-    let activity: ActivityWatch
+    let log: OwnershipProposals
+    let activity: ActivityMonitor
     let settings: PointSettings
 
     /// Claims the folders of clusters that have stopped, and then commits a change.

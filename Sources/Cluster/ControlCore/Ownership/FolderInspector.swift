@@ -17,7 +17,7 @@ struct FolderInspector {
     }
 
     let context: ControlContext
-    let log: OwnershipLog
+    let log: OwnershipProposals
 
     private var remote: RemoteState { context.state.remote }
 
@@ -37,24 +37,26 @@ struct FolderInspector {
         .then { listing, next throws(Fault) in
             // An adoption has removed the claims that were listed.
             if wasDisputed, !remote.isDisputed { throw .bucketChanged }
-            judge(listing, then: next)
+            detectDispute(listing, then: next)
         }
         .run(then: completion)
     }
 
-    private func judge(_ listing: Listing, then completion: @escaping Completion<[PointName]>) {
+    private func detectDispute(
+        _ listing: Listing, then completion: @escaping Completion<[PointName]>
+    ) {
         let isForeign = listing.points.contains(where: remote.isForeign)
         guard remote.isDisputed || isForeign || listing.claimant != nil else {
             return dropVanished(besides: listing.points) { completion($0.map { listing.points }) }
         }
         let number = remote.lastNumber
-        Steps(protect)
+        Steps(addHeirMarkers)
             .then { _, next in recordDispute(with: listing.claimant, at: number, then: next) }
             .run { result in completion(.failure(result.failure ?? .disputed)) }
     }
 
     /// Becomes an heir of all folders with objects of this cluster, so that no other one deletes them.
-    private func protect(then completion: @escaping Completion<Void>) {
+    private func addHeirMarkers(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         let folders = [cluster] + remote.ancestors + (remote.restoration.map { [$0.source] } ?? [])
         context.inBucket { bucket throws(BucketError) in
@@ -68,7 +70,7 @@ struct FolderInspector {
     private func recordDispute(
         with claimant: StoreID?, at number: UInt64, then completion: @escaping Completion<Void>
     ) {
-        if let claimant, log.isOpen, remote.ownership.takenBy == nil {
+        if let claimant, log.isSupported, remote.ownership.takenBy == nil {
             context.log(
                 .error, "another cluster has claimed the objects of this one; uploads stop",
                 ["cluster": claimant.text])
@@ -90,7 +92,7 @@ struct FolderInspector {
         let cluster = context.clusterID
         let stored = Set(stored)
         let unlisted = Array(remote.points.lazy.map(\.name).prefix { !stored.contains($0) })
-        guard !unlisted.isEmpty, log.isOpen else { return completion(.success(())) }
+        guard !unlisted.isEmpty, log.isSupported else { return completion(.success(())) }
         context.inBucket { bucket throws(BucketError) -> UInt64? in
             // A point may be newer than the listing, and a listing may be wrong.
             let folder = ClusterFolder(of: cluster, in: bucket)

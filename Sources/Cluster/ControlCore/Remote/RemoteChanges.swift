@@ -13,19 +13,20 @@ internal import Replication
 /// An operator's requests to restore a point.
 package final class RemoteChanges {
     /// Milliseconds for which the servers are asked whether they have records.
-    private static let surveyTime: Int64 = 5000
+    private static let surveyTimeout: Int64 = 5000
 
     private let context: ControlContext
     private let proposals: Proposals
-    private let watch: BucketWatch
+    private let monitor: BucketMonitor
     private let gate: FeatureGate
 
     init(
-        _ context: ControlContext, _ proposals: Proposals, _ watch: BucketWatch, _ gate: FeatureGate
+        _ context: ControlContext, _ proposals: Proposals, _ monitor: BucketMonitor,
+        _ gate: FeatureGate
     ) {
         self.context = context
         self.proposals = proposals
-        self.watch = watch
+        self.monitor = monitor
         self.gate = gate
     }
 
@@ -38,7 +39,7 @@ package final class RemoteChanges {
         throws(Fault)
     {
         try context.settings.layout.requireCluster()
-        try watch.requireVerified()
+        try monitor.requireVerified()
         guard request.cluster != context.clusterID else {
             throw Fault(
                 .invalidArgument,
@@ -68,7 +69,8 @@ package final class RemoteChanges {
             ClusterState.lastCopyLevel, for: "aborting a restore", else: .invalidArgument)
         Steps(proposals.catchUp)
             .then { [self] _, next in commitAbort(then: next) }
-            .then { [self] wasRestoring, next in leaveFolders { next($0.map { wasRestoring }) } }
+            .then { [self] wasRestoring, next in removeHeirMarkers { next($0.map { wasRestoring }) }
+            }
             .run(then: completion)
     }
 
@@ -84,8 +86,8 @@ package final class RemoteChanges {
     }
 
     /// Removes this cluster's markers from the folders that it does not need, so that their sweeps go on.
-    private func leaveFolders(then completion: @escaping Completion<Void>) {
-        guard watch.isVerified else { return completion(.success(())) }
+    private func removeHeirMarkers(then completion: @escaping Completion<Void>) {
+        guard monitor.isVerified else { return completion(.success(())) }
         let heir = context.clusterID
         let needed = context.state.remote.ancestors + [heir]
         context.inBucket { bucket throws(BucketError) in
@@ -132,7 +134,7 @@ package final class RemoteChanges {
         let servers = context.state.servers.map(\.number)
         let state = context.state
         context.gather(
-            RemainsCall(lost: [], isFinal: false), from: servers, atMost: Self.surveyTime
+            RemainsCall(lost: [], isFinal: false), from: servers, atMost: Self.surveyTimeout
         ) { responses in
             let used = responses.values.flatMap(\.replicas).filter { $0.end > .zero }
                 .compactMap { state.topic(id: $0.group.topic)?.name }.filter {

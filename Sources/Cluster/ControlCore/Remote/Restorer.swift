@@ -26,12 +26,12 @@ final class Restorer {
     /// Milliseconds for which seeds are built before the progress is recorded.
     private static let reportInterval: Int64 = 1000
     /// Milliseconds after a failure before the next attempt.
-    private static let pause: Int64 = 3000
+    private static let retryPause: Int64 = 3000
 
     private let context: ControlContext
     private let proposals: Proposals
     private let metadata: MetadataLog
-    private let watch: BucketWatch
+    private let monitor: BucketMonitor
     private let reconciler: ReplicaReconciler
     private let gate: FeatureGate
     private var phase = Phase.ready
@@ -39,14 +39,14 @@ final class Restorer {
 
     init(
         _ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog,
-        _ watch: BucketWatch, _ reconciler: ReplicaReconciler, _ gate: FeatureGate
+        _ monitor: BucketMonitor, _ reconciler: ReplicaReconciler, _ gate: FeatureGate
     ) {
         self.reconciler = reconciler
         self.gate = gate
         self.context = context
         self.proposals = proposals
         self.metadata = metadata
-        self.watch = watch
+        self.monitor = monitor
     }
 
     /// Takes the next step of a restoration, if this server has one.
@@ -54,13 +54,13 @@ final class Restorer {
         let attempt = context.state.remote.attemptCount
         guard let restoration = context.state.remote.restoration, restoration.obstacle == nil else {
             source = nil
-            return watch.note(nil, of: .restore)
+            return monitor.recordOutcome(nil, of: .restore)
         }
-        let own = restoration.seeds.indices.filter {
+        let ownSeeds = restoration.seeds.indices.filter {
             restoration.seeds[$0].server == context.own && !restoration.seeds[$0].isBuilt
         }
         let finishes = metadata.isControlling && restoration.builtCount == restoration.seeds.count
-        guard isReady, watch.isVerified, !own.isEmpty || finishes else { return }
+        guard isReady, monitor.isVerified, !ownSeeds.isEmpty || finishes else { return }
         phase = .working
         Steps { [self] next in loadSource(of: restoration, then: next) }
             .then { [self] source, next in
@@ -69,11 +69,11 @@ final class Restorer {
                 } else {
                     let deadline = context.now.milliseconds + Self.reportInterval
                     build(
-                        own[...], of: restoration, attempt, from: source, until: deadline,
+                        ownSeeds[...], of: restoration, attempt, from: source, until: deadline,
                         then: next)
                 }
             }
-            .run { [self] result in end(attempt, result) }
+            .run { [self] result in endStep(attempt, result) }
     }
 
     /// Checks that a restore builds each log on one server only.
@@ -123,16 +123,16 @@ final class Restorer {
     }
 
     /// Goes on after a step: at once, after a pause, or not at all if another attempt would fail too.
-    private func end(_ attempt: UInt32, _ result: Result<Void, Fault>) {
+    private func endStep(_ attempt: UInt32, _ result: Result<Void, Fault>) {
         guard case .failure(let fault) = result else {
-            watch.note(nil, of: .restore)
+            monitor.recordOutcome(nil, of: .restore)
             phase = .ready
             return tick()
         }
-        phase = .backingOff(until: context.now.milliseconds + Self.pause)
+        phase = .backingOff(until: context.now.milliseconds + Self.retryPause)
         guard [.dataLoss, .unsupportedFormat].contains(fault.code),
             gate.level >= ClusterState.lastCopyLevel
-        else { return watch.note(result, of: .restore) }
+        else { return monitor.recordOutcome(result, of: .restore) }
         context.log(.error, "the restore halts", ["reason": fault.message])
         let halt = ClusterEvent(.halt(attempt: attempt, reason: String(fault.message.prefix(1000))))
         // After a failure the next attempt proposes it again.

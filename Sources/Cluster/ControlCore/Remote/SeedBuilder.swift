@@ -53,7 +53,7 @@ struct SeedBuilder: Sendable {
                     on: directory.fileSystem, settings: settings, now: now, seed: random)
             }
             if filtersGroups, seed.log.topic == GroupsTopic.id {
-                let facts = RestoredFacts(
+                let facts = RestoredGroupRecords(
                     partition: Int(seed.log.partition), source: source, skipsMissing: skipsMissing,
                     bucket: bucket)
                 try beginTerm(of: log)
@@ -109,7 +109,7 @@ struct SeedBuilder: Sendable {
                     .dataLoss, "the tail of \(seed.log.text) does not fit its restore point")
             }
             try onLog { () throws(LogError) in
-                try log.append(replicated: entries.map(Self.neutral)[...], now: now)
+                try log.append(replicated: entries.map(Self.neutralized)[...], now: now)
                 log.commit(upTo: log.lastIndex)
                 if log.needsBackgroundSync { try log.sync() }
             }
@@ -166,7 +166,7 @@ struct SeedBuilder: Sendable {
     }
 
     /// An entry as the new group has it: without the members and the archive of the lost one.
-    private static func neutral(_ entry: LogEntry) -> LogEntry {
+    private static func neutralized(_ entry: LogEntry) -> LogEntry {
         guard entry.kind == .configuration || entry.kind == .state && !entry.isMirrorMark else {
             return entry
         }

@@ -30,7 +30,7 @@ final class Sweeper {
 
     private let context: ControlContext
     private let proposals: Proposals
-    private let watch: BucketWatch
+    private let monitor: BucketMonitor
     private(set) var phase = Phase.idle
     /// Whether the last sweep has found heirs, so that the next round looks again.
     private(set) var isHeldByHeirs = false
@@ -42,12 +42,12 @@ final class Sweeper {
     /// Only the next one removes them. Had a copy of this cluster made one, it would have a point by then.
     private var orphans: Set<LogID> = []
     /// The number of the point whose round may have been under way when a log last had a recorded loss.
-    private var lastLosses: [LogID: UInt64] = [:]
+    private var pointNumberOfLoss: [LogID: UInt64] = [:]
 
-    init(_ context: ControlContext, _ proposals: Proposals, _ watch: BucketWatch) {
+    init(_ context: ControlContext, _ proposals: Proposals, _ monitor: BucketMonitor) {
         self.context = context
         self.proposals = proposals
-        self.watch = watch
+        self.monitor = monitor
     }
 
     /// Begins a sweep after a round, unless the last one is still deleting.
@@ -81,7 +81,8 @@ final class Sweeper {
     func checkInvariants() {
         for loss in context.state.remote.losses {
             precondition(
-                lastLosses[loss.log] != nil, "the sweeper has missed the loss in \(loss.log.text)")
+                pointNumberOfLoss[loss.log] != nil,
+                "the sweeper has missed the loss in \(loss.log.text)")
         }
     }
 
@@ -191,20 +192,22 @@ final class Sweeper {
 
     /// Whether a log has lost objects, or had so lately that the points may not name their substitutes.
     private func isHeld(_ log: LogID, from sweep: Sweep) -> Bool {
-        lastLosses[log].map { sweep.newestNumber <= $0 } ?? false
+        pointNumberOfLoss[log].map { sweep.newestNumber <= $0 } ?? false
     }
 
     /// Notes the recorded losses; every server does so after each change of the state.
     func follow() {
         let remote = context.state.remote
-        for loss in remote.losses { lastLosses[loss.log] = remote.lastNumber + 1 }
+        for loss in remote.losses { pointNumberOfLoss[loss.log] = remote.lastNumber + 1 }
         if phase == .idle {
-            lastLosses = lastLosses.filter { $0.value >= remote.points.last?.name.number ?? 0 }
+            pointNumberOfLoss = pointNumberOfLoss.filter {
+                $0.value >= remote.points.last?.name.number ?? 0
+            }
         }
     }
 
     private func end(_ result: Result<Void, Fault>) {
         phase = .idle
-        watch.note(result, of: .sweep)
+        monitor.recordOutcome(result, of: .sweep)
     }
 }

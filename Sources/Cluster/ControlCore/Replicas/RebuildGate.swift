@@ -23,12 +23,12 @@ final class RebuildGate {
     /// Milliseconds after which a replica that is not reported again counts as sound.
     private static let reportAge: Int64 = 3000
     /// Milliseconds in which a leader notices that a replica has stopped.
-    private static let turn: Int64 = 4000
+    private static let turnLength: Int64 = 4000
     /// Milliseconds in which the followers of an unsound leader may still catch up.
     private static let stallTimeout: Int64 = 10_000
 
     /// The reports of an unsound replica.
-    private struct Case {
+    private struct ReportHistory {
         var isStopped: Bool
         /// The times of the latest report and of the first.
         var time: Int64
@@ -38,7 +38,7 @@ final class RebuildGate {
     }
 
     /// Each shard reports its own replicas.
-    private var unsound: [GroupID: Case] = [:]
+    private var unsound: [GroupID: ReportHistory] = [:]
     /// The groups whose replicas on each server have failures, and when the server was asked.
     private var failures: [UInt32: (groups: Set<GroupID>, time: Int64)] = [:]
     /// The servers whose report is awaited.
@@ -60,7 +60,7 @@ final class RebuildGate {
         unsound = unsound.filter { now - $0.value.time < Self.reportAge }
         for replica in replicas {
             let known = unsound[replica.group]
-            unsound[replica.group] = Case(
+            unsound[replica.group] = ReportHistory(
                 isStopped: replica.isStopped, time: now, since: known?.since ?? now,
                 stalledSince: replica.stalledVoters.isEmpty ? nil : known?.stalledSince ?? now)
         }
@@ -143,10 +143,11 @@ final class RebuildGate {
     ///
     /// Each is reported before it asks, so of two that are damaged together at least one sees the other.
     private func pause(of group: GroupID, since: Int64, relyingOn servers: [UInt32]) -> Int64 {
-        let rivals = servers.filter { server in
+        let alsoDamaged = servers.filter { server in
             guard let known = failures[server], known.time >= since else { return true }
             return known.groups.contains(group)
         }
-        return rivals.isEmpty ? 0 : Self.turn * Int64(1 + rivals.count { $0 < context.own })
+        return alsoDamaged.isEmpty
+            ? 0 : Self.turnLength * Int64(1 + alsoDamaged.count { $0 < context.own })
     }
 }

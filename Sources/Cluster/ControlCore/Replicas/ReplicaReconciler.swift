@@ -35,7 +35,7 @@ final class ReplicaReconciler {
     private var entries: [TopicID: Entry] = [:]
     private var defaults: TopicDefaults?
     /// Folders from before the start or from a restore that are not open: the state may be older than they are.
-    private var strays: [ReplicaFolder] = []
+    private var unopenedFolders: [ReplicaFolder] = []
     private var holdsGroupLog: Bool
 
     init(_ context: ControlContext) {
@@ -51,10 +51,10 @@ final class ReplicaReconciler {
         for name in folders.strays {
             context.log(.warning, "unexpected file in the data directory", ["name": name])
         }
-        strays = folders.known.sorted { $0.name < $1.name }
-        _ = noteDefaults()
+        unopenedFolders = folders.known.sorted { $0.name < $1.name }
+        _ = updateDefaults()
         reconcile(context.state.topics, areNew: false)
-        for folder in strays where entries[folder.topic] == nil {
+        for folder in unopenedFolders where entries[folder.topic] == nil {
             let fields: KeyValuePairs = ["folder": context.directory.path(of: folder)]
             // After a crash, a member learns from the controller that its latest events are committed.
             if context.settings.layout.hasPeers {
@@ -73,7 +73,7 @@ final class ReplicaReconciler {
         let concernsAll = events.contains { event in
             if case .state = event { true } else { event.movesServers }
         }
-        let haveDefaultsChanged = noteDefaults()
+        let haveDefaultsChanged = updateDefaults()
         let named = Set(events.flatMap(\.topics))
         guard concernsAll || haveDefaultsChanged || !named.isEmpty else { return }
         let topics = state.topics.filter {
@@ -86,8 +86,8 @@ final class ReplicaReconciler {
 
     /// Takes a folder that a restore has built, and that a later attempt may have made useless.
     func noteBuilt(_ folder: ReplicaFolder) {
-        if !strays.contains(folder) { strays.append(folder) }
-        removeStrays()
+        if !unopenedFolders.contains(folder) { unopenedFolders.append(folder) }
+        removeObsoleteFolders()
     }
 
     func releaseGroupLog() {
@@ -109,7 +109,7 @@ final class ReplicaReconciler {
     }
 
     /// Takes the present topic defaults; returns whether they have changed.
-    private func noteDefaults() -> Bool {
+    private func updateDefaults() -> Bool {
         guard context.topicDefaults != defaults else { return false }
         defaults = context.topicDefaults
         let ignored = TopicDefaults.differences(
@@ -164,7 +164,7 @@ final class ReplicaReconciler {
             context.outputs.append(.replicas(.open(plan.opening, areNew: areNew)))
         }
         if !plan.changed.isEmpty { context.outputs.append(.topicsChanged(plan.changed)) }
-        removeStrays()
+        removeObsoleteFolders()
     }
 
     private func compare(_ applied: AppliedTopic, into plan: inout Plan) {
@@ -211,9 +211,9 @@ final class ReplicaReconciler {
     }
 
     /// Removes the folders from before the start that the state shows to be of no use.
-    private func removeStrays() {
+    private func removeObsoleteFolders() {
         var obsolete: [ReplicaFolder] = []
-        strays.removeAll { folder in
+        unopenedFolders.removeAll { folder in
             guard let entry = entries[folder.topic] else {
                 let aborted = context.state.remote.aborted
                 guard

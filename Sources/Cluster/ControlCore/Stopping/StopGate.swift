@@ -28,7 +28,7 @@ package final class StopGate {
     /// Milliseconds without a controller after which the cluster counts as down.
     private static let controllerTimeout: Int64 = 10_000
     /// Milliseconds in which the servers have to answer a call.
-    private static let answerTime = Int64(StopPhaseCall.timeout / .milliseconds(1))
+    private static let responseTimeout = Int64(StopPhaseCall.timeout / .milliseconds(1))
     /// The shortest pause between two checks, in milliseconds.
     private static let pauseMin: Int64 = 400
     /// Milliseconds between log lines with different reasons, and with the same one.
@@ -40,7 +40,7 @@ package final class StopGate {
     private var obstacle = "the other servers have not responded yet"
     private var logged: (obstacle: String, time: Int64)?
     /// The time of the first of the latest checks that all found no controller.
-    private var controllerLoss: Int64?
+    private var controllerLossTime: Int64?
 
     init(_ context: ControlContext) { self.context = context }
 
@@ -84,7 +84,8 @@ package final class StopGate {
             }
             // An earlier report could show a server in sync that has restarted since.
             let servers = phases.keys.sorted() + [view.own]
-            context.gather(ReportCall(), from: servers, atMost: Self.answerTime) { [self] answers in
+            context.gather(ReportCall(), from: servers, atMost: Self.responseTimeout) {
+                [self] answers in
                 let reports = answers.mapValues { $0.report }
                 decide(by: StopCheck(context.view, phases: phases, reports: reports), begun: start)
             }
@@ -93,7 +94,8 @@ package final class StopGate {
 
     private func askForPhases(then resume: @escaping ([UInt32: StopPhase]) -> Void) {
         let servers = context.view.reachable
-        context.gatherResults(StopPhaseCall(), from: servers, atMost: Self.answerTime) { results in
+        context.gatherResults(StopPhaseCall(), from: servers, atMost: Self.responseTimeout) {
+            results in
             resume(
                 results.compactMapValues { result -> StopPhase? in
                     switch result {
@@ -110,14 +112,14 @@ package final class StopGate {
         guard let found = result.obstacle else { return finish(.safe) }
         let now = context.now.milliseconds
         obstacle = found
-        controllerLoss = result.hasController ? nil : controllerLoss ?? now
-        if let controllerLoss, now - controllerLoss >= Self.controllerTimeout {
+        controllerLossTime = result.hasController ? nil : controllerLossTime ?? now
+        if let controllerLossTime, now - controllerLossTime >= Self.controllerTimeout {
             return finish(.noController)
         }
         phase = .waiting
         logObstacle(at: now)
         // A random pause that grows with the time of a check separates servers that block each other.
-        let spread = UInt64(Self.pauseMin + 4 * min(now - start, Self.answerTime))
+        let spread = UInt64(Self.pauseMin + 4 * min(now - start, Self.responseTimeout))
         context.after(
             milliseconds: Self.pauseMin + Int64(context.random.next() % spread), then: check)
     }

@@ -13,9 +13,9 @@ final class Announcer {
     private let context: ControlContext
     private var policy: LeaderPolicy?
     /// When the other servers are told the time again.
-    private var nextClock: Int64
+    private var nextClockNote: Int64
     /// The ``Replication/NodeTime/machineOrigin`` of each server's clock, this one's included.
-    private var origins: [UInt32: Timestamp] = [:]
+    private var clockOrigins: [UInt32: Timestamp] = [:]
 
     /// Milliseconds between two notes of the time, without which a server with a wrong clock would
     /// date and remove records by it.
@@ -23,7 +23,7 @@ final class Announcer {
 
     init(_ context: ControlContext) {
         self.context = context
-        nextClock = context.now.milliseconds
+        nextClockNote = context.now.milliseconds
     }
 
     /// Passes a change on, before the view has it.
@@ -66,8 +66,8 @@ final class Announcer {
     }
 
     func tick() {
-        guard context.now.milliseconds >= nextClock else { return }
-        nextClock = context.now.milliseconds + Self.clockInterval
+        guard context.now.milliseconds >= nextClockNote else { return }
+        nextClockNote = context.now.milliseconds + Self.clockInterval
         // The last change of the capacity was told only to the servers that were known then.
         tellCapacityAndTime(to: context.view.others)
     }
@@ -80,14 +80,15 @@ final class Announcer {
     }
 
     /// Tells the time at once if the machine's clock was set since the last turn.
-    func announceStep() {
+    func announceClockStep() {
         guard noteClock(of: context.own, origin: context.now.machineOrigin) else { return }
         tellTime(to: context.view.connections)
     }
 
     /// Notes a server's clock; returns whether it was set since the last call.
     private func noteClock(of server: UInt32, origin: Timestamp) -> Bool {
-        origins.updateValue(origin, forKey: server).map { PeerClocks.differ($0, origin) } ?? false
+        clockOrigins.updateValue(origin, forKey: server).map { PeerClocks.differ($0, origin) }
+            ?? false
     }
 
     /// Tells the machine's own time: with the cluster's, a wrong majority would keep itself in force.

@@ -74,14 +74,14 @@ package struct ClusterView: Sendable {
     private let start: Int64
     private var connected: Set<UInt32> = []
     /// The times at which connections were lost.
-    private var losses: [UInt32: Int64] = [:]
+    private var disconnectTimes: [UInt32: Int64] = [:]
     /// Servers that have announced their stop, and have not connected again.
     private var stopped: Set<UInt32> = []
     /// Servers that refuse records because their disks are full.
     private var full: Set<UInt32> = []
     private var leaders: [GroupID: Leader] = [:]
     /// The latest leader on another server, of groups whose replica here knows none.
-    private var doubted: [GroupID: Leader] = [:]
+    private var unconfirmedLeaders: [GroupID: Leader] = [:]
     /// The servers in sync, as the last leader of each group has told.
     private var inSync: [GroupID: [UInt32]] = [:]
     /// The servers that only others can reach, and the groups that they lead.
@@ -105,7 +105,7 @@ package struct ClusterView: Sendable {
                 relayed = relayed.filter { $0.value.server != server }
             }
         case .disconnected(let server):
-            if connected.remove(server) != nil { losses[server] = now }
+            if connected.remove(server) != nil { disconnectTimes[server] = now }
             // It may have led groups, whose followers notice the same.
             lastLoss = now
         case .note(let note, let server): apply(note, from: server, at: now)
@@ -117,7 +117,7 @@ package struct ClusterView: Sendable {
         case .forget(let groups):
             for group in groups {
                 leaders[group] = nil
-                doubted[group] = nil
+                unconfirmedLeaders[group] = nil
                 inSync[group] = nil
             }
         case .relayed(let notes): relay(notes)
@@ -143,7 +143,9 @@ package struct ClusterView: Sendable {
         switch report {
         case .leader(let group, let server, let term):
             // A replica that was here before may have left a higher term, which no other one knows.
-            if server != nil, leaders[group]?.server == nil, term >= doubted[group]?.term ?? .zero {
+            if server != nil, leaders[group]?.server == nil,
+                term >= unconfirmedLeaders[group]?.term ?? .zero
+            {
                 leaders[group]?.term = term
             }
             set(Leader(server: server, term: term), nil, of: group, at: now)
@@ -174,17 +176,17 @@ package struct ClusterView: Sendable {
         if let known, known.term > leader.term {
             // The replica here may have raised its term in an election that no other one has noticed.
             if known.server == nil, let server = leader.server, server != own,
-                leader.term >= doubted[group]?.term ?? .zero
+                leader.term >= unconfirmedLeaders[group]?.term ?? .zero
             {
-                doubted[group] = leader
+                unconfirmedLeaders[group] = leader
             }
             return
         }
         guard known != nil || !state.isDeleted(group.topic) else { return }
         if leader.server != nil {
-            doubted[group] = nil
+            unconfirmedLeaders[group] = nil
         } else if let server = known?.server, server != own {
-            doubted[group] = known
+            unconfirmedLeaders[group] = known
         }
         leaders[group] = leader
         if let servers { inSync[group] = servers }
@@ -229,7 +231,7 @@ package struct ClusterView: Sendable {
 
     /// Milliseconds for which this server could not reach another one; `nil` while it can.
     package func silence(of server: UInt32, at now: Int64) -> Int64? {
-        isConnected(server) ? nil : now - (losses[server] ?? start)
+        isConnected(server) ? nil : now - (disconnectTimes[server] ?? start)
     }
 
     /// Whether a server runs as far as this one knows, or was lost without notice a moment ago.
@@ -282,14 +284,15 @@ package struct ClusterView: Sendable {
 
     /// The leader that this server names without the help of another server, and passes on to others.
     private func directLeader(of group: GroupID) -> Leader? {
-        doubtedLeader(of: group) ?? leaders[group]
+        unconfirmedLeader(of: group) ?? leaders[group]
     }
 
     /// The connected leader that a replica without a vote has stopped hearing.
     ///
     /// No election ends such a doubt: the replica was removed from its group, or the group is quiet.
-    private func doubtedLeader(of group: GroupID) -> Leader? {
-        guard !doubted.isEmpty, let leader = doubted[group], leader.server.map(isConnected) == true
+    private func unconfirmedLeader(of group: GroupID) -> Leader? {
+        guard !unconfirmedLeaders.isEmpty, let leader = unconfirmedLeaders[group],
+            leader.server.map(isConnected) == true
         else { return nil }
         let voters = group == .metadata ? controllers : state.placement(of: group)?.wanted.voters
         return voters?.contains(own) == true ? nil : leader

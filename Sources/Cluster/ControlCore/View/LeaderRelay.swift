@@ -21,7 +21,7 @@ final class LeaderRelay {
     private var isAsking = false
     private var round = 0
     /// The rounds in a row in which another voter reached more servers than this controller.
-    private var outreachedCount = 0
+    private var roundsWithBetterVoter = 0
 
     /// Milliseconds of silence before others are asked: by then they have noticed a server's end too.
     private static let silenceMin: Int64 = 1000
@@ -51,18 +51,18 @@ final class LeaderRelay {
         let now = context.now.milliseconds
         let silent = view.others.filter { view.silence(of: $0, at: now) ?? 0 >= Self.silenceMin }
         let reachable = view.reachable
-        guard !silent.isEmpty, !reachable.isEmpty else { return take([:]) }
+        guard !silent.isEmpty, !reachable.isEmpty else { return updateRelays([:]) }
         round += 1
         let asked = Set(relays + [reachable[round % reachable.count]]).intersection(reachable)
         isAsking = true
         context.gather(LeadersCall(servers: silent), from: asked.sorted(), atMost: 900) {
             responses in
             self.isAsking = false
-            self.take(responses)
+            self.updateRelays(responses)
         }
     }
 
-    private func take(_ responses: [UInt32: LeadersCall.Response]) {
+    private func updateRelays(_ responses: [UInt32: LeadersCall.Response]) {
         let hadRelays = !relays.isEmpty
         var led: [UInt32: [LeaderNote]] = [:]
         relays = []
@@ -75,26 +75,27 @@ final class LeaderRelay {
             led.merge(response.led) { first, _ in first }
         }
         if hadRelays || !relays.isEmpty { context.publish(.relayed(led)) }
-        handOverIfOutreached(by: responses)
+        handOverToBetterConnectedVoter(by: responses)
     }
 
     /// A server that cannot reach the controller learns no changes and gets no producer ids.
-    private func handOverIfOutreached(by responses: [UInt32: LeadersCall.Response]) {
+    private func handOverToBetterConnectedVoter(by responses: [UInt32: LeadersCall.Response]) {
         let view = context.view
         let reached = Set(view.reachable + [view.own])
         // Only to a strict superset, so that the role comes to rest.
-        let heir = relays.first { server in
+        let successor = relays.first { server in
             view.controllers.contains(server) && view.state.server(server)?.mode == .open
                 && reached.isStrictSubset(
                     of: Set(responses[server]?.connected ?? []).union([server]))
         }
-        outreachedCount = heir != nil && metadata.isControlling ? outreachedCount + 1 : 0
-        guard let heir, outreachedCount >= Self.roundsBeforeHandOver else { return }
-        outreachedCount = 0
+        roundsWithBetterVoter =
+            successor != nil && metadata.isControlling ? roundsWithBetterVoter + 1 : 0
+        guard let successor, roundsWithBetterVoter >= Self.roundsBeforeHandOver else { return }
+        roundsWithBetterVoter = 0
         context.log(
             .notice, "transferring the controller role to a server with better connectivity",
-            ["server": "\(heir)"])
+            ["server": "\(successor)"])
         // A later round tries again.
-        context.ask(.transfer(.metadata, to: heir)) { _ in }
+        context.ask(.transfer(.metadata, to: successor)) { _ in }
     }
 }

@@ -13,7 +13,7 @@ package struct RefusedServers: Sendable {
 
     /// Milliseconds for which a refusal is reported: a server whose name is taken cannot ask again,
     /// since it has lost its gossip as well.
-    private static let age: Int64 = 600_000
+    private static let retentionTime: Int64 = 600_000
     /// Limit of refusals, since strangers may ask.
     private static let countMax = 16
 
@@ -23,7 +23,7 @@ package struct RefusedServers: Sendable {
 
     /// Notes the refusal of a store, or forgets it after an admission.
     mutating func note(_ store: StoreID, _ name: String, refusal: Fault?, at now: Int64) {
-        entries = entries.filter { now - $0.value.time < Self.age && $0.key != store }
+        entries = entries.filter { now - $0.value.time < Self.retentionTime && $0.key != store }
         guard let refusal, entries.count < Self.countMax else { return }
         entries[store] = Entry(refusal: .init(name: name, reason: refusal.message), time: now)
     }
@@ -34,14 +34,14 @@ package struct RefusedServers: Sendable {
 
     /// The members whose refusals still count, ascending.
     package func oldCopies(at now: Int64) -> [UInt32] {
-        copies.filter { now - $0.value < Self.age }.keys.sorted()
+        copies.filter { now - $0.value < Self.retentionTime }.keys.sorted()
     }
 
     /// The refusals that still count, by name.
     ///
     /// - Parameter members: The stores of the cluster. Another server may have admitted one later.
     package func present(at now: Int64, besides members: [StoreID]) -> [ServerReport.Refusal] {
-        entries.filter { now - $0.value.time < Self.age && !members.contains($0.key) }
+        entries.filter { now - $0.value.time < Self.retentionTime && !members.contains($0.key) }
             .sorted { ($0.value.refusal.name, $0.key) < ($1.value.refusal.name, $1.key) }
             .map(\.value.refusal)
     }

@@ -11,7 +11,7 @@ import Testing
 @testable import ControlCore
 
 @Suite("The offsets that the replicas have")
-struct HoldingsTests {
+struct ReplicaOffsetsTests {
     private let log = LogID(topic: TopicID(high: 1, low: 2), partition: 0)
     private var state = ClusterState()
 
@@ -36,10 +36,10 @@ struct HoldingsTests {
     }
 
     @Test("show what is evicted, and are not guessed for silent replicas") func evicted() throws {
-        let holdings = Holdings([
+        let holdings = ReplicaOffsets([
             holding(start: 1, localStart: 4), holding(start: 2, localStart: 6),
         ])
         #expect(try holdings.evicted(of: state).map(\.offsets) == [2..<4])
-        #expect(throws: Fault.self) { try Holdings([]).evicted(of: state) }
+        #expect(throws: Fault.self) { try ReplicaOffsets([]).evicted(of: state) }
     }
 }

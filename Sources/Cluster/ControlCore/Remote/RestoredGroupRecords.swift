@@ -16,8 +16,8 @@ internal import TransactionCore
 ///
 /// These are committed offsets, the start offsets of share groups, and transactions that are ending.
 /// Members, pending offsets and other transactional ids belong to clients of the lost cluster.
-struct RestoredFacts {
-    private typealias Fact = (key: [UInt8], value: [UInt8]?)
+struct RestoredGroupRecords {
+    private typealias KeyValue = (key: [UInt8], value: [UInt8]?)
 
     /// The size from which a batch is complete, in bytes.
     private static let batchSize = 256 << 10
@@ -30,20 +30,20 @@ struct RestoredFacts {
     /// Reads the facts, and passes them on in batches; blocks.
     func forEachBatch(at now: Timestamp, _ body: (BatchBuffer) throws(Fault) -> Void) throws(Fault)
     {
-        var facts: [Fact] = []
+        var entries: [KeyValue] = []
         for (key, value) in try replay(source.point.offsets, at: now) {
-            if let record = try restored(key, value) { facts.append((record.key, record.value)) }
+            if let record = try restored(key, value) { entries.append((record.key, record.value)) }
         }
         for (key, value) in try replay(source.point.transactions, at: now)
         where try isEnding(key, value) {
-            facts.append((key, value))
+            entries.append((key, value))
         }
         var builder = BatchBuilder()
         var size = 0
-        for (number, fact) in facts.enumerated() {
+        for (number, fact) in entries.enumerated() {
             builder.append(key: fact.key, value: fact.value, timestamp: now)
             size += fact.key.count + (fact.value?.count ?? 0)
-            guard size >= Self.batchSize || number == facts.count - 1 else { continue }
+            guard size >= Self.batchSize || number == entries.count - 1 else { continue }
             try body(builder.finish())
             size = 0
         }
@@ -53,7 +53,7 @@ struct RestoredFacts {
     private func replay(_ rows: [PointRow], at now: Timestamp) throws(Fault) -> [(
         key: [UInt8], value: [UInt8]
     )] {
-        var facts: [[UInt8]: [UInt8]] = [:]
+        var latest: [[UInt8]: [UInt8]] = [:]
         for row in rows where row.log.topic != GroupsTopic.id || row.log.partition == partition {
             guard
                 let inventory = try source.inventory(
@@ -64,11 +64,11 @@ struct RestoredFacts {
                 !entries.isEmpty
             {
                 for entry in entries where entry.kind == .batch {
-                    for record in try records(of: entry) { facts[record.key ?? []] = record.value }
+                    for record in try records(of: entry) { latest[record.key ?? []] = record.value }
                 }
             }
         }
-        return facts.sorted { $0.key.lexicographicallyPrecedes($1.key) }
+        return latest.sorted { $0.key.lexicographicallyPrecedes($1.key) }
     }
 
     private func records(of entry: LogEntry) throws(Fault) -> [Record] {
@@ -77,11 +77,11 @@ struct RestoredFacts {
                 try unsafe RecordBatch.decode(bytes)
             }
         } catch {
-            throw Self.unknown
+            throw Self.unsupportedRecord
         }
     }
 
-    private static let unknown = Fault(
+    private static let unsupportedRecord = Fault(
         .unsupportedFormat,
         "the restore point has a record of consumer groups in an unsupported format")
 
@@ -89,7 +89,9 @@ struct RestoredFacts {
     private func restored(_ key: [UInt8], _ value: [UInt8]) throws(Fault) -> GroupRecord? {
         // A malformed key is no record of a group either.
         guard (try? TransactionState.id(inKey: key)) == nil else { return nil }
-        guard let record = try? GroupRecord(key: key, value: value) else { throw Self.unknown }
+        guard let record = try? GroupRecord(key: key, value: value) else {
+            throw Self.unsupportedRecord
+        }
         func isHere(_ group: String) -> Bool { GroupsTopic.partition(of: group) == partition }
         switch record {
         case .offset(let group, let partition, var committed?) where isHere(group):
@@ -126,7 +128,7 @@ struct RestoredFacts {
             return try TransactionState(&reader).ending != nil
                 && GroupsTopic.partition(of: id.text) == partition
         } catch {
-            throw Self.unknown
+            throw Self.unsupportedRecord
         }
     }
 }

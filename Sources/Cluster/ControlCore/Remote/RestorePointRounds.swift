@@ -19,7 +19,7 @@ internal import Replication
 ///
 /// Each step sees all that was committed before the step began. So a restored offset of a transaction
 /// comes with the decision or with the markers, and with the records that were written before it.
-final class PointRounds {
+final class RestorePointRounds {
     private enum Phase {
         case idle
         /// A round is collecting rows, or storing its restore point.
@@ -40,31 +40,31 @@ final class PointRounds {
     /// The points that a server makes after its start before it sweeps.
     ///
     /// If it is a copy, it finds a point of the original meanwhile.
-    private static let trialCount = 3
+    private static let pointsBeforeSweep = 3
 
     private static let groupsMoving = Fault(.unreachable, "the consumer groups are being moved")
 
     private let context: ControlContext
     private let proposals: Proposals
     private let metadata: MetadataLog
-    private let watch: BucketWatch
+    private let monitor: BucketMonitor
     private let sweeper: Sweeper
     /// When the next round begins; `nil` before the first one of this controller.
-    private var due: Int64?
+    private var nextRoundTime: Int64?
     private var phase = Phase.idle
     private var pointCount = 0
     /// The newest kept point without its state, for the logs that do not finish in time.
-    private var last: RestorePoint?
+    private var lastPoint: RestorePoint?
 
     init(
         _ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog,
-        _ watch: BucketWatch
+        _ monitor: BucketMonitor
     ) {
         self.context = context
         self.proposals = proposals
         self.metadata = metadata
-        self.watch = watch
-        sweeper = Sweeper(context, proposals, watch)
+        self.monitor = monitor
+        sweeper = Sweeper(context, proposals, monitor)
     }
 
     func register(in handlers: inout PeerHandlers) {
@@ -84,19 +84,19 @@ final class PointRounds {
         guard let settings = context.settings.remote, metadata.isControlling,
             let term = metadata.leadership?.term
         else {
-            due = nil
-            last = nil
+            nextRoundTime = nil
+            lastPoint = nil
             return
         }
         let remote = context.state.remote
         let now = context.now.milliseconds
-        let start = watch.takeWishForPoint() ? now : due ?? now + firstDelay(settings)
-        due = start
-        guard phase == .idle, now >= start, watch.isVerified, !remote.isDisputed,
+        let start = monitor.takePointRequest() ? now : nextRoundTime ?? now + firstDelay(settings)
+        nextRoundTime = start
+        guard phase == .idle, now >= start, monitor.isVerified, !remote.isDisputed,
             remote.restoration == nil
         else { return }
         phase = .running
-        due = now + settings.interval
+        nextRoundTime = now + settings.interval
         run(in: term, settings) { [self] result in endRound(with: result, settings) }
     }
 
@@ -117,15 +117,17 @@ final class PointRounds {
 
     /// Schedules a retry after a failed round, or begins a sweep if one is due.
     private func endRound(with result: Result<PointName, Fault>, _ settings: PointSettings) {
-        watch.note(result, of: .point)
+        monitor.recordOutcome(result, of: .point)
         phase = .idle
         guard case .success(let name) = result else {
-            due = due.map { min($0, context.now.milliseconds + Self.retryPause) }
+            nextRoundTime = nextRoundTime.map {
+                min($0, context.now.milliseconds + Self.retryPause)
+            }
             return
         }
         pointCount += 1
         let isSweepDue = name.number % settings.sweepCount == 0 || sweeper.isHeldByHeirs
-        guard isSweepDue, pointCount > Self.trialCount else { return }
+        guard isSweepDue, pointCount > Self.pointsBeforeSweep else { return }
         phase = .awaitingSweep
         sweeper.begin { self.phase = .idle }
     }
@@ -140,21 +142,21 @@ final class PointRounds {
             term: term, time: point.time, began: context.now.milliseconds,
             timeout: max(settings.interval, settings.patienceMin))
         let attemptCount = context.state.remote.attemptCount
-        Steps(watch.checkFolder)
-            .then { [self] _, next in loadLast(then: next) }
+        Steps(monitor.checkFolder)
+            .then { [self] _, next in loadLastPoint(then: next) }
             .then { [self] _, next throws(Fault) in
                 let pass = beginPass(of: round, endingAfterQuarters: 1)
-                poll(pass, for: try groupLogs(), after: last?.offsets ?? [], then: next)
+                poll(pass, for: try groupLogs(), after: lastPoint?.offsets ?? [], then: next)
             }
             .map { rows in point.offsets = rows }
             .then { [self] _, next throws(Fault) in
                 let pass = beginPass(of: round, endingAfterQuarters: 2)
-                poll(pass, for: try groupLogs(), after: last?.transactions ?? [], then: next)
+                poll(pass, for: try groupLogs(), after: lastPoint?.transactions ?? [], then: next)
             }
             .map { rows in point.transactions = rows }
             .then { [self] _, next in
                 let pass = beginPass(of: round, endingAfterQuarters: 4)
-                poll(pass, for: partitions(), after: last?.partitions ?? [], then: next)
+                poll(pass, for: partitions(), after: lastPoint?.partitions ?? [], then: next)
             }
             .map { rows in point.partitions = rows }
             .then { [proposals] _, next in proposals.catchUp(then: next) }
@@ -167,11 +169,11 @@ final class PointRounds {
             .run(then: completion)
     }
 
-    private func loadLast(then completion: @escaping Completion<Void>) {
+    private func loadLastPoint(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         let name = context.state.remote.points.last?.name
-        guard name != last?.name else { return completion(.success(())) }
-        last = nil
+        guard name != lastPoint?.name else { return completion(.success(())) }
+        lastPoint = nil
         guard let name else { return completion(.success(())) }
         context.inBucket { bucket throws(BucketError) -> RestorePoint? in
             do throws(BucketError) {
@@ -181,7 +183,7 @@ final class PointRounds {
                 return nil
             }
         }
-        .map { [self] point in last = point }
+        .map { [self] point in lastPoint = point }
         .run(then: completion)
     }
 
@@ -207,12 +209,12 @@ final class PointRounds {
         let began: Int64
         let deadline: Int64
         var rows: [LogID: PointRow] = [:]
-        var backoff = PointRounds.pollBackoff
+        var backoff = RestorePointRounds.pollBackoff
         var hasPolled = false
     }
 
     /// A log, and whether the round waits for all its records.
-    private typealias Wanted = (log: LogID, isUploaded: Bool)
+    private typealias WantedLog = (log: LogID, isUploaded: Bool)
 
     /// Begins a pass that must end when some quarters of the round's timeout have elapsed.
     private func beginPass(of round: Round, endingAfterQuarters quarters: Int64) -> Pass {
@@ -221,7 +223,7 @@ final class PointRounds {
             deadline: round.began + round.timeout * quarters / 4)
     }
 
-    private func groupLogs() throws(Fault) -> [Wanted] {
+    private func groupLogs() throws(Fault) -> [WantedLog] {
         let hasFolder = try GroupFolder(in: context.directory).exists()
         guard context.settings.layout.hasPeers else {
             return hasFolder ? [(LogID(.consumerGroups), true)] : []
@@ -231,7 +233,7 @@ final class PointRounds {
         return (0..<UInt32(count)).map { (LogID(topic: GroupsTopic.id, partition: $0), true) }
     }
 
-    private func partitions() -> [Wanted] {
+    private func partitions() -> [WantedLog] {
         let defaults = context.topicDefaults
         return context.state.topics.filter { !TopicName.isInternal($0.name) }.flatMap { topic in
             let isUploaded = defaults.settings(of: topic).values.isUploading
@@ -243,7 +245,7 @@ final class PointRounds {
 
     /// Asks the leaders until all rows have come, or the time is over.
     private func poll(
-        _ pass: Pass, for logs: [Wanted], after earlier: [PointRow],
+        _ pass: Pass, for logs: [WantedLog], after earlier: [PointRow],
         then completion: @escaping Completion<[PointRow]>
     ) {
         guard metadata.leadership?.term == pass.round.term else {
@@ -270,7 +272,8 @@ final class PointRounds {
 
     /// Asks the leaders once for the missing rows, then pauses unless the pass has `totalCount` rows.
     private func requestRows(
-        of missing: [Wanted], for pass: Pass, totalCount: Int, then resume: @escaping (Pass) -> Void
+        of missing: [WantedLog], for pass: Pass, totalCount: Int,
+        then resume: @escaping (Pass) -> Void
     ) {
         var pass = pass
         pass.hasPolled = true
@@ -308,7 +311,7 @@ final class PointRounds {
     private func leader(of log: LogID) -> UInt32? { context.view.leader(of: log.group)?.server }
 
     /// The rows of a pass; a log that has not answered keeps its row, and the time of that.
-    private func rows(of logs: [Wanted], _ pass: Pass, after earlier: [PointRow]) -> [PointRow] {
+    private func rows(of logs: [WantedLog], _ pass: Pass, after earlier: [PointRow]) -> [PointRow] {
         let earlier = Dictionary(earlier.map { ($0.log, $0) }) { first, _ in first }
         return logs.map { log, isUploaded in
             let known = context.view.leader(of: log.group)?.term ?? .zero
@@ -318,7 +321,7 @@ final class PointRounds {
                 row.time = isUploaded ? pass.round.time : .none
             } else if row.time == .none {
                 // A log that the last point lacks had no records at its time.
-                row.time = (earlier[log] == nil ? last?.time : nil) ?? Timestamp(rawValue: 0)
+                row.time = (earlier[log] == nil ? lastPoint?.time : nil) ?? Timestamp(rawValue: 0)
             }
             return row
         }
@@ -370,8 +373,8 @@ final class PointRounds {
             .keep(point.summary, countMax: UInt32(clamping: countMax))
         } then: { [self] result in
             if case .success = result {
-                last = point
-                last?.state = ClusterState()
+                lastPoint = point
+                lastPoint?.state = ClusterState()
             }
             completion(result.map { point.name })
         }

@@ -8,9 +8,9 @@ internal import Records
 internal import Replication
 
 /// Finds the terms of topics that are about to be deleted, so that later topics begin above them.
-struct DeletionTerms {
+struct DeletionTermSurvey {
     /// The terms that the replicas of each partition have reported, by server.
-    typealias Stored = [GroupID: [UInt32: Term]]
+    typealias TermsByGroup = [GroupID: [UInt32: Term]]
 
     /// Milliseconds for which a deletion waits for the terms of replicas.
     private static let timeout: Int64 = 1000
@@ -26,7 +26,7 @@ struct DeletionTerms {
     /// Asks the replicas of the partitions without a connected leader for their terms.
     ///
     /// A server that has restarted since their last election has heard of no term at all.
-    func ask(about topics: [ClusterState.Topic], then resume: @escaping (Stored) -> Void) {
+    func ask(about topics: [ClusterState.Topic], then resume: @escaping (TermsByGroup) -> Void) {
         let view = context.view
         guard view.state.featureLevel >= ClusterState.epochLevel, !topics.isEmpty else {
             return resume([:])
@@ -41,7 +41,7 @@ struct DeletionTerms {
             RemainsCall(lost: [], isFinal: false),
             from: Set(servers).filter(view.isConnected).sorted(), atMost: Self.timeout
         ) { responses in
-            var stored: Stored = [:]
+            var stored: TermsByGroup = [:]
             for (server, response) in responses {
                 for replica in response.replicas where ids.contains(replica.group.topic) {
                     stored[replica.group, default: [:]][server] = replica.survivor.term
@@ -54,7 +54,8 @@ struct DeletionTerms {
     /// Returns the last term for the event of a deletion; `nil` if the cluster's state keeps none.
     ///
     /// A standalone server records the terms in its own file instead.
-    func prepareDeletion(of topics: [ClusterState.Topic], _ stored: Stored) throws(Fault) -> UInt64?
+    func prepareDeletion(of topics: [ClusterState.Topic], _ stored: TermsByGroup) throws(Fault)
+        -> UInt64?
     {
         let terms = topics.flatMap { topic in
             topic.placements.indices.compactMap { number in
@@ -75,7 +76,7 @@ struct DeletionTerms {
     ///
     /// A majority of the voters knows the term of each leader. Without their reports, a recovery may have
     /// raised it unnoticed.
-    private func highestTerm(of topic: ClusterState.Topic, _ stored: Stored) -> Term {
+    private func highestTerm(of topic: ClusterState.Topic, _ stored: TermsByGroup) -> Term {
         topic.placements.enumerated().flatMap { number, placement -> [Term] in
             let group = GroupID(topic: topic.id, partition: number)
             let reported = stored[group] ?? [:]

@@ -5,12 +5,12 @@ internal import Completions
 internal import Faults
 
 /// Commits changes of ownership, which need a feature level.
-struct OwnershipLog {
+struct OwnershipProposals {
     let proposals: Proposals
     let gate: FeatureGate
 
     /// Whether all servers can apply such changes.
-    var isOpen: Bool { gate.level >= ClusterState.lastCopyLevel }
+    var isSupported: Bool { gate.level >= ClusterState.lastCopyLevel }
 
     /// Throws unless they can.
     func require(for feature: String) throws(Fault) {

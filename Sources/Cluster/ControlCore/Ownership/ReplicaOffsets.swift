@@ -8,22 +8,24 @@ internal import HostCore
 internal import Records
 
 /// The offsets that the replicas of all answering servers have.
-struct Holdings {
+struct ReplicaOffsets {
     /// Milliseconds for which the servers are asked.
-    static let surveyTime: Int64 = 5000
+    static let surveyTimeout: Int64 = 5000
 
     private let logs: [LogID: [ArchiveHolding]]
 
     init(_ holdings: [ArchiveHolding]) { logs = Dictionary(grouping: holdings, by: \.log) }
 
     /// Asks all servers for the partitions of all topics.
-    static func gather(_ context: ControlContext, then completion: @escaping Completion<Holdings>) {
+    static func gather(
+        _ context: ControlContext, then completion: @escaping Completion<ReplicaOffsets>
+    ) {
         let logs = context.state.topics.flatMap { topic in
             (0..<UInt32(topic.partitionCount)).map { LogID(topic: topic.id, partition: $0) }
         }
         let servers = context.view.reachable + [context.own]
-        context.gather(ArchiveStatesCall(logs: logs), from: servers, atMost: surveyTime) {
-            completion(.success(Holdings($0.values.flatMap(\.holdings))))
+        context.gather(ArchiveStatesCall(logs: logs), from: servers, atMost: surveyTimeout) {
+            completion(.success(ReplicaOffsets($0.values.flatMap(\.holdings))))
         }
     }
 

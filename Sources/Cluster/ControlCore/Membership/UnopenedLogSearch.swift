@@ -13,7 +13,7 @@ internal import Replication
 /// A server reports only open replicas. One that is missing may have any records, unless its server says
 /// that it has no files. A rebuild begins a new term, so a log with an entry of that term has all committed
 /// entries of the files that were set aside; any other log may lack some.
-final class UnopenedSearch {
+final class UnopenedLogSearch {
     /// A directory that keeps a group from being restored.
     struct Finding: Equatable {
         var server: UInt32
@@ -38,7 +38,8 @@ final class UnopenedSearch {
 
     /// Searches some servers for files of those groups that cannot elect a leader.
     func search(
-        _ groups: [GroupID], on servers: [UInt32], besides remains: MajorityRecovery.Remains,
+        _ groups: [GroupID], on servers: [UInt32],
+        besides remains: MajorityRecovery.ReplicasByGroup,
         then completion: @escaping Completion<[Finding]>
     ) {
         let suspects = groups.flatMap { self.suspects(of: $0, remains[$0] ?? []) }
@@ -123,13 +124,13 @@ final class UnopenedSearch {
                 ? "Restart that server; if the directory remains, move it out of the data directory."
                 : "Restart that server."
         }
-        let mend =
+        let repair =
             finding.log.isAside
             ? "To keep their records, see \"Recover from lost disks\" in the cluster guide."
             : "The server's log has the cause; remove it, or stop the server and run "
                 + "`cordwood debug repair`."
         let discard = "move that directory out of the data directory."
-        return "\(mend) To give the records up, "
+        return "\(repair) To give the records up, "
             + (finding.isCertain ? discard : "upgrade the server, and \(discard)")
     }
 }

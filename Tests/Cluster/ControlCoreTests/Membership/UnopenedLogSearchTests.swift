@@ -14,7 +14,7 @@ import Testing
 @testable import HostCore
 
 @Suite("The search for files that a recovery cannot compare")
-struct UnopenedSearchTests {
+struct UnopenedLogSearchTests {
     /// A replica of the metadata log of three servers.
     private func replica(_ server: UInt64, term: UInt64, votes: Bool = true) -> RemainingReplica {
         let survivor = Survivor(
@@ -50,10 +50,10 @@ struct UnopenedSearchTests {
         }
         context.observe(.state(state))
 
-        let search = UnopenedSearch(context)
+        let search = UnopenedLogSearch(context)
         var handlers = PeerHandlers()
         search.register(in: &handlers)
-        var result: Result<[UnopenedSearch.Finding], Fault>?
+        var result: Result<[UnopenedLogSearch.Finding], Fault>?
         search.search([.metadata], on: [1, 2], besides: [.metadata: open]) { result = $0 }
         for case .call(2, let kind, let payload, _, let ticket) in context.outputs {
             handlers.answer(kind.rawValue, payload, from: PeerCaller()) { response in

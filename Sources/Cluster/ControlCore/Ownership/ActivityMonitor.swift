@@ -12,9 +12,9 @@ internal import Replication
 ///
 /// The time is measured here, since the clock of another cluster may be wrong. A watch can take longer
 /// than a request, so the next request to this server continues it.
-final class ActivityWatch {
+final class ActivityMonitor {
     /// The newest point of a cluster, and since when this server knows it.
-    private struct Sighting {
+    private struct NewestPoint {
         var newest: PointName?
         var since: Int64
     }
@@ -29,12 +29,12 @@ final class ActivityWatch {
     /// Milliseconds for which a request watches; less than its caller waits.
     private static let timeout: Int64 = 10_000
     /// The most milliseconds between two looks.
-    private static let pause: Int64 = 1000
+    private static let pollInterval: Int64 = 1000
     /// The most clusters whose points are remembered.
-    private static let sightingsMax = 10_000
+    private static let clustersMax = 10_000
 
     private let context: ControlContext
-    private var sightings: [StoreID: Sighting] = [:]
+    private var newestPoints: [StoreID: NewestPoint] = [:]
 
     init(_ context: ControlContext) { self.context = context }
 
@@ -42,9 +42,9 @@ final class ActivityWatch {
     func watch(
         _ clusters: [StoreID], for consent: Consent, then completion: @escaping Completion<Findings>
     ) {
-        guard consent != .preview else { return look(at: clusters, then: completion) }
+        guard consent != .preview else { return listFolders(at: clusters, then: completion) }
         let deadline = context.now.milliseconds + Self.timeout
-        Steps { [self] next in look(at: clusters, then: next) }
+        Steps { [self] next in listFolders(at: clusters, then: next) }
             .then { [self] findings, next throws(Fault) in
                 try watch(after: findings, until: deadline, then: next)
             }
@@ -64,8 +64,8 @@ final class ActivityWatch {
                 hint: "Repeat the request at the same server.")
         }
         Steps { [self] next in
-            context.after(milliseconds: min(Self.pause, earlier.remainingTime)) { [self] in
-                look(at: earlier.activities.map(\.cluster), then: next)
+            context.after(milliseconds: min(Self.pollInterval, earlier.remainingTime)) { [self] in
+                listFolders(at: earlier.activities.map(\.cluster), then: next)
             }
         }
         .then { [self] (later: Findings, next) throws(Fault) in
@@ -87,7 +87,9 @@ final class ActivityWatch {
         }
     }
 
-    private func look(at clusters: [StoreID], then completion: @escaping Completion<Findings>) {
+    private func listFolders(
+        at clusters: [StoreID], then completion: @escaping Completion<Findings>
+    ) {
         let began = context.now.milliseconds
         let interval = context.settings.remote?.interval ?? 0
         context.inBucket { bucket throws(BucketError) in
@@ -96,28 +98,28 @@ final class ActivityWatch {
             }
         }
         .map { [self] activities in
-            let times = activities.map { note($0, listedAfter: began) }
+            let times = activities.map { remainingTime($0, listedAfter: began) }
             return Findings(activities: activities, remainingTime: times.max() ?? 0)
         }
         .run(then: completion)
     }
 
     /// Returns the milliseconds after which the cluster counts as stopped.
-    private func note(_ activity: ClusterActivity, listedAfter began: Int64) -> Int64 {
+    private func remainingTime(_ activity: ClusterActivity, listedAfter began: Int64) -> Int64 {
         guard !activity.hasLongStopped(at: context.now.wall.rawValue) else { return 0 }
-        if let known = sightings[activity.cluster], known.newest == activity.newest {
+        if let known = newestPoints[activity.cluster], known.newest == activity.newest {
             return max(0, known.since + activity.quietTime - began)
         }
-        if sightings.count >= Self.sightingsMax { sightings = [:] }
-        sightings[activity.cluster] = Sighting(
+        if newestPoints.count >= Self.clustersMax { newestPoints = [:] }
+        newestPoints[activity.cluster] = NewestPoint(
             newest: activity.newest, since: context.now.milliseconds)
         return activity.quietTime
     }
 }
 
-extension ActivityWatch.Findings {
+extension ActivityMonitor.Findings {
     /// The points to make before anything is deleted: some, and enough for a cluster that returns to object.
-    func hold(atLeast count: Int, _ settings: PointSettings) -> UInt32 {
+    func holdCount(atLeast count: Int, _ settings: PointSettings) -> UInt32 {
         let time = activities.map(\.quietTime).max() ?? 0
         return UInt32(
             clamping: max(Int64(count), (time + settings.interval - 1) / settings.interval))
@@ -126,7 +128,7 @@ extension ActivityWatch.Findings {
 
 extension PointSettings {
     /// The time of some points, for a sentence.
-    func span(of hold: UInt32) -> String {
+    func durationText(of hold: UInt32) -> String {
         let seconds = Int64(hold) * (interval / 100) / 10
         let time =
             seconds < 120

@@ -7,19 +7,19 @@ internal import Completions
 internal import Faults
 
 /// The controller's work on whole folders, for which no round waits.
-final class FolderKeeper {
+final class FolderMaintenance {
     /// The outcome of an attempt to carry out a release.
     private enum Progress: Sendable {
         case done, refuted, waiting
     }
 
     private let context: ControlContext
-    private let log: OwnershipLog
+    private let log: OwnershipProposals
     private var isRunning = false
     /// The token of the bucket into which this server has written the label.
     private var labeledToken: UInt64?
 
-    init(_ context: ControlContext, _ log: OwnershipLog) {
+    init(_ context: ControlContext, _ log: OwnershipProposals) {
         self.context = context
         self.log = log
     }
@@ -76,19 +76,19 @@ final class FolderKeeper {
         let isOwner = remote.ownsAncestors
         guard !ancestors.isEmpty else { return completion(.success(())) }
         context.inBucket { bucket throws(BucketError) -> StoreID? in
-            var living: StoreID?
+            var running: StoreID?
             for ancestor in ancestors {
                 let folder = ClusterFolder(of: ancestor, in: bucket)
                 try folder.keep(for: cluster)
-                if isOwner, try !folder.yields(to: cluster) { living = ancestor }
+                if isOwner, try !folder.yields(to: cluster) { running = ancestor }
             }
-            return living
+            return running
         }
-        .then { [self] living, next in
-            guard let living, log.isOpen else { return next(.success(())) }
+        .then { [self] running, next in
+            guard let running, log.isSupported else { return next(.success(())) }
             context.log(
                 .warning, "an adopted cluster may still run; its objects are left alone",
-                ["cluster": living.text])
+                ["cluster": running.text])
             log.commit(.leaveAncestors, then: next)
         }
         .run(then: completion)

@@ -11,21 +11,21 @@ internal import Replication
 /// Decides whether this server may write to its bucket, and keeps its troubles with that.
 ///
 /// It may while it finds the cluster's identity there, and no other cluster uses or claims the folder.
-final class BucketWatch {
+final class BucketMonitor {
     /// The kinds of work that can fail.
     enum Work: CaseIterable {
         case identity, point, sweep, audit, restore, upkeep
     }
 
     /// The parts of the state whose change calls for a look at the bucket, and for a new point.
-    private struct Occasion: Equatable {
+    private struct FolderStatus: Equatable {
         var token: UInt64?
         var isDisputed: Bool
         var origin: Ownership.Origin?
     }
 
     /// The most milliseconds between two checks of the bucket.
-    private static let pause: Int64 = 60_000
+    private static let checkInterval: Int64 = 60_000
     /// The most milliseconds from a failed check to the next check.
     private static let retryPause: Int64 = 3000
 
@@ -34,13 +34,13 @@ final class BucketWatch {
     private let metadata: MetadataLog
     private let gate: FeatureGate
     private let inspector: FolderInspector
-    private let keeper: FolderKeeper
+    private let maintenance: FolderMaintenance
     /// The token under which the folder was found to be this cluster's alone.
     private var inspectedToken: UInt64?
-    private var occasion: Occasion?
-    private var isLooking = false
-    private var nextLook: Int64
-    private var wantsPoint = false
+    private var lastStatus: FolderStatus?
+    private var isChecking = false
+    private var nextCheck: Int64
+    private var isPointRequested = false
     private var failures: [Work: String] = [:]
     private var permit = ArchivePermit()
 
@@ -51,11 +51,11 @@ final class BucketWatch {
         self.context = context
         self.metadata = metadata
         self.gate = gate
-        let log = OwnershipLog(proposals: proposals, gate: gate)
+        let log = OwnershipProposals(proposals: proposals, gate: gate)
         identity = BucketIdentity(context, log)
         inspector = FolderInspector(context: context, log: log)
-        keeper = FolderKeeper(context, log)
-        nextLook = context.now.milliseconds
+        maintenance = FolderMaintenance(context, log)
+        nextCheck = context.now.milliseconds
     }
 
     private var remote: RemoteState { context.state.remote }
@@ -79,7 +79,7 @@ final class BucketWatch {
     }
 
     /// Whether the kept points may have become useless since the last call, so that a new one is due.
-    func takeWishForPoint() -> Bool { exchange(&wantsPoint, with: false) }
+    func takePointRequest() -> Bool { exchange(&isPointRequested, with: false) }
 
     /// Checks that the replicas may upload only to an inspected folder that no other cluster uses.
     func checkInvariants() {
@@ -91,7 +91,7 @@ final class BucketWatch {
     // MARK: Failures
 
     /// Notes the outcome of some work; `nil` for a success.
-    func note(_ failure: String?, of work: Work) {
+    func recordOutcome(_ failure: String?, of work: Work) {
         guard failure != failures[work] else { return }
         if let failure {
             context.log(.error, "cannot use the bucket", ["work": "\(work)", "reason": failure])
@@ -103,19 +103,19 @@ final class BucketWatch {
     }
 
     /// Notes an outcome; the loss of a controller says nothing about the bucket.
-    func note<Value>(_ result: Result<Value, Fault>, of work: Work) {
-        guard case .failure(let fault) = result else { return note(nil, of: work) }
+    func recordOutcome<Value>(_ result: Result<Value, Fault>, of work: Work) {
+        guard case .failure(let fault) = result else { return recordOutcome(nil, of: work) }
         let isOwn = [.storageFailed, .dataLoss, .diskFull, .unsupportedFormat].contains(fault.code)
-        if isOwn { note(fault.message, of: work) }
+        if isOwn { recordOutcome(fault.message, of: work) }
     }
 
     /// Tells the replicas what they may do, if that has changed.
     func follow() {
-        let present = Occasion(
+        let present = FolderStatus(
             token: remote.token, isDisputed: remote.isDisputed, origin: remote.ownership.origin)
-        if let last = exchange(&occasion, with: present), last != present {
-            nextLook = context.now.milliseconds
-            wantsPoint = wantsPoint || last.token != nil
+        if let last = exchange(&lastStatus, with: present), last != present {
+            nextCheck = context.now.milliseconds
+            isPointRequested = isPointRequested || last.token != nil
             if present.token == nil { failures = [:] }
         }
         var next = ArchivePermit()
@@ -146,27 +146,27 @@ final class BucketWatch {
         follow()
         identity.record()
         let now = context.now.milliseconds
-        guard let settings = context.settings.remote, !isLooking, now >= nextLook else { return }
+        guard let settings = context.settings.remote, !isChecking, now >= nextCheck else { return }
         let mayFound = metadata.isControlling && gate.level >= ClusterState.objectStorageLevel
         guard remote.token != nil || mayFound else { return }
         // Turns are not exactly a second apart.
-        isLooking = true
-        nextLook = now + min(Self.pause, settings.interval) * 9 / 10
+        isChecking = true
+        nextCheck = now + min(Self.checkInterval, settings.interval) * 9 / 10
         Steps(identity.establish)
             .then { [self] _, next in inspectIfDue(then: next) }
             .run { [self] result in
-                isLooking = false
+                isChecking = false
                 if case .failure(let fault) = result, fault != .disputed {
-                    nextLook = min(nextLook, context.now.milliseconds + Self.retryPause)
+                    nextCheck = min(nextCheck, context.now.milliseconds + Self.retryPause)
                 }
-                note(result, of: .identity)
+                recordOutcome(result, of: .identity)
                 follow()
             }
     }
 
     /// Inspects the folder before this server's first upload, and while no round does it.
     private func inspectIfDue(then completion: @escaping Completion<Void>) {
-        note(nil, of: .identity)
+        recordOutcome(nil, of: .identity)
         let lacksRounds = remote.isDisputed || remote.restoration != nil
         let isDue = lacksRounds && metadata.isControlling || !isInspected && !remote.isDisputed
         isDue ? inspect(then: completion) : completion(.success(()))
@@ -176,7 +176,7 @@ final class BucketWatch {
     func checkFolder(then completion: @escaping Completion<Void>) {
         identity.verify { [self] result in
             guard case .failure = result else { return inspect(then: completion) }
-            if !isVerified { nextLook = context.now.milliseconds }
+            if !isVerified { nextCheck = context.now.milliseconds }
             follow()
             completion(result)
         }
@@ -189,7 +189,7 @@ final class BucketWatch {
                 inspectedToken = token
                 follow()
                 if metadata.isControlling {
-                    keeper.run(after: points) { self.note($0, of: .upkeep) }
+                    maintenance.run(after: points) { self.recordOutcome($0, of: .upkeep) }
                 }
             }
             .run(then: completion)

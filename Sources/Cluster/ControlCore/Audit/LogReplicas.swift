@@ -7,7 +7,7 @@ internal import HostCore
 internal import Records
 
 /// The replicas of one log, as their servers have described them.
-struct LogCopies {
+struct LogReplicas {
     /// The servers with a replica, ascending.
     let servers: [UInt32]
     var holdings: [UInt32: ArchiveHolding] = [:]
