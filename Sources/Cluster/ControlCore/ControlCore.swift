@@ -6,6 +6,7 @@
 //                      ▲                                                                │
 //                  Controller ◀──────────── ClusterView ◀────────── ReplicaReport ◀─────┘
 //
-// A request only proposes an event. Every effect follows from committed state, by the same code on
-// every server, at startup and after a snapshot too. `ControlNode` ties the parts together; its owner
-// is a server's control thread, or a simulated server. `PeerCall` declares the calls between servers.
+// A request only proposes an event. Every effect follows from committed state, and the same code
+// derives it on every server, also at startup and after a snapshot. `ControlNode` connects the
+// parts; its owner is a server's control thread, or a simulated server. `Peers/` declares the calls
+// between servers.

@@ -8,13 +8,13 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// Decides which archives are checked when, and tells the replicas the recorded losses.
+/// Schedules the checks of archives against the bucket, and tells the replicas the recorded losses.
 ///
-/// The controller checks all logs as often as it sweeps, and after a sign that the bucket has lost many
-/// objects. It repeats the check of a log with a loss until that is gone. Each server checks the logs in
-/// which its replicas have met a lost object.
+/// The controller checks all logs as often as it sweeps, and after any sign that the bucket has
+/// lost many objects. It rechecks a log with a recorded loss until the loss is repaired. Every
+/// server also checks the logs in which its replicas have found a lost object.
 final class ArchiveAudit {
-    /// The facts of the state whose change makes all archives suspect.
+    /// The parts of the state whose change triggers an audit of all archives.
     private struct AuditTriggers {
         let token: UInt64?
         let pointCount: Int
@@ -48,9 +48,9 @@ final class ArchiveAudit {
     private var lastTriggers: AuditTriggers?
     private var reportedLosses = KnownLosses()
     private var recordedLosses: [ArchiveLoss] = []
-    /// The findings that the cluster's feature level cannot record.
+    /// The losses that cannot be committed because the cluster's feature level is too low.
     private var unrecorded: [LogID: String] = [:]
-    /// The logs to check by their listings, the next one last.
+    /// The logs to check by listing their objects; the next log is the last element.
     private var queue: [LogID] = []
     /// The logs that had no leader, or whose check has failed; they join the next repetition.
     private var postponed: Set<LogID> = []
@@ -79,7 +79,7 @@ final class ArchiveAudit {
             limit: min(max(interval, Self.pauses.lowerBound), Self.pauses.upperBound))
     }
 
-    /// Derives the effects of a new state.
+    /// Schedules checks and informs the replicas after a change of the cluster state.
     func follow() {
         let remote = context.state.remote
         let now = context.now.milliseconds
@@ -120,7 +120,7 @@ final class ArchiveAudit {
         let recorded = metadata.isControlling ? context.state.remote.losses.map(\.log) : []
         if metadata.isControlling, now >= nextAudit {
             nextAudit = now + settings.interval * Int64(settings.sweepCount)
-            // The loss of a log that is gone ends only with a check.
+            // Include deleted logs with a recorded loss: only a check clears the loss.
             queue = Set(checks.allLogs + recorded).sorted(by: >)
             postponed = []
         } else if now >= nextRepetition {

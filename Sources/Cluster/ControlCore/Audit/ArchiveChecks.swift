@@ -28,13 +28,13 @@ final class ArchiveChecks {
         var finding = Finding.noLeader
         var objectCount = 0
         var readSize: UInt64 = 0
-        /// The offset from which the reading has to be continued.
+        /// The offset at which the next check must resume reading.
         var unreadStart: Offset?
     }
 
-    /// The most logs of one check.
+    /// The maximum number of logs in one check.
     static let logsMax = 32
-    /// Milliseconds for which the servers are asked.
+    /// Milliseconds to wait for the servers' archive states.
     private static let surveyTimeout: Int64 = 2000
     /// The most inspections of a log whose manifest keeps changing.
     private static let passesMax = 3
@@ -57,7 +57,7 @@ final class ArchiveChecks {
         }
     }
 
-    /// Whether findings can be recorded.
+    /// Whether the feature level allows findings to be committed.
     var canRecord: Bool { gate.level >= ClusterState.lastCopyLevel }
 
     /// All logs that may have an archive, ascending.
@@ -65,7 +65,7 @@ final class ArchiveChecks {
         let partitions = context.state.topics.flatMap { topic in
             (0..<UInt32(topic.partitionCount)).map { LogID(topic: topic.id, partition: $0) }
         }
-        // A folder that cannot be looked at shows as a log without a leader.
+        // If the folder cannot be read, include the log; it is then reported as leaderless.
         let hasGroupLog =
             !context.settings.layout.hasPeers
             && (try? GroupFolder(in: context.directory).exists()) != false
@@ -110,7 +110,7 @@ final class ArchiveChecks {
         }
     }
 
-    /// The servers with a replica of a log; none if the log is gone.
+    /// The servers with a replica of a log; empty if the log was deleted.
     private func servers(of log: LogID) -> [UInt32] {
         let placement = context.state.placement(of: log.group)
         guard context.settings.layout.hasPeers else {
@@ -143,7 +143,8 @@ final class ArchiveChecks {
             .run(then: completion)
     }
 
-    /// Takes a finding if its state is still current: a sweep deletes the objects of older ones.
+    /// Accepts a flaw only if the inspected archive state is still current: a sweep deletes the
+    /// objects of older states.
     private func confirmFlaw(
         _ inventory: ArchiveInventory, for earlier: Verdict, pass: Int,
         then completion: @escaping Completion<Verdict>
@@ -175,9 +176,10 @@ final class ArchiveChecks {
             then: { completion($0.map { _ in verdicts }) })
     }
 
-    /// The event that brings the state up to date; `nil` if it is.
+    /// The event that records the verdicts; `nil` if the state already agrees with them.
     ///
-    /// Another check may have recorded damage meanwhile, which this one has not looked for.
+    /// A concurrent check may have recorded damage that this check did not look for; that damage is
+    /// kept.
     private static func event(
         for verdicts: [Verdict], since before: RemoteState, in state: ClusterState
     ) -> ClusterEvent? {

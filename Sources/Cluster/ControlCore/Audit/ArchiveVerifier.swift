@@ -7,9 +7,9 @@ package import Completions
 package import Faults
 internal import Records
 
-/// An operator's check of all archives, in parts that each fit into a request.
+/// Verifies all archives for an operator, in pages that each fit into one request.
 package final class ArchiveVerifier {
-    /// The place at which a verification goes on.
+    /// The position at which a verification resumes.
     package struct Cursor: Sendable, Equatable {
         let log: LogID
         /// The offset from which the log's objects are read.
@@ -18,9 +18,10 @@ package final class ArchiveVerifier {
         package var text: String { "\(log.text)@\(offset)" }
     }
 
-    /// The result of one part.
+    /// The result of one page.
     package struct Report: Sendable {
-        /// The logs with an archive, and their objects; each counts in the part that ends it.
+        /// The numbers of archived logs and of their objects; a log counts in the page that
+        /// finishes it.
         package var logCount = 0
         package var objectCount = 0
         package var readSize: UInt64 = 0
@@ -29,11 +30,11 @@ package final class ArchiveVerifier {
         package var leaderless: [String] = []
         /// The kept restore points that are missing, or damaged.
         package var pointFlaws: [String] = []
-        /// `nil` after the last part.
+        /// The cursor of the next page; `nil` after the last page.
         package var next: Cursor?
     }
 
-    /// The bytes after which a part reads no further object.
+    /// The number of bytes after which a page reads no further object.
     private static let readSizeMax: UInt64 = 256 << 20
 
     private let context: ControlContext
@@ -46,7 +47,7 @@ package final class ArchiveVerifier {
         self.checks = checks
     }
 
-    /// Checks the next logs, and records the findings; the last part also checks the restore points.
+    /// Checks the next logs and records the findings; the last page also checks the restore points.
     ///
     /// - Parameters:
     ///   - topics: The names of the topics; none for all logs.
@@ -101,7 +102,8 @@ package final class ArchiveVerifier {
         return report
     }
 
-    /// Reads the newest point and those that the listing lacks; all of them in a deep verification.
+    /// Reads the newest point and any point missing from the listing; a deep verification reads all
+    /// points.
     private func checkPoints(
         isDeep: Bool, for earlier: Report, then completion: @escaping Completion<Report>
     ) {
@@ -131,7 +133,7 @@ package final class ArchiveVerifier {
 }
 
 extension ArchiveVerifier.Cursor {
-    /// Parses the ``text``; `nil` for an empty one.
+    /// Parses a cursor's ``text``; returns `nil` for an empty string.
     package init?(text: String) throws(Fault) {
         guard !text.isEmpty else { return nil }
         let parts = text.split(separator: "@")

@@ -12,7 +12,7 @@ struct LogReplicas {
     let servers: [UInt32]
     var holdings: [UInt32: ArchiveHolding] = [:]
 
-    /// The replica that leads; of two that think so, the one with the later manifest.
+    /// The leading replica; if two replicas claim to lead, the replica with the later manifest.
     var leader: (server: UInt32, holding: ArchiveHolding)? {
         let none = ObjectReference.Serial(term: .zero, sequence: 0)
         return responses.filter(\.holding.leads).max {

@@ -14,7 +14,7 @@ package final class AccessChanges {
         self.gate = gate
     }
 
-    /// Has the changes committed that follow from the present state of access.
+    /// Commits the changes that `decide` derives from the current access state.
     ///
     /// - Parameter decide: Returns the changes, and the value to continue with.
     package func change<Value>(
@@ -33,7 +33,8 @@ package final class AccessChanges {
         }
     }
 
-    /// Throws if a server of an earlier release would refuse a change that the others accept.
+    /// Throws if a change needs a higher feature level: older servers would refuse a change that
+    /// newer servers apply.
     private func enable(_ change: AccessChange) throws(Fault) {
         if case .addRules(let rules) = change, rules.contains(where: \.isForGroup) {
             try gate.require(

@@ -5,20 +5,22 @@ internal import Completions
 internal import Faults
 internal import HostCore
 
-/// Judges the change of defaults that a server without recorded ones gets from its configuration.
+/// Applies changed `topics.default.*` settings on a server whose topic defaults come from its
+/// configuration.
 ///
 /// ```
-/// start with other topics.default.* ─▶ topics keep their values ─▶ the file has the new ones ─▶ they act
+/// start with changed defaults ─▶ commit old values as overrides ─▶ write the file ─▶ use the new defaults
 /// ```
 ///
-/// Invariant: a default that topics have to keep acts until the file has another one. So a crash at any
-/// step repeats the steps, and no topic that was created under the new default gets the old one.
+/// Invariant: an old default that existing topics must keep stays in effect until the defaults file
+/// has the new value. A crash at any step therefore repeats the steps, and no topic that was
+/// created under the new default gets the old value.
 final class ConfiguredDefaults {
     private let context: ControlContext
     private let proposals: Proposals
     private let metadata: MetadataLog
     private let gate: FeatureGate
-    /// Whether the file lacks the defaults that act.
+    /// Whether the defaults file differs from the defaults in effect.
     private var isFileOutdated = false
     private var hasReportedFailure = false
     private var isCommittingOverrides = false
@@ -33,12 +35,14 @@ final class ConfiguredDefaults {
         self.gate = gate
     }
 
-    /// Whether the configuration decides, as on a standalone server or one that is founding a cluster.
+    /// Whether the defaults come from the configuration, as on a standalone server or the founder
+    /// of a new cluster.
     private var followsConfiguration: Bool {
         context.state.topicDefaults.isEmpty && context.state.servers.count < 2
     }
 
-    /// Compares the configuration with the last start's; comes before any replica is opened.
+    /// Compares the configured defaults with the defaults of the previous start; runs before any
+    /// replica is opened.
     func start() throws(Fault) {
         guard followsConfiguration else { return }
         let configured = context.settings.topicDefaults
@@ -74,7 +78,7 @@ final class ConfiguredDefaults {
         if metadata.isControlling { beginCommittingOverrides() }
     }
 
-    /// Continues once the configured defaults act.
+    /// Continues once the configured defaults are in effect.
     func complete(then completion: @escaping Completion<Void>) {
         guard context.heldDefaults != nil else { return completion(.success(())) }
         Steps(commitKeptSettings)

@@ -7,11 +7,13 @@ internal import Records
 
 /// Changes the topic defaults of a cluster.
 ///
-/// The event replaces all defaults, so only the controller proposes it, one change at a time and from
-/// its latest state: concurrent changes of different defaults are all kept. The proposal is exclusive, so
-/// each topic either exists and keeps what ``ClusterCore/SettingsVerdict`` says, or is created afterwards.
+/// The event replaces all defaults, so only the controller proposes it, one change at a time and
+/// from its latest state; concurrent changes of different defaults are all kept. The proposal is
+/// exclusive: a topic either exists and keeps the values that ``ClusterCore/SettingsVerdict``
+/// requires, or is created afterwards.
 package final class DefaultsChanges {
-    /// The most topics that keep their values in one proposal, whose events must share a batch.
+    /// The maximum number of topics that get overrides in one proposal, whose events must share a
+    /// batch.
     static let keepingMax = 500
 
     private let context: ControlContext
@@ -33,7 +35,7 @@ package final class DefaultsChanges {
     ///
     /// - Parameters:
     ///   - reset: Defaults to restore to their built-in values.
-    ///   - completion: Gets the values that topics have kept.
+    ///   - completion: Gets the old values that topics have kept as overrides.
     package func configure(
         set changes: [TopicOverride], reset: [String],
         then completion: @escaping Completion<[KeptSetting]>
@@ -47,7 +49,7 @@ package final class DefaultsChanges {
             .run(then: completion)
     }
 
-    /// Says what a change of defaults would do to the topics.
+    /// Previews the effect of a change of defaults on the topics.
     package func plan(
         set changes: [TopicOverride], reset: [String],
         then completion: @escaping Completion<SettingsPlan>
@@ -77,7 +79,8 @@ package final class DefaultsChanges {
         return call
     }
 
-    /// The plan of a call; throws if topics have to keep values, which the controller may not know.
+    /// The plan of a change; throws if topics must keep old values but the controller's release may
+    /// not support that.
     private func checkedPlan(of call: DefaultsCall) throws(Fault) -> SettingsPlan {
         let plan = try plan(for: entries(after: call))
         guard let first = plan.kept.first, context.state.servers.count > 1,
@@ -93,7 +96,7 @@ package final class DefaultsChanges {
                 + "cordwood topic config TOPIC --set \([first.setting].text)")
     }
 
-    /// Has the controller make a change.
+    /// Sends a change to the controller, and waits until this server has applied it.
     private func send(_ call: DefaultsCall, then completion: @escaping Completion<[KeptSetting]>)
         throws(Fault)
     {
@@ -112,7 +115,7 @@ package final class DefaultsChanges {
         .run(then: completion)
     }
 
-    /// Records the defaults of an upgraded cluster, if all its servers are configured alike.
+    /// Commits the defaults of an upgraded cluster, if all its servers have the same configuration.
     func adoptIfAgreed() {
         review { [self] result in
             guard let agreed = result.value?.agreedDefaults else { return }
@@ -162,15 +165,17 @@ package final class DefaultsChanges {
             to: TopicDefaults(entries: entries))
     }
 
-    /// As the controller, commits the entries that follow from the latest state; `nil` changes nothing.
+    /// As the controller, commits the defaults that `decide` returns for the latest state; `nil`
+    /// changes nothing.
     ///
-    /// With many topics, earlier proposals have some of them keep their values.
+    /// If many topics must keep old values, separate proposals commit their overrides first.
     private func record(
         _ decide: @escaping () throws(Fault) -> [TopicOverride]?,
         then completion: @escaping Completion<Offset>
     ) {
         var isLast = true
-        // One attempt, in the term of the decision: no other controller can come in between.
+        // Make one attempt, in the term of the decision, so that no other controller can commit in
+        // between.
         proposals.offer(isExclusive: true) { [self] _ throws(Fault) in
             guard metadata.isControlling else { throw Proposals.noController }
             guard let entries = try decide() else { return [] }

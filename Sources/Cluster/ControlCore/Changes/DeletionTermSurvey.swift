@@ -7,7 +7,8 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// Finds the terms of topics that are about to be deleted, so that later topics begin above them.
+/// Finds the highest term of topics that are about to be deleted, so that recreated topics get
+/// higher leader epochs.
 struct DeletionTermSurvey {
     /// The terms that the replicas of each partition have reported, by server.
     typealias TermsByGroup = [GroupID: [UInt32: Term]]
@@ -25,7 +26,8 @@ struct DeletionTermSurvey {
 
     /// Asks the replicas of the partitions without a connected leader for their terms.
     ///
-    /// A server that has restarted since their last election has heard of no term at all.
+    /// This server knows no term for such a partition if it has restarted since the partition's
+    /// last election.
     func ask(about topics: [ClusterState.Topic], then resume: @escaping (TermsByGroup) -> Void) {
         let view = context.view
         guard view.state.featureLevel >= ClusterState.epochLevel, !topics.isEmpty else {
@@ -51,7 +53,8 @@ struct DeletionTermSurvey {
         }
     }
 
-    /// Returns the last term for the event of a deletion; `nil` if the cluster's state keeps none.
+    /// Returns the term to record in the deletion event; `nil` if the feature level does not record
+    /// terms.
     ///
     /// A standalone server records the terms in its own file instead.
     func prepareDeletion(of topics: [ClusterState.Topic], _ stored: TermsByGroup) throws(Fault)
@@ -72,10 +75,10 @@ struct DeletionTermSurvey {
         return (bounds + terms.map(\.rawValue)).reduce(0, max) + Survivors.termGap
     }
 
-    /// The highest term that a topic's partitions may have had, besides those of known leaders.
+    /// An upper bound on the terms of a topic's partitions, apart from the terms of known leaders.
     ///
-    /// A majority of the voters knows the term of each leader. Without their reports, a recovery may have
-    /// raised it unnoticed.
+    /// A majority of the voters knows each leader's term. Without reports from a majority, a
+    /// recovery may have raised the term unnoticed.
     private func highestTerm(of topic: ClusterState.Topic, _ stored: TermsByGroup) -> Term {
         topic.placements.enumerated().flatMap { number, placement -> [Term] in
             let group = GroupID(topic: topic.id, partition: number)
@@ -89,14 +92,18 @@ struct DeletionTermSurvey {
         }.max() ?? .zero
     }
 
-    /// A server without a replica of a group names its last leader even if that is lost.
+    /// Checks the connection too: a server without a replica keeps naming a group's last leader
+    /// even after that leader is lost.
     private func hasConnectedLeader(_ group: GroupID) -> Bool {
         context.view.leader(of: group)?.server.map(context.view.isConnected) == true
     }
 
-    /// A failure does not stop the deletion, which may be the way to get room on the disk.
+    /// Records a standalone server's deletion.
+    ///
+    /// A failure does not stop the deletion, which may be needed to free disk space.
     private func countDeletion(of terms: [Term]) {
-        // The deletion will be refused, and the path may lead into another directory by now.
+        // After a storage failure the deletion is refused anyway, and the path may now lead to
+        // another directory.
         guard context.failure == nil else { return }
         for term in terms { context.deletedTerms.noteDeletion(inTerm: term) }
         do throws(Fault) {

@@ -4,7 +4,8 @@ package import ClusterCore
 package import Completions
 package import Faults
 
-/// Changes the settings of groups, and guards the formats of their protocols.
+/// Changes the settings of consumer and share groups, and checks the feature level of group
+/// protocols.
 package final class GroupChanges {
     private let proposals: Proposals
     private let gate: FeatureGate
@@ -14,7 +15,8 @@ package final class GroupChanges {
         self.gate = gate
     }
 
-    /// Marks the data directory, before a coordinator here stores facts of a protocol.
+    /// Checks and records a feature level, before a local coordinator stores records of that
+    /// protocol.
     package func enable(_ name: String, level: UInt16) throws(Fault) {
         try gate.require(level, for: name, else: .invalidArgument)
         try gate.mark(level)

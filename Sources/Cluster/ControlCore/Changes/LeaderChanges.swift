@@ -6,7 +6,7 @@ package import Faults
 internal import HostCore
 internal import Replication
 
-/// Transfers of leadership that operators ask for, and those before a server stops.
+/// Transfers leadership at an operator's request, and before the server stops.
 package final class LeaderChanges {
     /// Milliseconds until a transfer counts as failed.
     private static let transferTimeout: Int64 = 5000
@@ -21,7 +21,8 @@ package final class LeaderChanges {
         self.stopping = stopping
     }
 
-    /// Gives a partition to the first of its servers; continues with whether another one led it.
+    /// Transfers a partition's leadership to its preferred replica; continues with whether the
+    /// leader changed.
     package func electPreferred(
         of name: String, _ number: Int, then completion: @escaping Completion<Bool>
     ) throws(Fault) {
@@ -34,7 +35,7 @@ package final class LeaderChanges {
         }
         let group = GroupID(topic: topic.id, partition: number)
         let replicas = topic.placements[number].wanted.servers
-        // The only replica leads, even before it was elected.
+        // A sole replica counts as the leader, even before its election.
         guard let preferred = replicas.first, replicas != [view.own] else {
             return completion(.success(false))
         }
@@ -59,10 +60,11 @@ package final class LeaderChanges {
         .run(then: completion)
     }
 
-    /// Transfers all groups with other voters; continues once those lead, or after a time.
+    /// Transfers the leadership of all groups that have other voters; continues once the transfers
+    /// end, or after a timeout.
     package func handOver(within milliseconds: Int64, then completion: @escaping Completion<Void>) {
         stopping.leave()
-        // The others take nothing from a retired server.
+        // Other servers refuse transfers from a server that has failed.
         guard context.failure == nil else { return completion(.success(())) }
         var groups: [GroupID]?
         transferred = []
@@ -76,7 +78,7 @@ package final class LeaderChanges {
         context.wait(atMost: milliseconds) { [self] in
             groups.map { $0.count <= transferred.count && transferred.isSuperset(of: $0) } ?? false
         } then: { [context] _ in
-            // The others elect leaders for the rest when this server is gone.
+            // The remaining groups hold elections once this server has stopped.
             context.outputs.append(.tell(context.view.connections, .stopping))
             completion(.success(()))
         }

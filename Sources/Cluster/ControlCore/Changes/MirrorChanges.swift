@@ -5,9 +5,11 @@ package import ClusterCore
 package import Completions
 package import Faults
 
-/// Changes mirrors and the phases of their topics; ``TopicChanges`` creates and grows these.
+/// Changes mirrors and the phases of mirrored topics; ``TopicChanges`` creates and grows those
+/// topics.
 package final class MirrorChanges {
-    /// The producer ids that a new mirror leaves out; random, since its source may have done the same.
+    /// The number of producer ids that a new mirror skips; random, since its source may have
+    /// skipped ids too.
     private static let producerIDGaps: ClosedRange<Int64> = (1 << 40)...(1 << 50)
 
     private let context: ControlContext
@@ -20,7 +22,7 @@ package final class MirrorChanges {
         self.gate = gate
     }
 
-    /// Throws unless all servers know mirrors.
+    /// Throws unless the feature level supports mirrors.
     package func checkLevel() throws(Fault) {
         try gate.require(ClusterState.mirrorsLevel, for: "a mirror", else: .invalidArgument)
     }
@@ -46,7 +48,8 @@ package final class MirrorChanges {
 
     /// Removes a mirror and deletes the topics that it still copies, with one event.
     ///
-    /// - Parameter ids: The topics that may be deleted; any other one prevents the removal.
+    /// - Parameter ids: The topics that may be deleted; the removal fails if the mirror copies any
+    ///   other topic.
     package func abandon(
         _ name: String, deleting ids: [TopicID], then completion: @escaping Completion<Void>
     ) throws(Fault) {

@@ -5,7 +5,7 @@ package import Completions
 package import Faults
 internal import HostCore
 
-/// Moves of single partitions that operators ask for.
+/// Reassigns single partitions at an operator's request.
 package final class PartitionMoves {
     private let context: ControlContext
     private let servers: ServerChanges
@@ -17,14 +17,15 @@ package final class PartitionMoves {
         self.gate = gate
     }
 
-    /// Moves a partition to other servers, the first of which should lead.
+    /// Moves a partition to other servers; the first server is the preferred leader.
     ///
-    /// - Parameter mayResize: Whether the number of replicas may change; all of them vote then.
+    /// - Parameter mayResize: Whether the number of replicas may change; if it does, all replicas
+    ///   become voters.
     package func move(
         _ name: String, _ number: Int, to targets: [UInt32], mayResize: Bool = false,
         then completion: @escaping Completion<Void>
     ) throws(Fault) {
-        // A plan for a standalone server names the place that its partitions have.
+        // On a standalone server, a reassignment to the server itself is a no-op.
         if !context.settings.layout.hasPeers, targets == [context.own] {
             _ = try topic(name, having: number)
             return completion(.success(()))
@@ -48,7 +49,7 @@ package final class PartitionMoves {
         }
     }
 
-    /// Takes back the moves of a partition that are not complete, if there are any.
+    /// Cancels a partition's unfinished reassignment, if any.
     package func cancel(_ name: String, _ number: Int, then completion: @escaping Completion<Void>)
     {
         servers.propose(then: completion) { [self] _ throws(Fault) in
@@ -95,7 +96,8 @@ package final class PartitionMoves {
 }
 
 extension ReplicaSet {
-    /// The replicas on other servers: with the present roles if there are as many, else all voters.
+    /// The replica set on `targets`: with the current roles if the count is unchanged, and
+    /// otherwise all voters.
     func moved(to targets: [UInt32]) -> ReplicaSet {
         let count = targets.count == servers.count ? voters.count : targets.count
         return ReplicaSet(

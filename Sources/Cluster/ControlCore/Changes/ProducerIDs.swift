@@ -24,7 +24,8 @@ package final class ProducerIDs {
         self.proposals = proposals
     }
 
-    /// Allocates an id for a transactional producer, with which the formats of transactions come into use.
+    /// Allocates an id for a transactional producer, after recording the feature level of
+    /// transactions.
     package func allocateTransactional(then completion: @escaping Completion<Int64>) throws(Fault) {
         try gate.require(ClusterState.transactionsLevel, for: "a transaction", else: .unreachable)
         try gate.mark(ClusterState.transactionsLevel)

@@ -5,7 +5,7 @@ package import Completions
 internal import Faults
 internal import Replication
 
-/// Commits the changes of the schema registry, which request handlers have decided on a copy of it.
+/// Commits changes of the schema registry; request handlers decide them on a copy of the registry.
 package final class SchemaChanges {
     /// Milliseconds before another attempt, for example during an election.
     private static let pause: Int64 = 100
@@ -42,7 +42,7 @@ package final class SchemaChanges {
         }
     }
 
-    /// Continues with whether this server has applied all acknowledged changes within a time.
+    /// Continues with whether this server has applied all acknowledged changes before the timeout.
     package func catchUp(within milliseconds: Int64, then completion: @escaping Completion<Bool>) {
         guard context.settings.layout.hasPeers else { return completion(.success(true)) }
         catchUp(until: context.now.milliseconds + milliseconds, then: completion)

@@ -5,7 +5,8 @@ package import Completions
 package import Faults
 internal import HostCore
 
-/// Changes of servers and placements that operators ask for.
+/// Changes the modes of servers, removes servers and rebalances partitions at an operator's
+/// request.
 package final class ServerChanges {
     /// Milliseconds for which a request waits for the drain of a stopped server.
     private static let drainTimeout: Int64 = 20_000
@@ -18,7 +19,7 @@ package final class ServerChanges {
         self.proposals = proposals
     }
 
-    /// Throws unless the servers of this one's cluster can move replicas.
+    /// Throws unless this server is in a cluster whose feature level supports reassignment.
     package func checkCluster() throws(Fault) {
         try context.settings.layout.requireCluster()
         guard context.state.featureLevel >= ClusterState.movingLevel else {
@@ -37,13 +38,14 @@ package final class ServerChanges {
         }
     }
 
-    /// Sets what a server is used for.
+    /// Sets a server's mode: open, in maintenance, or draining.
     package func setMode(
         _ mode: ServerMode, of number: UInt32, then completion: @escaping Completion<Void>
     ) {
         let finish = mode == .draining ? acceptingRemoval(of: number, completion) : completion
         propose(then: finish) { [self] state throws(Fault) in
-            // Proposed even if it looks void here: this server may lack another one's change.
+            // Propose even an apparent no-op: this server may not have applied another server's
+            // change yet.
             if let server = state.server(number), server.mode != mode {
                 switch mode {
                 case .open: break
@@ -58,7 +60,7 @@ package final class ServerChanges {
     /// Removes a drained server for good.
     package func remove(_ number: UInt32, then completion: @escaping Completion<Void>) {
         propose(then: acceptingRemoval(of: number, completion)) { [context] _ throws(Fault) in
-            // Without its vote nothing could be changed any more, if it was the only one.
+            // Removing the only voter would make all further changes impossible.
             guard !context.view.controllers.contains(number) else {
                 throw Fault(
                     .invalidArgument, "server \(number) is still a voter in the metadata quorum",
@@ -68,7 +70,7 @@ package final class ServerChanges {
         }
     }
 
-    /// Lets a step towards a server's removal succeed if the server is removed already.
+    /// Wraps a completion so that it succeeds if the server has already been removed.
     ///
     /// The controller removes replaced servers, and may do so before an operator's script.
     private func acceptingRemoval(
@@ -117,7 +119,7 @@ package final class ServerChanges {
         !context.view.controllers.contains(number) && !context.state.hasReplicas(on: number)
     }
 
-    /// Has the first moves of a balance plan recorded, and continues with their number.
+    /// Commits the first moves of a balance plan, and continues with their number.
     package func begin(_ moves: [BalancePlan.Move], then completion: @escaping Completion<Int>) {
         Steps { [proposals] next in proposals.awaitController(then: next) }
             .then { [self] _, next in offer(moves, then: next) }
@@ -145,7 +147,7 @@ package final class ServerChanges {
 
     // MARK: Checks
 
-    /// Throws if something would stop while a server is away.
+    /// Throws if a partition or the metadata log would lose its majority while the server is away.
     private func checkMaintenance(of number: UInt32, in state: ClusterState) throws(Fault) {
         let silent = context.view.silent
         let away = silent.union(
@@ -168,7 +170,7 @@ package final class ServerChanges {
         }
     }
 
-    /// Throws if a topic is to have more replicas than servers would be left.
+    /// Throws if a topic's replication factor exceeds the number of servers that would remain.
     private static func checkDraining(of number: UInt32, in state: ClusterState) throws(Fault) {
         let left = state.servers.count { $0.mode != .draining && $0.number != number }
         for topic in state.topics {

@@ -5,17 +5,18 @@ package import Completions
 internal import Faults
 internal import HostCore
 
-/// Sets throttles, and gives this server's replicas the rate for copies that follows from them.
+/// Sets replication throttles, and passes the resulting copy rate to this server's replicas.
 package final class ThrottleChanges {
-    /// The rates that act, in bytes a second: a lower one would stop repairs and followers that lag.
+    /// The range of effective rates, in bytes a second; a lower rate would stall repairs and
+    /// lagging followers.
     private static let rates: ClosedRange<UInt64> = (64 << 10)...(1 << 40)
 
     private let context: ControlContext
     private let proposals: Proposals
     private let gate: FeatureGate
-    /// The rate of the server's settings.
+    /// The rate in the server's settings, in bytes a second.
     private var configuredRate: Int
-    /// The rate that the replicas have.
+    /// The rate that was last sent to the replicas.
     private var effectiveRate: Int
 
     init(_ context: ControlContext, _ proposals: Proposals, _ gate: FeatureGate) {
@@ -26,7 +27,7 @@ package final class ThrottleChanges {
         effectiveRate = configuredRate
     }
 
-    /// Sets throttles, and removes those without a limit.
+    /// Sets throttles; a change without a rate removes its throttle.
     package func set(
         _ changes: [Throttle], validateOnly: Bool, then completion: @escaping Completion<Void>
     ) {
@@ -36,8 +37,8 @@ package final class ThrottleChanges {
             let isVoid = changes.allSatisfy {
                 $0.bytesPerSecond == nil && state.throttle($0.kind, of: $0.server) == nil
             }
-            // Tools remove throttles that were never set. A member proposes that all the same: it
-            // may lack another one's change.
+            // Kafka's tools remove throttles that were never set. A cluster member proposes such a
+            // no-op anyway, since it may not have applied another server's change yet.
             let mayLag = context.settings.layout.hasPeers && gate.level >= level
             guard !changes.isEmpty, !isVoid || mayLag else { return [] }
             try gate.require(level, for: "a throttle", else: .invalidSetting)
@@ -47,13 +48,13 @@ package final class ThrottleChanges {
         }
     }
 
-    /// Takes the rate of the server's settings, which acts unless a throttle is set.
+    /// Updates the configured rate, which applies unless a throttle is set.
     package func configure(bytesPerSecond: Int) {
         configuredRate = bytesPerSecond
         follow()
     }
 
-    /// Commands the rate that follows from the state, if it has changed.
+    /// Sends the replicas the effective rate, if it has changed.
     func follow() {
         let state = context.state
         let throttle =

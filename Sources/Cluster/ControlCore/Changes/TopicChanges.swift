@@ -13,7 +13,7 @@ internal import Replication
 /// Each operation continues once its event is applied here; ``Proposals/awaitEffect(then:)`` waits for
 /// the other servers.
 package final class TopicChanges {
-    /// The settings that only Cordwood has, which a replacement of all settings keeps.
+    /// The settings that Kafka does not have; replacing all settings leaves them unchanged.
     private static let keptSettings = [ClusterState.Topic.replicasSetting, "durability"]
 
     private let context: ControlContext
@@ -32,8 +32,9 @@ package final class TopicChanges {
     ///
     /// - Parameters:
     ///   - replicas: The number of replicas of each partition, unless `settings` has one.
-    ///   - assignment: The servers of each partition, in place of both counts; the first should lead.
-    ///   - mirror: The topic that the new one copies.
+    ///   - assignment: The servers of each partition, preferred leader first; overrides both
+    ///     counts.
+    ///   - mirror: The source topic, if the new topic is a mirror.
     package func create(
         _ name: String, partitionCount: Int?, settings: [TopicOverride],
         replicas: ReplicaCount = .auto, assignment: [[UInt32]]? = nil, validateOnly: Bool = false,
@@ -72,7 +73,7 @@ package final class TopicChanges {
     private func place(
         _ topic: inout ClusterState.Topic, asked: ReplicaCount, assigned: [ReplicaSet]?
     ) throws(Fault) -> [ReplicaSet] {
-        // Kafka's clients always name a number, which a standalone server cannot honour.
+        // Kafka's clients always send a replication factor, which a standalone server ignores.
         let asked = context.settings.layout.hasPeers ? asked : .auto
         let replicas = topic.replicaCount == .auto ? asked : topic.replicaCount
         let partitions: [ReplicaSet]
@@ -83,7 +84,8 @@ package final class TopicChanges {
         } else {
             partitions = try choose(replicas, count: topic.partitionCount, for: topic.name)
         }
-        // With one server a client has no choice, so its number says nothing about later.
+        // Do not record the factor on a single server: the client had no choice, so it should not
+        // limit a larger cluster.
         let state = context.state
         if replicas != .auto, state.servers.count > 1,
             state.featureLevel >= ClusterState.movingLevel
@@ -109,8 +111,8 @@ package final class TopicChanges {
     ///
     /// - Parameters:
     ///   - count: The new total.
-    ///   - assignment: The servers of each new partition; the first should lead.
-    ///   - mirrored: The id of the topic, if its source has grown.
+    ///   - assignment: The servers of each new partition, preferred leader first.
+    ///   - mirrored: The topic's id, if a mirror grows the topic to match its source.
     package func grow(
         _ name: String, to count: Int, assignment: [[UInt32]]? = nil, validateOnly: Bool = false,
         mirrored: TopicID? = nil,
@@ -138,7 +140,7 @@ package final class TopicChanges {
         }
     }
 
-    /// The servers of new partitions, which have as many replicas as the topic's first one.
+    /// The servers of new partitions, which get as many replicas as the topic's first partition.
     private func place(
         _ count: Int, after topic: ClusterState.Topic, assignment: [[UInt32]]?
     ) throws(Fault) -> [ReplicaSet] {
@@ -159,8 +161,8 @@ package final class TopicChanges {
 
     /// Sets and resets settings of a topic.
     ///
-    /// - Parameter replacesAll: Whether all other settings are reset as well, except for those that
-    ///   Kafka's clients do not send back.
+    /// - Parameter replacesAll: Whether all other settings are reset as well, except the settings
+    ///   that Kafka's clients do not send back.
     package func configure(
         _ name: String, set changes: [TopicOverride], reset: [String], replacesAll: Bool = false,
         validateOnly: Bool = false, then completion: @escaping Completion<AppliedTopic>
@@ -173,14 +175,14 @@ package final class TopicChanges {
         propose(validateOnly: validateOnly, isExclusive: isExclusive, then: completion) {
             [self] _ throws(Fault) in
             let (topic, reset, _) = try validate(name, changes, reset, replacesAll: replacesAll)
-            // Only the difference, and even if it looks void here: this server may not have applied a
-            // change that another one has acknowledged.
+            // Propose only the difference, even if it looks like a no-op: this server may not have
+            // applied a change that another server has acknowledged.
             let isVoid = changes.isEmpty && reset.isEmpty
             return (topic, isVoid ? nil : .configure(id: topic.id, set: changes, reset: reset))
         }
     }
 
-    /// Says what a change of a topic's settings would do, or fails as the change would.
+    /// Previews a change of a topic's settings, or fails as the change would.
     package func plan(
         _ name: String, set changes: [TopicOverride], reset: [String],
         then completion: @escaping Completion<SettingsPlan>
@@ -193,7 +195,8 @@ package final class TopicChanges {
             .run(then: completion)
     }
 
-    /// Checks values against this server, and returns their plain form, which every release parses.
+    /// Checks values against this server's limits, and returns their normalized form, which every
+    /// release parses.
     private func checked(_ changes: [TopicOverride]) throws(Fault) -> [TopicOverride] {
         let changes = TopicSettingDefinition.normalized(changes)
         try checks.checkLimits(of: changes)
@@ -209,7 +212,8 @@ package final class TopicChanges {
         _ name: String, _ changes: [TopicOverride], _ reset: [String], replacesAll: Bool
     ) throws(Fault) -> (topic: ClusterState.Topic, reset: [String], plan: SettingsPlan) {
         let named = changes.map(\.name) + reset
-        // A reassignment throttles whichever topics it moves.
+        // Allow throttle settings on internal topics: a reassignment throttles every topic that it
+        // moves.
         let isThrottle =
             !replacesAll && !named.isEmpty
             && named.allSatisfy { $0.hasSuffix(".replication.throttled.replicas") }
@@ -250,7 +254,8 @@ package final class TopicChanges {
         }
     }
 
-    /// Proposes the change of a topic, and continues with the topic as it is afterwards, or would be.
+    /// Proposes a change of a topic, and continues with the resulting topic; `validateOnly` commits
+    /// nothing.
     private func propose(
         validateOnly: Bool, isExclusive: Bool = false,
         then completion: @escaping Completion<AppliedTopic>,

@@ -4,13 +4,13 @@ package import ClusterCore
 package import Faults
 internal import HostCore
 
-/// Checks of new topics and of changes to topics that depend on the servers.
+/// The checks of new and changed topics that depend on the cluster's servers.
 struct TopicChecks {
     private let context: ControlContext
 
     init(_ context: ControlContext) { self.context = context }
 
-    /// Throws if a server may open too few files for new partitions.
+    /// Throws if the new partitions would exceed a server's open file limit.
     func checkFit(_ partitions: [ReplicaSet], of name: String, on loads: [ServerLoad]) throws(Fault)
     {
         for load in loads {
@@ -44,9 +44,10 @@ struct TopicChecks {
         }
     }
 
-    /// Throws unless new partitions can have the replicas that a client has assigned, and keep them.
+    /// Throws unless a client's manual assignment is valid, and automatic placement would leave it
+    /// unchanged.
     ///
-    /// - Parameter count: The number of replicas that each must have.
+    /// - Parameter count: The number of replicas that each partition must have.
     func checkAssigned(_ partitions: [ReplicaSet], of name: String, count: Int) throws(Fault) {
         for server in Set(partitions.flatMap(\.servers)).sorted() {
             try checkTakesReplicas(server, mayBeSilent: true)
@@ -88,7 +89,8 @@ struct TopicChecks {
             hint: Fault.noBucket.hint)
     }
 
-    /// Throws if a topic's settings do not fit its replicas, or these the number of servers.
+    /// Throws if a topic's settings do not fit its replication factor, or the factor exceeds the
+    /// number of servers.
     ///
     /// - Parameter changes: The settings that are being set.
     func checkReplicas(of topic: ClusterState.Topic, _ changes: [TopicOverride]) throws(Fault) {
@@ -110,7 +112,8 @@ struct TopicChecks {
         try Self.check(topic.overrides, voterCount: count)
     }
 
-    /// Whether the controller has to judge an event again: its proposer may have missed other changes.
+    /// Whether the controller must validate an event again, because its proposer may have missed
+    /// other changes.
     static func needsReview(_ event: ClusterEvent) -> Bool {
         guard case .topic(.configure(_, let set, let reset)) = event else { return false }
         return (set.map(\.name) + reset).contains(where: SettingsVerdict.dependsOnOthers)
@@ -125,7 +128,7 @@ struct TopicChecks {
             of: topic, setting: set, resetting: reset, under: context.topicDefaults)
     }
 
-    /// Throws if a topic would have to be compacted before it may be.
+    /// Throws if `max.compaction.lag.ms` is less than `min.compaction.lag.ms`.
     static func checkLags(in overrides: [TopicOverride]) throws(Fault) {
         func value(of name: String) -> Int64? {
             overrides.first { $0.name == name }.flatMap { Int64($0.value) }
@@ -138,7 +141,8 @@ struct TopicChecks {
             "max.compaction.lag.ms cannot be \(most): min.compaction.lag.ms is \(least)")
     }
 
-    /// Throws if `min.insync.replicas` exceeds the replicas that an acknowledged record is on.
+    /// Throws if `min.insync.replicas` exceeds the majority of the voters, which acknowledges each
+    /// record.
     static func check(_ overrides: [TopicOverride], voterCount: Int) throws(Fault) {
         let majority = voterCount / 2 + 1
         for override in overrides where override.name == "min.insync.replicas" {
@@ -173,7 +177,7 @@ extension ClusterView {
         return topic
     }
 
-    /// The fault for a topic that this server does not know.
+    /// The error for a topic that this server does not know.
     package func absence(ofTopic name: String, hasPeers: Bool) -> Fault {
         do throws(Fault) {
             try TopicName.check(name)

@@ -6,9 +6,10 @@ internal import Faults
 internal import HostCore
 internal import Replication
 
-/// Admits new servers; any member takes their requests.
+/// Admits new servers to the cluster; any member accepts their requests.
 struct Admission {
-    /// Milliseconds of silence before a new server may take a place: longer than most restarts.
+    /// Milliseconds for which a server must be unreachable before a new server may take its name;
+    /// longer than most restarts.
     static let takeoverSilence: Int64 = 30_000
 
     private let context: ControlContext
@@ -22,7 +23,7 @@ struct Admission {
     func register(in handlers: inout PeerHandlers) {
         handlers.add(AdmitCall.self) { [self] call, _, completion in
             admit(call) { result in
-                // Reports name a refusal that does not pass by itself.
+                // Remember a permanent refusal, so that the cluster status shows it.
                 switch result {
                 case .success:
                     context.publish(.admission(call.store, name: call.name, refusal: nil))
@@ -44,7 +45,7 @@ struct Admission {
     /// Commits the admission, and continues with the new server's number.
     private func assignNumber(_ call: AdmitCall, then completion: @escaping Completion<UInt32>) {
         proposals.submit { state throws(Fault) in
-            // Otherwise a server whose start is refused would stay a member.
+            // Check the level first: otherwise a server whose start is refused would stay a member.
             guard call.start.featureLevel >= state.featureLevel else {
                 throw Fault(
                     .unsupportedFormat,
@@ -75,9 +76,10 @@ struct Admission {
         .run(then: completion)
     }
 
-    /// As the controller, throws for a takeover from a server that may come back or is needed.
+    /// As the controller, refuses to replace a server that may come back or is still needed.
     ///
-    /// The server that was asked may have lost its connection to it alone.
+    /// The member that took the request may be the only server that has lost its connection to the
+    /// old server.
     static func checkTakeover(_ event: ClusterEvent, in context: ControlContext) throws(Fault) {
         guard case .server(.admit(_, let name, let silent?)) = event else { return }
         let view = context.view

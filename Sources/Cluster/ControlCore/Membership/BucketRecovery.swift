@@ -11,16 +11,19 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// The part of a recovery that takes partitions from the newest restore point, where that is ahead of
-/// every remaining replica, or the archive of the newest replica is out of date.
+/// The part of a majority recovery that restores partitions from the newest restore point.
+///
+/// It does so if the point is ahead of every remaining replica, or the newest replica's archive is
+/// out of date.
 struct BucketRecovery {
-    /// Milliseconds in which the replicas are built; less than the caller waits.
+    /// Milliseconds to wait for the replicas to be built; shorter than the caller's timeout.
     private static let timeout: Int64 = 20_000
 
     let context: ControlContext
     let proposals: Proposals
 
-    /// Continues with the cluster's newest point; `nil` if this server has no bucket, or that has none.
+    /// Continues with the cluster's newest point; `nil` if this server has no bucket, or the bucket
+    /// has no point.
     func newestPoint(then completion: @escaping Completion<RestoreSource?>) {
         guard context.settings.remote != nil, let token = context.state.remote.token else {
             return completion(.success(nil))
@@ -37,7 +40,8 @@ struct BucketRecovery {
                 let rows = RestoreSource(try RestorePoint(before, of: cluster, in: bucket)).rows
                 source.earlierManifests = rows.compactMapValues { $0.state?.manifest.serial }
             } catch  where error.isLoss {
-                // It has just expired, or is damaged; the newest point is the only known bound.
+                // The previous point has just expired, or is damaged; the newest point is the only
+                // known bound.
             }
             return source
         }
@@ -48,7 +52,8 @@ struct BucketRecovery {
         }
     }
 
-    /// Checks the objects of the groups that would continue from a point, and notes their losses in it.
+    /// Checks the objects of the groups that would be restored from a point, and records their
+    /// losses in the source.
     func check(
         _ source: RestoreSource?, for groups: [GroupID],
         _ remains: MajorityRecovery.ReplicasByGroup,
@@ -71,13 +76,14 @@ struct BucketRecovery {
     /// The topics that were created after the last change that the remaining servers know.
     func unknownTopics(in source: RestoreSource?) -> [String] {
         let state = context.state
-        // The other topics that the state lacks were deleted after the point.
+        // If the state knows the point, any topic that the state lacks was deleted after the point.
         guard let point = source?.point, state.remote.isForeign(point.name) else { return [] }
         return point.state.topics.filter { state.topic(id: $0.id) == nil }.map(\.name)
             .filter { !TopicName.isInternal($0) }
     }
 
-    /// The row that a group without a majority continues from; `nil` if a replica has as much.
+    /// The row from which to restore a group without a majority; `nil` if a remaining replica is at
+    /// least as complete.
     func row(of group: GroupID, in source: RestoreSource?, besides replicas: [RemainingReplica])
         -> PointRow?
     {
@@ -95,7 +101,8 @@ struct BucketRecovery {
         case .election, .damage: return nil
         case .restoration(let id)
         where replicas.contains { $0.survivor.id == id && source.mayHaveSwept($0) }:
-            // An archive that has ended has no records, and the replica may have downloaded them all.
+            // An archive whose tiering has ended is empty, and the replica may have downloaded all
+            // its records.
             return row.time == .none && row.start == row.end ? nil : row
         case .loss, .restoration:
             // A replica with a later term has all entries of the point, or has been recovered since.
@@ -107,7 +114,8 @@ struct BucketRecovery {
         }
     }
 
-    /// Replaces the replicas of those groups that the point is ahead of; continues with the other groups.
+    /// Restores the groups for which the point is ahead of the replicas; continues with the other
+    /// groups.
     func restore(
         _ groups: [GroupID], from source: RestoreSource?,
         _ remains: MajorityRecovery.ReplicasByGroup,
@@ -151,7 +159,8 @@ struct BucketRecovery {
             var restoration = Restoration(
                 source: source.point.cluster, point: source.point.name, importsState: false,
                 seeds: seeds)
-            // The recovery has named these losses; damage that only a build shows halts it once.
+            // Skip the losses that the recovery has reported. Damage that only a build finds halts
+            // the first attempt, and the second skips it.
             restoration.skipsMissing =
                 state.featureLevel >= ClusterState.lastCopyLevel
                 && (state.remote.restoration?.obstacle != nil

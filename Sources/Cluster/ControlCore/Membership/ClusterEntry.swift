@@ -6,7 +6,7 @@ package import Completions
 internal import Faults
 internal import HostCore
 
-/// A server's entry into its cluster after each start.
+/// Joins the server to its cluster after each start.
 package final class ClusterEntry {
     /// Milliseconds for which a removed server stays connected, to learn of its removal.
     package static let partingPause = PeerDirectory.partingPause
@@ -15,7 +15,8 @@ package final class ClusterEntry {
     private let proposals: Proposals
     private let gate: FeatureGate
     private let defaults: ConfiguredDefaults
-    /// This server's start with all its named listeners, once the cluster has recorded the start.
+    /// This server's start, including all named listeners; `nil` until the cluster has recorded the
+    /// start.
     private var joinedStart: ServerStart?
     private var isRegistering = false
 
@@ -29,10 +30,10 @@ package final class ClusterEntry {
         self.defaults = defaults
     }
 
-    /// Founds the cluster if that was not done yet, and tells it of this server's start.
+    /// Founds the cluster if necessary, and records this server's start.
     ///
-    /// Continues once this server has the cluster's state, the others know of the start, and the
-    /// founder has created the group log. May be repeated after a failure.
+    /// Continues once this server has the cluster's state, the other servers know of the start, and
+    /// the founder has created the group log. May be repeated after a failure.
     package func join(_ start: ServerStart, then completion: @escaping Completion<Void>) {
         Steps { [self] next in foundCluster(with: start, then: next) }
             .then { [self] _, next in record(start, then: next) }
@@ -40,7 +41,8 @@ package final class ClusterEntry {
             .then { [self] _, next in completeDefaults(then: next) }
             .then { [self] _, next in initialize(then: next) }
             .then { [self] _, next in registerListeners(then: next) }
-            // Clients may ask any server for replicas on this one.
+            // Wait for the other servers: a client may ask any of them to put replicas on this
+            // server.
             .then { [proposals] _, next in proposals.awaitEffect(then: next) }
             .then { [self] _, next in createGroupLog(then: next) }
             .run(then: completion)
@@ -50,7 +52,7 @@ package final class ClusterEntry {
     func tick() {
         guard !isRegistering, !registration(context.state).isEmpty else { return }
         isRegistering = true
-        // The next round of upkeep repeats a failed attempt.
+        // The next tick repeats a failed attempt.
         proposals.offer(registration) { _ in self.isRegistering = false }
     }
 
@@ -78,9 +80,11 @@ package final class ClusterEntry {
         }
     }
 
-    /// The events that raise a new cluster to the level whose formats its founder has used alone.
+    /// The events that raise a new cluster to the feature level that its founder used as a
+    /// standalone server.
     ///
-    /// They come with the founding, before a server with a lower limit can join and copy those formats.
+    /// They are committed with the founding event, before a server with a lower limit can join and
+    /// copy the newer formats.
     private func initialLevel(with start: ServerStart) -> [ClusterEvent] {
         guard gate.markedLevel > ClusterState.accessLevel else { return [] }
         var start = start
@@ -96,8 +100,9 @@ package final class ClusterEntry {
         _ start: ServerStart, mayRetry: Bool = true, then completion: @escaping Completion<Void>
     ) {
         proposals.submit { [context] state in
-            // The controller raises the level to the lowest that servers announce. A limit below the
-            // cluster's level comes too late, and must not keep the server out.
+            // The controller raises the level to the lowest level that servers announce. A
+            // configured limit below the cluster's level comes too late, and must not keep the
+            // server out.
             var start = start
             let limit = max(context.settings.featureLevelMax, state.featureLevel)
             start.featureLevel = min(start.featureLevel, limit)
@@ -109,7 +114,7 @@ package final class ClusterEntry {
                 joinedStart = start
                 context.publish(.joined)
                 completion(.success(()))
-            // The server knows the cluster's level by now.
+            // Retry once: by now the server knows the cluster's feature level.
             case .failure(let fault) where fault.code == .unsupportedFormat && mayRetry:
                 record(start, mayRetry: false, then: completion)
             case .failure(let fault): completion(.failure(fault))
@@ -123,7 +128,8 @@ package final class ClusterEntry {
         proposals.propose(then: completion, registration)
     }
 
-    /// The event that adds the named listeners to the recorded start, if it lacks them and may have them.
+    /// The event that adds the named listeners to the recorded start; empty if they are recorded,
+    /// or the feature level is too low.
     private func registration(_ state: ClusterState) -> [ClusterEvent] {
         guard state.featureLevel >= ClusterState.listenersLevel, let joinedStart,
             var start = state.server(context.own)?.start, start.id == joinedStart.id,
@@ -133,7 +139,7 @@ package final class ClusterEntry {
         return [.server(.start(context.own, start))]
     }
 
-    /// Records a new `node.id` of this server, unless another one has it.
+    /// Records a new `node.id` of this server, unless another server has that name.
     private func rename(then completion: @escaping Completion<Void>) {
         let settings = context.settings
         guard let known = context.state.server(context.own), known.name != settings.name else {
@@ -152,7 +158,8 @@ package final class ClusterEntry {
         }
     }
 
-    /// Has the topics of a former standalone server keep their values, if its defaults have changed.
+    /// If a former standalone server's defaults have changed, commits overrides with the old values
+    /// for its topics.
     private func completeDefaults(then completion: @escaping Completion<Void>) {
         guard context.state.servers.count == 1 else { return completion(.success(())) }
         defaults.complete(then: completion)
@@ -178,7 +185,8 @@ package final class ClusterEntry {
         }
         proposals.propose(then: completion) { [context] state throws(Fault) in
             guard state.topic(GroupsTopic.name) == nil else { return [] }
-            // The facts of a former standalone server are moved there by this server alone.
+            // Keep the log on this server until the former standalone server has copied its
+            // consumer groups into it.
             let partitions =
                 context.settings.holdsGroupLog
                 ? Array(

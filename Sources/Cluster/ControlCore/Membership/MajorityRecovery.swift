@@ -9,16 +9,18 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// Goes on without servers that are lost for good, although they were the majority.
+/// Recovers a cluster that has permanently lost a majority of its servers, or of a partition's
+/// replicas.
 ///
-///     1. every remaining server gives the lost ones up: no message passes any more
-///     2. the server with the newest metadata log restores the controller, which removes the lost ones
-///     3. of each partition that cannot elect a leader, the newest replica is made the only voter, or
-///        one that is built from the bucket
+///     1. every remaining server refuses all further messages from the lost servers
+///     2. the server with the newest metadata log restores the controller, which removes the lost servers
+///     3. each partition that cannot elect a leader gets its newest replica as the only voter, or a
+///        replica that is built from the bucket
 ///
-/// No group is restored while a remaining server has files of it that cannot be compared.
+/// No Raft group is restored while a remaining server has unopened files of that group, which may
+/// be newer.
 ///
-/// The caller may be any remaining server. If it stops in between, the same command goes on.
+/// Any remaining server can run the recovery. If it is interrupted, the same command resumes it.
 package final class MajorityRecovery {
     /// The replicas that the remaining servers have, by group.
     typealias ReplicasByGroup = [GroupID: [RemainingReplica]]
@@ -30,17 +32,19 @@ package final class MajorityRecovery {
         /// The newest restore point, if there is one.
         var point: RestoreSource?
 
-        /// The findings that count before all servers have the same metadata.
+        /// The findings that block a recovery even before all servers have the same metadata.
         ///
-        /// Until then a server may lack the replica of a partition because it has never heard of it.
+        /// Before that, a server may lack a partition's replica only because it has not heard of
+        /// the partition.
         var obstacles: [UnopenedLogSearch.Finding] {
             findings.filter { $0.isCertain || $0.log.group == .metadata }
         }
     }
 
-    /// Milliseconds in which restored groups have a leader; less than the caller waits.
+    /// Milliseconds to wait for restored groups to elect a leader; shorter than the caller's
+    /// timeout.
     private static let restorationTimeout: Int64 = 20_000
-    /// Milliseconds in which a server connects after its admission.
+    /// Milliseconds to wait for a newly admitted server to connect.
     private static let connectionTimeout: Int64 = 10_000
     /// The most repetitions of a listing of the replicas that keeps changing.
     private static let relistingsMax = 50
@@ -66,7 +70,8 @@ package final class MajorityRecovery {
         bucket = BucketRecovery(context: context, proposals: proposals)
     }
 
-    /// Says what is lost without servers, and without all others that are down; changes nothing.
+    /// Previews the losses without the named servers and all other servers that are down; changes
+    /// nothing.
     package func losses(
         without named: Set<UInt32>, then completion: @escaping Completion<ClusterLosses>
     ) throws(Fault) {
@@ -77,12 +82,12 @@ package final class MajorityRecovery {
         }
     }
 
-    /// Gives servers up for good, and restores what is left on the others.
+    /// Declares servers permanently lost, and restores the cluster from the remaining servers.
     package func recover(
         without named: Set<UInt32>, then completion: @escaping Completion<ClusterLosses>
     ) throws(Fault) {
         try context.settings.layout.requireCluster()
-        // After a restart the state may still have servers that an earlier recovery gave up.
+        // After a restart, the state may still list servers that an earlier recovery declared lost.
         let lost = named.union(peers.lost.intersection(context.view.others))
         Steps { [self] next in survey(without: lost, isFinal: false, then: next) }
             .then { [self] preview, next throws(Fault) in
@@ -114,7 +119,8 @@ package final class MajorityRecovery {
             .run(then: completion)
     }
 
-    /// Continues with the survey by which the partitions were restored.
+    /// Restores the metadata log and then the partitions; continues with the survey that the
+    /// partitions were restored from.
     private func restoreAll(
         without lost: Set<UInt32>, _ first: ReplicasByGroup,
         then completion: @escaping Completion<Survey>
@@ -147,7 +153,8 @@ package final class MajorityRecovery {
     ) {
         let blocked = Set(found.findings.map(\.log.group))
         let groups = partitions(without: lost, found.remains).filter { !blocked.contains($0) }
-        // An empty replica that takes the place of lost ones gets its vote only from here.
+        // An empty replacement of lost replicas becomes a voter only through this recovery, so it
+        // must be open.
         let missing = groups.count {
             found.remains[$0] == nil && context.state.placement(of: $0)?.isSettled == false
         }
@@ -164,9 +171,11 @@ package final class MajorityRecovery {
         .run(then: completion)
     }
 
-    /// All partitions but those that have lost no server, and only lack a replica that is not open yet.
+    /// All partitions, except partitions that have lost no server and only wait for a replica to
+    /// open.
     ///
-    /// A restoration would leave that replica out of the group, and no move would add it.
+    /// Restoring such a partition would drop that replica from its group, and no reassignment would
+    /// add it back.
     private func partitions(without lost: Set<UInt32>, _ remains: ReplicasByGroup) -> [GroupID] {
         context.state.topics.flatMap { topic in
             topic.placements.enumerated().compactMap { number, placement -> GroupID? in
@@ -181,7 +190,7 @@ package final class MajorityRecovery {
 
     // MARK: Remaining servers
 
-    /// Asks all servers but the lost ones for their replicas, and for the files of missing ones.
+    /// Asks the remaining servers for their open replicas and their unopened files.
     private func survey(
         without lost: Set<UInt32>, isFinal: Bool, then completion: @escaping Completion<Survey>
     ) {
@@ -213,10 +222,11 @@ package final class MajorityRecovery {
         .run(then: completion)
     }
 
-    /// Lists the replicas until each group that needs a restoration is the same in two lists.
+    /// Lists the replicas until two consecutive lists agree on every group that needs to be
+    /// restored.
     ///
-    /// The servers answer one after the other. A group that changes its members meanwhile can seem to
-    /// have no majority, and restoring it would drop what its leader acknowledges.
+    /// The servers respond one after another. A group that changes its members meanwhile can appear
+    /// to have no majority, and restoring it would drop records that its leader acknowledges.
     private func listUntilStable(
         without lost: Set<UInt32>, after earlier: ReplicasByGroup, relistings: Int,
         then completion: @escaping Completion<ReplicasByGroup>
@@ -244,7 +254,8 @@ package final class MajorityRecovery {
             .run(then: completion)
     }
 
-    /// Includes the voters and connected servers that this one's state lacks, since it may be behind.
+    /// The servers that are not lost, including voters and connected servers that this server's
+    /// state does not list yet.
     private func remainingServers(without lost: Set<UInt32>) -> [UInt32] {
         let view = context.view
         let newer = (view.controllers + view.connections).filter {
@@ -266,9 +277,9 @@ package final class MajorityRecovery {
         }
     }
 
-    /// Asks all servers but the lost ones for their replicas.
+    /// Asks the remaining servers for their open replicas.
     ///
-    /// None may be missing: it could have records that the others lack.
+    /// Every remaining server must respond, since it could have records that the others lack.
     private func listReplicas(
         without lost: Set<UInt32>, isFinal: Bool,
         then completion: @escaping Completion<ReplicasByGroup>
@@ -391,9 +402,10 @@ package final class MajorityRecovery {
         }
     }
 
-    /// A term above those of a partition's lost replicas, which no remaining server may know.
+    /// A term above all terms of a partition's lost replicas, which the remaining servers may not
+    /// know.
     ///
-    /// Clients and share groups would take a term that is used again for the same log.
+    /// If a term were reused, clients and share groups would not notice that the log has changed.
     private func termBound(of group: GroupID) -> Term {
         guard let topic = context.state.topic(id: group.topic),
             let placement = context.state.placement(of: group)
@@ -452,9 +464,11 @@ package final class MajorityRecovery {
 }
 
 extension ClusterLosses {
-    /// Includes the partitions whose newest replica has failed since, and so was not restored.
+    /// Adds the partitions whose newest replica has failed since the first survey, and so was not
+    /// restored.
     ///
-    /// Also corrects those whose last replica was removed by a move that the restored metadata completed.
+    /// Also corrects partitions whose last replica was removed by a reassignment that completed
+    /// after the metadata was restored.
     fileprivate func withDamage(of later: ClusterLosses) -> ClusterLosses {
         var losses = self
         let empty = Set(later.partitions.filter { $0.end == 0 }.map { "\($0.topic)-\($0.number)" })

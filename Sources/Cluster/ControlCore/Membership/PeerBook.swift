@@ -4,36 +4,36 @@ package import ClusterCore
 
 /// Decides which servers to connect to, and at which addresses.
 ///
-/// These are the members in this server's state of the cluster, and all servers that were admitted
-/// after that state: one of them may be the controller, the only source of a newer state.
+/// These are the members in this server's cluster state, and all servers that were admitted after
+/// that state: one of the new servers may be the controller, the only source of a newer state.
 ///
-/// A server's address is the first that is known of these:
+/// A server's address is the first known value in this list:
 ///
-/// 1. the address that it told on a connection that is still open;
-/// 2. that of a living member of gossip, unless the state has a later start;
-/// 3. that of its recorded start;
-/// 4. any other that gossip shows.
+/// 1. the address that it sent on a connection that is still open;
+/// 2. its address in gossip while it is alive, unless the state has a later start;
+/// 3. the address of its recorded start;
+/// 4. any other address that gossip shows.
 package struct PeerBook: Sendable {
-    /// The connected servers that have told their addresses.
+    /// The connected servers that have sent their addresses.
     package var introduced: [PeerServer] = []
     /// The other members in the cluster's state.
     private var members: [PeerServer] = []
-    /// The highest number that the cluster had given in this state.
+    /// The highest server number that the cluster had assigned in this state.
     private var lastServer: UInt32 = 0
-    /// The servers that gossip shows as alive; of two with one store, the later one counts.
+    /// The servers that gossip shows as alive; if two have the same store, the later entry counts.
     private var alive: [PublishedServer] = []
     /// The other servers that gossip shows.
     private var gone: [PublishedServer] = []
 
     package init() {}
 
-    /// Sets the other members of the cluster, and the highest number that it has given.
+    /// Sets the other members of the cluster, and the highest server number that it has assigned.
     package mutating func setNamed(_ members: [PeerServer], lastServer: UInt32) {
         self.members = members
         self.lastServer = lastServer
     }
 
-    /// Takes the members that gossip shows.
+    /// Sets the members that gossip shows.
     package mutating func setMembers(_ members: [ClusterMember]) {
         alive = members.filter { $0.status == .alive }.compactMap(PublishedServer.init)
         gone = members.filter { $0.status != .alive }.compactMap(PublishedServer.init)

@@ -5,10 +5,11 @@ internal import Faults
 internal import HostCore
 internal import Replication
 
-/// The servers that this one connects to or refuses, and the record of its own starts.
+/// Tracks which servers this server connects to or refuses, and stores the history of its own
+/// starts.
 final class PeerDirectory {
-    /// Milliseconds for which a removed server stays connected, to learn of its removal: the operator
-    /// may have asked it.
+    /// Milliseconds for which a removed server stays connected, so that it learns of its removal;
+    /// the operator may have sent the request to that server.
     static let partingPause: Int64 = 3000
 
     private let context: ControlContext
@@ -29,9 +30,10 @@ final class PeerDirectory {
         context.command(.refuse(servers))
     }
 
-    /// Throws if `store.id` and `cluster.id` are not those of the server that wrote the metadata log.
+    /// Throws unless `store.id` and `cluster.id` belong to the server that wrote the metadata log.
     ///
-    /// Under another number it would open that server's replicas empty, and remove its own.
+    /// With a wrong number, this server would open another server's replicas empty, and remove its
+    /// own.
     func checkIdentity() throws(Fault) {
         let state = context.state
         let identity = context.settings.identity
@@ -48,7 +50,7 @@ final class PeerDirectory {
     /// Whether a removed server is still connected.
     var isParting: Bool { disconnectTime != nil }
 
-    /// Follows the changes of servers among events; returns whether there were any.
+    /// Applies the events that change servers; returns whether there were any.
     func follow(_ events: [ClusterEvent]) -> Bool {
         var haveServersChanged = false
         var isRemoval = false
@@ -71,12 +73,13 @@ final class PeerDirectory {
         connect()
     }
 
-    /// Has the network connect to the servers of the state.
+    /// Tells the network to connect to the servers in the state.
     func connect() {
         // Until a new server finds its own admission in the log, it keeps the peers that admitted it.
         guard let own = context.state.server(context.own) else { return }
         if let start = own.start {
-            // If the disk takes no write, the store keeps starts that it could forget.
+            // A failed write is harmless: the file only keeps old starts that it could have
+            // dropped.
             try? changeLineage { $0.lineage.confirm(start.id) }
         }
         let peers = context.state.peers(of: context.settings.identity.store)
@@ -84,7 +87,8 @@ final class PeerDirectory {
         context.outputs.append(.peers(peers, lost: lost, lastServer: context.state.lastServer))
     }
 
-    /// Writes down that the cluster may record this server's start, before it is asked to.
+    /// Adds this server's start to its lineage file, before the cluster is asked to record the
+    /// start.
     func noteRecording(of event: ClusterEvent) throws(Fault) {
         guard case .server(.start(context.own, _)) = event else { return }
         try changeLineage { $0.lineage.add($0.start) }
@@ -99,7 +103,7 @@ final class PeerDirectory {
         context.outputs.append(.membership(changed))
     }
 
-    /// Exchanges no more messages with servers, also after a restart.
+    /// Refuses all messages from and to these servers, also after a restart.
     func giveUp(_ servers: Set<UInt32>) throws(Fault) {
         guard !servers.isSubset(of: lost) else { return }
         try context.directory.writeLostServers(lost.union(servers))

@@ -4,7 +4,7 @@ package import ClusterCore
 
 /// Decides which servers may connect, by what this server knows of the cluster's members.
 ///
-/// Copies of a member's data directory have its number and store. They differ from it in these ways:
+/// A copy of a member's data directory has the member's number and store id. There are three cases:
 ///
 /// - An old copy lacks the latest start that the cluster has recorded, and so votes and acknowledged
 ///   records. It is told to stop.
@@ -16,17 +16,19 @@ package import ClusterCore
 package struct PeerJudge: Sendable {
     /// Another server, as it introduces itself on one connection.
     package struct Peer: Sendable, Equatable {
-        /// Its number; 0 before its admission.
+        /// The peer's number; 0 before its admission.
         package var server: UInt32
         package var store: UInt128
         package var start: StartID
-        /// Its earlier starts that may be recorded; empty from an earlier release.
+        /// The peer's earlier starts that the cluster may have recorded; empty from an earlier
+        /// release.
         package var lineage: [StartID] = []
-        /// `node.id`.
+        /// The peer's `node.id`.
         package var name = ""
-        /// `cluster.name`; empty from an earlier release, and unless it opened the connection.
+        /// The peer's `cluster.name`; empty if it runs an earlier release, or did not open the
+        /// connection.
         package var clusterName = ""
-        /// Its address for other servers; empty in the same cases.
+        /// The peer's address for other servers; empty whenever ``clusterName`` is.
         package var address = ""
 
         package init(
@@ -51,7 +53,7 @@ package struct PeerJudge: Sendable {
         package var isFinal = false
     }
 
-    /// A start on a copy of a member's data directory, which was refused.
+    /// A refused process that runs on a copy of a member's data directory.
     private struct Copy {
         var peer: Peer
         var refusal: Refusal
@@ -59,31 +61,34 @@ package struct PeerJudge: Sendable {
         var lastAttempt: Int64
     }
 
-    /// The time after which a member that is still connected has outlived a later start on its
-    /// store: twice that in which the connections of a dead server close.
+    /// The overlap after which a second process on a member's store counts as a copy and not as a
+    /// restart.
     ///
-    /// Those that it has opened stay longest, for three times `PeerSettings.silenceMax`.
+    /// It is twice the time in which the connections of a dead server close.
+    ///
+    /// The connections that the dead server opened close last, after three times
+    /// `PeerSettings.silenceMax`.
     package static let overlapMax: Int64 = 30_000
     /// The time for which a refused copy is reported.
     package static let reportAge: Int64 = 600_000
-    /// The limit of copies that are remembered.
+    /// The maximum number of refused copies that are remembered.
     private static let copiesMax = 16
 
     /// This server's number; 0 before its admission.
     package var own: UInt32 = 0
     /// This server's `cluster.name`.
     package var clusterName = ""
-    /// The servers that were given up as lost for good.
+    /// The servers that were declared permanently lost.
     package var lost: Set<UInt32> = []
     /// The other members by number; empty while they are not known.
     private var members: [UInt32: PeerServer] = [:]
-    /// The highest number that the cluster had given in the state that names the members.
+    /// The highest server number that the cluster had assigned when ``members`` was set.
     private var lastServer: UInt32 = 0
     /// The other end of each open connection, oldest first.
     private var connections: [Peer] = []
-    /// The starts of members that have connected last.
+    /// The start of each member that connected most recently.
     private var lastConnected: [UInt32: Peer] = [:]
-    /// Ascending by their last attempts.
+    /// The refused copies, ascending by their last attempts.
     private var copies: [Copy] = []
 
     package init() {}
@@ -91,7 +96,7 @@ package struct PeerJudge: Sendable {
     /// The numbers of the other members.
     package var numbers: Set<UInt32> { Set(members.keys) }
 
-    /// Sets the other members of the cluster, and the highest number that it has given.
+    /// Sets the other members of the cluster, and the highest server number that it has assigned.
     package mutating func setMembers(_ members: [PeerServer], lastServer: UInt32) {
         self.members = Dictionary(members.map { ($0.number, $0) }) { $1 }
         self.lastServer = lastServer
@@ -111,7 +116,7 @@ package struct PeerJudge: Sendable {
         connections.append(other)
         if members[other.server] != nil, holder(of: other)?.start == other.start {
             lastConnected[other.server] = other
-            // It was a restart, which came before the old connections had closed.
+            // The supposed copy was a restart that came before the old connections had closed.
             copies.removeAll { $0.peer.server == other.server && $0.peer.start == other.start }
         }
         return connections.contains { $0.server == other.server && $0.start != other.start }
@@ -122,7 +127,7 @@ package struct PeerJudge: Sendable {
         if let index = connections.firstIndex(of: other) { connections.remove(at: index) }
     }
 
-    /// The connected servers that have told their addresses, ascending by number.
+    /// The connected servers that have sent their addresses, ascending by number.
     package var introduced: [PeerServer] {
         var servers: [PeerServer] = []
         for peer in connections
@@ -135,7 +140,8 @@ package struct PeerJudge: Sendable {
         return servers.sorted { $0.number < $1.number }
     }
 
-    /// The connected start that holds a server's place: the recorded one, or else the first.
+    /// The connected process that counts as the server: the recorded start, or else the first to
+    /// connect.
     private func holder(of other: Peer) -> Peer? {
         let starts = connections.filter {
             $0.server == other.server && $0.store == other.store && dismissal(of: $0) == nil
@@ -163,12 +169,13 @@ package struct PeerJudge: Sendable {
         guard number != own, members[number].map({ $0.store == other.store }) ?? true else {
             return Refusal(reason: "server \(number) is registered with a different data directory")
         }
-        // The process of the recorded start still runs, so any later start is one of a copy.
+        // Always accept the recorded start: while its process runs, any later start comes from a
+        // copy.
         if isRecorded(other) { return nil }
         if let holder = holder(of: other) {
             return holder.start == other.start ? nil : refuse(other, beside: holder, at: now)
         }
-        // A directory that has started here before would have a higher incarnation.
+        // A real restart would have a higher incarnation than the start that connected last.
         if let known = lastConnected[number]?.start, other.start != known,
             other.start.incarnation <= known.incarnation
         {
@@ -189,7 +196,8 @@ package struct PeerJudge: Sendable {
                     "server \(number) was declared lost, and the cluster was recovered without it",
                 isFinal: true)
         }
-        // A higher number is that of a new member, of which this server has not heard yet.
+        // A number above `lastServer` belongs to a new member that this server has not heard of
+        // yet.
         if number <= lastServer, number != own, members[number] == nil {
             return Self.removal(of: number)
         }
@@ -210,7 +218,8 @@ package struct PeerJudge: Sendable {
         Refusal(reason: "server \(server) was removed from the cluster", isFinal: true)
     }
 
-    /// Whether a server lacks the latest start that this server's state of the cluster has of it.
+    /// Whether a server's data directory lacks the latest start that the cluster state records for
+    /// it.
     package func isOldCopy(_ other: Peer) -> Bool {
         guard !hasAnotherClusterName(other), let member = members[other.server],
             member.store == other.store, let recorded = member.start, other.start != recorded

@@ -8,13 +8,15 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// Finds the files on remaining servers that may be newer than the replicas which a recovery compares.
+/// Finds unopened logs on the remaining servers that may be newer than the replicas which a
+/// recovery compares.
 ///
-/// A server reports only open replicas. One that is missing may have any records, unless its server says
-/// that it has no files. A rebuild begins a new term, so a log with an entry of that term has all committed
-/// entries of the files that were set aside; any other log may lack some.
+/// A server reports only open replicas. An unreported replica may have any records, unless its
+/// server confirms that it has no files. A rebuild begins a new term, so a log with an entry of
+/// that term has all committed entries of the files that the rebuild set aside; any other log may
+/// lack some.
 final class UnopenedLogSearch {
-    /// A directory that keeps a group from being restored.
+    /// A directory that prevents the restore of a Raft group.
     struct Finding: Equatable {
         var server: UInt32
         var log: UnopenedLog
@@ -36,7 +38,7 @@ final class UnopenedLogSearch {
         }
     }
 
-    /// Searches some servers for files of those groups that cannot elect a leader.
+    /// Searches servers for the files of Raft groups that cannot elect a leader.
     func search(
         _ groups: [GroupID], on servers: [UInt32],
         besides remains: MajorityRecovery.ReplicasByGroup,

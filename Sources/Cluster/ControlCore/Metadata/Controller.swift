@@ -6,14 +6,14 @@ internal import HostCore
 internal import RaftCore
 package import Replication
 
-/// Keeps replicas where they belong and the metadata log small, once a second.
+/// Periodic cluster maintenance: replica placement, the metadata quorum and metadata snapshots.
 ///
 /// ```
 /// every server       begins and ends the moves of the groups that it leads, confirms that deleted files are gone
 /// the controller     chooses moves and its own voters, raises the feature level, writes snapshots
 /// ```
 final class Controller {
-    /// The state that a controller keeps from one round to the next.
+    /// The state that the controller keeps between ticks, and discards when it loses its role.
     private struct TermState {
         var silence = SilenceClock()
         var planner = PlacementPlanner()
@@ -48,7 +48,8 @@ final class Controller {
         deletions = DeletionConfirmer(context, metadata)
     }
 
-    /// Records that groups have the members of their assignments; their reports recur until then.
+    /// Commits that Raft groups have reached their assigned members; their leaders repeat the
+    /// report until then.
     func settle(_ groups: [SettledGroup]) {
         guard !isSettling else { return }
         isSettling = true
@@ -67,9 +68,11 @@ final class Controller {
         }
     }
 
-    /// Lets leaders here change their groups' members once this server has all placements so far.
+    /// Lets local leaders change the members of their Raft groups, once this server has caught up
+    /// with the controller.
     func confirm(_ goals: [UnconfirmedGoal]) {
-        // A running confirmation began too early for these leaders, which report again.
+        // A confirmation that is already running began too early for these leaders; they will
+        // report again.
         guard !isConfirming else { return }
         isConfirming = true
         proposals.catchUp { [self] result in
@@ -78,10 +81,11 @@ final class Controller {
         }
     }
 
-    /// Begins a round, unless the last one is not over yet.
+    /// Proposes the maintenance events that are due, unless the previous proposal is still running.
     func tick() {
         if !metadata.isControlling {
-            // The next controller cannot know for how long servers were silent, and chooses anew.
+            // Only the controller measures how long servers are silent; a new controller starts
+            // afresh.
             termState = TermState()
             setGoal(nil)
         }
@@ -92,7 +96,7 @@ final class Controller {
                 + (metadata.isControlling ? controllerEvents(state) : [])
         } then: { [self] result in
             isTicking = false
-            // The next round tries again, and the loss of a controller is named elsewhere.
+            // The next tick retries, and a missing controller is logged elsewhere.
             guard case .failure(let fault) = result else { return compact() }
             context.log(.debug, "cluster housekeeping postponed", ["reason": "\(fault)"])
         }
@@ -107,7 +111,8 @@ final class Controller {
         let silent = view.silent
         termState.silence.advance(to: now, silent: silent, of: state.servers.count)
         let lost = termState.silence.silent(for: context.settings.replaceAfterMilliseconds)
-        // Until they part, a removed server still receives the entry of its removal.
+        // Keep the voters while a removed server is still connected, so that it receives the entry
+        // of its removal.
         if !peers.isParting { chooseVoters(state, silent: silent, lost: lost) }
         let isCheckDue =
             termState.lastDefaultsCheck.map { now >= $0 + Self.defaultsInterval } ?? true
@@ -125,7 +130,7 @@ final class Controller {
         return state.levelRaise + changes.map { .topic($0) } + removeReplaced(in: state)
     }
 
-    /// Removes the servers whose place another one has taken, once they have no replicas and no vote.
+    /// Drains replaced servers, and removes them once they have no replicas and no vote.
     ///
     /// Their keys stay accepted: the new server usually has the same certificate.
     private func removeReplaced(in state: ClusterState) -> [ClusterEvent] {
@@ -176,20 +181,21 @@ final class Controller {
 }
 
 extension ClusterView {
-    /// Whether a server is gone, and a later one with its name has taken its place.
+    /// Whether a server is down, and a newer server with the same name has replaced it.
     func isReplaced(_ server: ClusterState.Server, at now: Int64) -> Bool {
         guard let silence = silence(of: server.number, at: now) else { return false }
         let namesakes = state.servers.filter { $0.name == server.name }
         // A server that has set its files aside cannot come back.
         if namesakes.contains(where: { $0.store == server.store.successor }) { return true }
-        // Any other may have come back, and be restarting to get a name of its own.
+        // Any other server may have returned, and be restarting under a new name.
         return server.mode == .draining && namesakes.contains { $0.number > server.number }
             && silence >= Admission.takeoverSilence && !isRelayed(server.number)
     }
 }
 
 extension ClusterState {
-    /// The event that has the cluster use what all its servers know, if it does not yet.
+    /// The event that raises the feature level to the highest level that all servers support; empty
+    /// if it is there already.
     var levelRaise: [ClusterEvent] {
         let level = min(servers.map { $0.start?.featureLevel ?? 0 }.min() ?? 0, Self.knownLevel)
         return level > featureLevel ? [.server(.raiseFeatureLevel(to: level))] : []

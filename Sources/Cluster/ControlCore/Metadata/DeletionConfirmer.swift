@@ -6,17 +6,20 @@ internal import Faults
 internal import HostCore
 internal import Records
 
-/// Confirms that this server has no files of deleted topics any more, so that the state can forget them.
+/// Confirms that this server has removed the files of deleted topics, so that the cluster state can
+/// forget those topics.
 ///
-/// Invariant: a deletion is confirmed only once it survives a crash here. A start with an older state
-/// would make the topic's folders again, and no later state would explain them.
+/// Invariant: a deletion is confirmed only once its event is durable on this server. Otherwise a
+/// restart with an older state would recreate the topic's folders, and no later event would remove
+/// them.
 final class DeletionConfirmer {
     /// The most topics in one confirmation.
     private static let topicsMax = 10_000
 
     private let context: ControlContext
     private let metadata: MetadataLog
-    /// The end of the applied events when each deletion that awaits this server was first seen.
+    /// For each deletion that this server has yet to confirm, the end of the applied events when it
+    /// first saw the deletion.
     private var firstSeenAt: [TopicID: Offset] = [:]
     private var durableEnd = Offset.zero
 
@@ -25,9 +28,10 @@ final class DeletionConfirmer {
         self.metadata = metadata
     }
 
-    /// Returns the confirmation that is due; called once a second.
+    /// Returns the event that confirms completed deletions, if there are any; called once a second.
     func confirm(in state: ClusterState) throws(Fault) -> [ClusterEvent] {
-        // Format version 1 has no such event, and no snapshots either.
+        // A standalone server stays in format version 1, which lacks this event, until it needs a
+        // snapshot.
         guard context.settings.layout.hasPeers || metadata.wantsSnapshot else { return [] }
         let waiting = state.deletions.filter { $0.unconfirmed.contains(context.own) }.map(\.id)
         let durable = filterDurable(waiting)
@@ -36,7 +40,7 @@ final class DeletionConfirmer {
         let removed = durable.filter { !present.contains($0) }.prefix(Self.topicsMax)
         guard !removed.isEmpty else { return [] }
         do throws(FileError) {
-            // Otherwise a power cut could bring back folders of topics that nobody knows.
+            // Without the sync, a power cut could bring back the folders of forgotten topics.
             try context.directory.syncPartitions()
         } catch {
             throw Fault(error)
@@ -44,9 +48,11 @@ final class DeletionConfirmer {
         return [.server(.filesAreGone(context.own, of: Array(removed)))]
     }
 
-    /// Returns the deletions that are known to be durable, and asks about the others for the next call.
+    /// Returns the deletions known to be durable, and refreshes the durable offset for the next
+    /// call.
     private func filterDurable(_ waiting: [TopicID]) -> [TopicID] {
-        // A standalone server starts with all events of its log.
+        // A standalone server replays its whole log at startup, so every applied deletion is
+        // durable.
         guard context.settings.layout.hasPeers else { return waiting }
         firstSeenAt = Dictionary(waiting.map { ($0, firstSeenAt[$0] ?? metadata.next) }) {
             first, _ in first

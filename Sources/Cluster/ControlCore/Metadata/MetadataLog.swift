@@ -8,23 +8,24 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// The log of changes of the cluster, as this server's replica has it, and the state that follows.
+/// This server's replica of the metadata log, and the cluster state that results from its events.
 final class MetadataLog {
     private let context: ControlContext
     private var replay: ClusterReplay
-    /// The term in which the replica here leads, and the end of the records committed before.
+    /// The term in which the local replica leads, and the end of the records committed in earlier
+    /// terms.
     var leadership: (term: Term, end: Offset)?
     private var logStartOffset = Offset.zero
-    /// The appends without an outcome, or whose records are not applied yet.
+    /// The number of appends that are uncommitted, or committed but not applied yet.
     private var pendingAppendCount = 0
     /// The reason why the last turn could not apply all committed records.
     private var readFailure: Fault?
     /// The timestamp of the last applied record.
     private(set) var lastTime: Timestamp?
 
-    /// The limit of a snapshot in bytes, which leaves some room in its batch.
+    /// The maximum size of a snapshot in bytes, slightly below the maximum size of a batch.
     private static let snapshotSizeMax = 60 << 20
-    /// Milliseconds in which a server has applied what its own replica has committed.
+    /// Milliseconds that an append waits for its committed records to be applied.
     private static let applyTimeout: Int64 = 10_000
 
     init(_ context: ControlContext) {
@@ -39,30 +40,34 @@ final class MetadataLog {
     /// Whether records were missing, so that the state waits for a snapshot.
     var lacksEvents: Bool { replay.lacksEvents }
 
-    /// The highest schema id that records may have given which a standalone server has lost.
+    /// The highest schema id that a standalone server may have assigned in records that it has
+    /// lost.
     var schemaIDsLost: Int32 { replay.schemaIDsLost }
 
-    /// Whether this server is the controller, and has applied the events of all earlier ones.
+    /// Whether this server is the controller, and has applied the events of all earlier
+    /// controllers.
     var isControlling: Bool { leadership.map { next >= $0.end } ?? false }
 
     /// Whether this server is the controller, and has applied all events that it has appended.
     var isDrained: Bool { isControlling && pendingAppendCount == 0 }
 
-    /// Whether changes are appended here.
+    /// Whether this server appends changes itself, instead of forwarding them.
     ///
-    /// The only voter need not wait for its election: its replica queues them, or says why it cannot.
+    /// A sole voter need not wait for its election: its replica queues appends, or fails them with
+    /// a reason.
     var appendsHere: Bool {
         isControlling || leadership == nil && context.view.controllers == [context.own]
     }
 
-    /// The fault for changes at this server; a controller must be able to read what it commits.
+    /// The error with which this server refuses changes; a controller that cannot read its log must
+    /// not commit.
     var refusal: Fault? { context.failure ?? (leadership == nil ? nil : readFailure) }
 
     // MARK: Following
 
-    /// Applies new records up to the first one that cannot be, and publishes the state.
+    /// Applies new records until one fails, and publishes the resulting state.
     ///
-    /// - Returns: The accepted events; that of a repeated request is among them again.
+    /// - Returns: The accepted events; a retried request contributes its event again.
     func apply(_ snapshot: LogSnapshot) -> (events: [ClusterEvent], failure: Fault?) {
         logStartOffset = snapshot.logStartOffset
         guard snapshot.highWatermark > next else { return ([], nil) }
@@ -153,7 +158,8 @@ final class MetadataLog {
 
     /// Moves the log start to the last snapshot, on all replicas.
     ///
-    /// After a crash in between, the next controller does so: the log tells it of the snapshot.
+    /// If the controller crashes after appending a snapshot, the next controller finds it in the
+    /// log and moves the start.
     func deleteBeforeSnapshot() {
         guard let start = replay.snapshot.map({ Offset($0) }), logStartOffset < start else {
             return
@@ -161,7 +167,7 @@ final class MetadataLog {
         context.outputs.append(.metadata(.deleteRecords(before: start)))
     }
 
-    /// Appends a snapshot of the state, unless another record could come before it.
+    /// Appends a snapshot of the state, unless a pending append would make it outdated.
     func appendSnapshot() {
         guard pendingAppendCount == 0 else { return }
         guard let snapshot = replay.makeSnapshot(sizeMax: Self.snapshotSizeMax) else {
@@ -169,7 +175,7 @@ final class MetadataLog {
                 .warning, "the metadata log keeps growing: its state is too large for a snapshot")
             return replay.postponeSnapshot()
         }
-        // The next round of upkeep tries again.
+        // After a failure, the next tick tries again.
         append([(snapshot.key, snapshot.value)]) { _ in }
     }
 }

@@ -9,7 +9,8 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// Has events committed: at this server if it is the controller, otherwise by a call to that one.
+/// Commits events: directly if this server is the controller, and otherwise by forwarding them to
+/// the controller.
 ///
 /// ```
 /// wait for a controller ─▶ queue ─▶ decide on the state ─▶ append or forward ─▶ applied here
@@ -17,38 +18,40 @@ internal import Replication
 ///                                                             └retry─┘ with the same request id
 /// ```
 ///
-/// A server decides one proposal at a time, so each sees the outcome of those before it. The events of
-/// other servers may come in between, except that the controller decides an *exclusive* proposal when
-/// its state has all events of the log: its own events then follow directly.
+/// A server decides one proposal at a time, so each proposal sees the outcome of all earlier
+/// proposals. Events from other servers may be committed in between. An *exclusive* proposal rules
+/// that out: the controller decides it only after applying its whole log, and appends its events
+/// next.
 package final class Proposals {
-    /// Returns the events for the present state, or throws why there are none.
+    /// Returns the events to commit in the current state, or throws to refuse the request.
     typealias Decision = (ClusterState) throws(Fault) -> [ClusterEvent]
 
     private struct Proposal {
         var decide: Decision
-        /// The time until which it waits for a controller.
+        /// The time until which the proposal waits for a controller.
         var deadline: Int64
-        /// Milliseconds for which it retries once it is decided.
+        /// Milliseconds for which the commit is retried after the decision.
         var timeout: Int64
         var isExclusive: Bool
         var completion: Completion<[ClusterOutcome]>
     }
 
-    /// An event in its stored form, with the id that keeps a repetition from being applied twice.
+    /// An event in its stored form, with the request id that makes retries idempotent.
     private typealias Change = (event: ClusterEvent, request: ClusterEvent.RequestID)
 
-    /// Milliseconds that a proposal waits for a controller, and then retries.
+    /// Milliseconds that a proposal waits for a controller; its retries may take as long again.
     static let timeout: Int64 = 10_000
-    /// Milliseconds after its deadline at which a queued proposal is dropped: its caller has given up,
-    /// and names may mean other things by then.
+    /// Milliseconds after its deadline at which a queued proposal is dropped.
+    ///
+    /// Its caller has given up by then, and a topic name may refer to another topic.
     private static let queueTimeout: Int64 = 20_000
-    /// Milliseconds in which a controller with a full disk hands over, if it can.
+    /// Milliseconds that a controller with a full disk needs to hand its role over.
     private static let handOverTimeout: Int64 = 3000
     /// Milliseconds for which the controller waits until the events in its log are applied.
     private static let drainTimeout: Int64 = 3000
     /// The pauses between attempts, in milliseconds; a change of controller ends a pause early.
     private static let retryBackoff = Backoff<Int64>(first: 25, limit: 400)
-    /// The size of the events of one proposal up to which they share a batch, in bytes.
+    /// The maximum total size, in bytes, of the events of one proposal that share a batch.
     private static let batchSizeMax = 1 << 20
     package static let noController: Fault = Fault(
         .notLeader, "the cluster currently has no controller")
@@ -76,7 +79,7 @@ package final class Proposals {
 
     // MARK: Proposing
 
-    /// Has the events of a decision committed and applied here.
+    /// Commits the events of a decision, and continues once this server has applied them.
     ///
     /// Fails with the first refusal, or with the reason why the outcome is unknown.
     package func submit(
@@ -105,7 +108,7 @@ package final class Proposals {
         return outcomes
     }
 
-    /// Waits for a controller outside the queue, where each proposal would hold up the others as long.
+    /// Waits for a controller before queueing, so that the waits of several proposals overlap.
     private func enqueue(_ proposal: Proposal) {
         awaitController(atMost: proposal.deadline - context.now.milliseconds) { [self] result in
             switch result {
@@ -161,7 +164,8 @@ package final class Proposals {
         return true
     }
 
-    /// Whether an event that is appended here now may follow others that the state lacks.
+    /// Whether this server's log may have events that its state lacks, and that would precede a new
+    /// event.
     private var hasUnappliedEvents: Bool {
         metadata.appendsHere && metadata.refusal == nil && !metadata.isDrained
     }
@@ -190,7 +194,7 @@ package final class Proposals {
         }
     }
 
-    /// Repeats attempts until all changes have an outcome, or the time is over.
+    /// Retries until all changes have an outcome, or the deadline has passed.
     private func commitWithRetries(
         _ changes: ArraySlice<Change>, after earlier: [ClusterOutcome], until deadline: Int64,
         backoff: Backoff<Int64> = Proposals.retryBackoff,
@@ -228,7 +232,7 @@ package final class Proposals {
         }
     }
 
-    /// Commits the first of the changes, or more; continues with their outcomes.
+    /// Commits at least the first change, and continues with the outcomes of the committed changes.
     private func attempt(
         _ changes: ArraySlice<Change>, then completion: @escaping Completion<[ClusterOutcome]>
     ) {
@@ -254,7 +258,8 @@ package final class Proposals {
         var response: Result<ChangeCall.Response, Fault>?
         context.call(controller, ChangeCall(request: change.request, event: change.event)) {
             response = $0.mapError { fault in
-                // The controller's own troubles say nothing about this server, and it hands over.
+                // The controller's own failure says nothing about this server; retry, since the
+                // controller will hand over.
                 guard [.storageFailed, .shuttingDown].contains(fault.code) else {
                     return fault
                 }
@@ -263,7 +268,8 @@ package final class Proposals {
                     "the controller, server \(controller), cannot commit changes: \(fault.message)")
             }
         }
-        // The next controller gives the outcome, even if this one has committed the change.
+        // Stop waiting if the controller changes: a retry gets the outcome, even if the old
+        // controller committed the change.
         context.wait(atMost: Self.timeout) {
             response != nil || self.context.view.controller != controller
         } then: { [metadata] _ in
@@ -290,7 +296,7 @@ package final class Proposals {
             else { continue }
             try TopicChecks(context).review(change.event)
         }
-        // Servers that were given up are removed before anything else changes.
+        // Remove the servers that were declared lost before committing any other change.
         let partings = context.state.partings(from: peers.lost)
         let records: [(key: [UInt8]?, value: [UInt8])] =
             partings.map { (nil, $0.encoded) }
@@ -317,7 +323,8 @@ package final class Proposals {
             case .success(let end):
                 metadata.awaitApplied(end, within: Self.timeout / 2, then: completion)
             case .failure(let fault) where fault.code == .invalidArgument:
-                // The controller runs an earlier release. A change without effect is ordered as well.
+                // The controller runs an earlier release without this call. Committing a no-op
+                // event has the same effect.
                 propose(then: completion) { _ in [.producerIDsReserved(upTo: 0)] }
             case .failure(let fault): completion(.failure(fault))
             }
@@ -331,10 +338,10 @@ package final class Proposals {
             .run(then: completion)
     }
 
-    /// Continues once the changes until now act on the replicas here, and on those of the other
-    /// servers; waits a second at most for these.
+    /// Continues once all changes so far have taken effect on the local replicas, and on the
+    /// replicas of other servers; waits at most a second for other servers.
     ///
-    /// A client may create a topic at one server and use it at another at once.
+    /// A client may create a topic on one server and immediately use it on another.
     package func awaitEffect(then completion: @escaping Completion<Void>) {
         let call = FollowCall(end: metadata.next)
         Steps { [context] next in context.ask(.flush, then: next) }
@@ -376,8 +383,8 @@ package final class Proposals {
         }
     }
 
-    /// Whether an event of another server neither delays an exclusive proposal, nor would be reviewed
-    /// on an outdated state.
+    /// Whether a forwarded event may be appended now: it must neither delay an exclusive proposal,
+    /// nor be validated against an outdated state.
     private func mayAppend(forwarded event: ClusterEvent) -> Bool {
         let isExclusiveNext = !isBusy && queue.first?.isExclusive == true
         guard !isExclusiveNext || !metadata.isControlling else { return false }
@@ -388,8 +395,9 @@ package final class Proposals {
         _ call: ChangeCall, of caller: PeerCaller,
         then completion: @escaping Completion<ChangeCall.Response>
     ) throws(Fault) {
-        // Only the controller commits changes for others, so no two servers wait for each other.
-        // It has applied the start that the caller's data may lack.
+        // Only the controller commits changes for other servers, so no two servers wait for each
+        // other. The controller also knows the caller's latest start, and so can detect an old copy
+        // of its data directory.
         guard metadata.isControlling || metadata.refusal != nil && metadata.appendsHere else {
             throw Fault(.notLeader, "server \(context.own) is not the controller")
         }

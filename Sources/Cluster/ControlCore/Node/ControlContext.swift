@@ -9,10 +9,10 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// The things that all parts of a control plane share: time, randomness, the view and the outputs.
+/// The state that all parts of a control plane share: time, randomness, the view and the outputs.
 ///
-/// An operation of several steps continues in callbacks. They run synchronously, from an input or at
-/// the end of a turn, in an order that depends on the inputs alone.
+/// An operation of several steps continues in callbacks. Callbacks run synchronously, on an input
+/// or at the end of a turn, in an order that depends only on the inputs.
 final class ControlContext {
     private struct Wait {
         var deadline: Int64
@@ -26,11 +26,12 @@ final class ControlContext {
     var random: SplitMix64
     private(set) var view: ClusterView
     var outputs: [ControlOutput] = []
-    /// The fault for all changes until a restart.
+    /// The error with which all changes fail until the server restarts.
     var failure: Fault?
-    /// The term of the last event at the start; the view knows no term before the first election.
+    /// The term of the last event at startup; the view has no term before the first election.
     var termAtStart = Term.zero
-    /// The defaults that act in place of the configured ones, until the topics have kept their values.
+    /// The previous topic defaults, which stay in effect until existing topics have overrides with
+    /// their old values.
     var heldDefaults: TopicDefaults?
     lazy var deletedTerms = DeletedTerms(in: directory, isStandalone: !settings.layout.hasPeers)
 
@@ -54,7 +55,7 @@ final class ControlContext {
     /// The cluster's state, as far as this server has applied it.
     var state: ClusterState { view.state }
 
-    /// The topic defaults that act on this server.
+    /// The topic defaults in effect on this server.
     var topicDefaults: TopicDefaults {
         TopicDefaults(of: state, configured: heldDefaults ?? settings.topicDefaults)
     }
@@ -67,7 +68,7 @@ final class ControlContext {
     /// Applies a change that the owner has observed.
     func observe(_ change: ViewChange) { view.apply(change, at: now.milliseconds) }
 
-    /// Changes the view, and has the owner change its copy.
+    /// Applies a change to the view, and tells the owner to apply it to its copy.
     func publish(_ change: ViewChange) {
         observe(change)
         outputs.append(.view(change))
@@ -88,7 +89,7 @@ final class ControlContext {
 
     // MARK: Waiting
 
-    /// Continues once a condition holds, at once if it does, or after a time.
+    /// Continues as soon as a condition holds, or after a timeout.
     ///
     /// - Parameter resume: Gets whether the condition holds.
     func wait(
@@ -115,10 +116,11 @@ final class ControlContext {
         wait(atMost: milliseconds, until: { false }, then: { _ in resume() })
     }
 
-    /// The time at which the first wait ends.
+    /// The earliest deadline of all waits.
     var nextDeadline: Int64? { waits.lazy.map(\.deadline).min() }
 
-    /// Resumes the waits that are over; returns whether there were any.
+    /// Resumes each wait whose condition holds or whose deadline has passed; returns whether any
+    /// did.
     func resumeWaits() -> Bool {
         let present = waits
         waits = []
@@ -151,7 +153,7 @@ final class ControlContext {
         return CorrelationID(number: ticketCount)
     }
 
-    /// Calls a server, which may be this one.
+    /// Calls a server, possibly this server itself.
     func call<Call: PeerCall>(
         _ server: UInt32, _ call: Call, timeout: Duration = Call.timeout,
         then completion: @escaping Completion<Call.Response>
@@ -163,13 +165,13 @@ final class ControlContext {
         outputs.append(.call(server, Call.kind, call.encoded, timeout: timeout, ticket))
     }
 
-    /// Calls several servers, and continues with the responses that come within a time.
+    /// Calls several servers, and continues with the responses that arrive before the timeout.
     func gather<Call: PeerCall>(
         _ call: Call, from servers: [UInt32], atMost milliseconds: Int64,
         then resume: @escaping ([UInt32: Call.Response]) -> Void
     ) {
         gatherResults(call, from: servers, atMost: milliseconds) { results in
-            // A failed call counts as one without a response.
+            // A failed call counts as unanswered.
             resume(results.compactMapValues { try? $0.get() })
         }
     }
@@ -194,14 +196,14 @@ final class ControlContext {
         }
     }
 
-    /// Asks this server's replicas.
+    /// Sends a request to this server's replicas.
     func ask(_ request: HostRequest, then completion: @escaping Completion<HostResponse>) {
         let ticket = newTicket()
         requests[ticket] = completion
         outputs.append(.ask(request, ticket))
     }
 
-    /// Gives the replica of the metadata log a command that ends with an offset.
+    /// Sends a command to the local metadata replica, and continues with the resulting offset.
     func commit(
         _ command: (CorrelationID) -> MetadataCommand, then completion: @escaping Completion<Offset>
     ) {
@@ -248,7 +250,7 @@ final class ControlContext {
     }
 }
 
-/// Runs calls of a bucket, and throws the fault for their error.
+/// Runs bucket requests, and converts their error to a `Fault`.
 func onBucket<Value>(_ body: () throws(BucketError) -> Value) throws(Fault) -> Value {
     try Result(catching: body).mapError { Fault($0) }.get()
 }

@@ -18,11 +18,12 @@ package import Replication
 ///                        └───────────────────────────────┘
 /// ```
 ///
-/// The node decides; its owner does the I/O, except for the small files of the data directory. The
-/// owner repeats three steps, a turn: set ``now`` and call ``follow(_:)``, pass inputs and requests,
-/// and perform the outputs of ``endTurn()`` in order. It never waits for another server.
+/// The node makes decisions, and its owner does all I/O except for the small files of the data
+/// directory. In each turn the owner sets ``now`` and calls ``follow(_:)``, passes in inputs and
+/// requests, and performs the outputs of ``endTurn()`` in order. The owner never blocks on another
+/// server.
 package final class ControlNode {
-    /// A request without a value, from another thread.
+    /// A request that another thread submits, and whose reply has no value.
     package typealias Operation =
         @Sendable (ControlNode, @escaping Completion<Void>) throws(Fault) -> Void
 
@@ -64,14 +65,14 @@ package final class ControlNode {
     private let restorer: Restorer
     private var handlers = PeerHandlers()
 
-    /// Fails each request that has no reply yet.
+    /// For each request without a reply, by ticket number, the callback that fails it.
     private var pendingRequests: [UInt64: (Fault) -> Void] = [:]
     private var stopFault: Fault?
     private var nextTick: Int64
 
-    /// Limit of requests without a reply.
+    /// The maximum number of requests without a reply.
     private static let requestsMax = 10_000
-    /// Milliseconds between two rounds of upkeep.
+    /// Milliseconds between two ticks, which run the periodic work of all parts.
     private static let tickInterval: Int64 = 1000
 
     /// Applies the metadata log as far as it is known to be committed.
@@ -154,7 +155,7 @@ package final class ControlNode {
         throttles.follow()
     }
 
-    /// The time of the present turn.
+    /// The time of the current turn.
     package var now: NodeTime {
         get { context.now }
         set { context.now = newValue }
@@ -169,10 +170,11 @@ package final class ControlNode {
     /// The timestamp of the last applied record of the metadata log.
     package var lastEventTime: Timestamp? { metadata.lastTime }
 
-    /// Whether the metadata log here begins between two snapshots, and the next one has not come yet.
+    /// Whether this server's metadata log lacks earlier events, so that the state waits for the
+    /// next snapshot.
     package var lacksEvents: Bool { metadata.lacksEvents }
 
-    /// Whether the server has no other servers, which could know that its data is outdated.
+    /// Whether this is the only server, so that no peer can know of newer data.
     package var isAlone: Bool { context.state.servers.count < 2 && !metadata.lacksEvents }
 
     /// The milliseconds after ``now`` until the next turn is due, if nothing happens before.
@@ -184,7 +186,7 @@ package final class ControlNode {
 
     /// Applies the events that were committed since the last call, and derives their effects.
     ///
-    /// After an error, which may pass, each call tries again.
+    /// After a read error, which may be transient, the next call tries again.
     package func follow(_ snapshot: LogSnapshot) {
         guard stopFault == nil else { return }
         let events = metadata.follow(snapshot)
@@ -222,7 +224,7 @@ package final class ControlNode {
 
     /// Begins an operation of one of the node's parts.
     ///
-    /// - Parameter reply: Run by a ``ControlOutput/reply(_:)``, once.
+    /// - Parameter reply: Called once, through a ``ControlOutput/reply(_:)``.
     package func request<Value>(
         _ operation: (ControlNode, @escaping Completion<Value>) throws(Fault) -> Void,
         reply: @escaping Completion<Value>
@@ -246,7 +248,8 @@ package final class ControlNode {
         }
     }
 
-    /// Answers a call of a server; an unknown kind is refused with ``Faults/ErrorCode/invalidArgument``.
+    /// Handles a call from a server; refuses an unknown kind with
+    /// ``Faults/ErrorCode/invalidArgument``.
     package func answer(
         kind: UInt16, payload: [UInt8], from caller: PeerCaller,
         reply: @escaping Completion<[UInt8]>
@@ -254,7 +257,8 @@ package final class ControlNode {
         request({ $0.handlers.answer(kind, payload, from: caller, then: $1) }, reply: reply)
     }
 
-    /// Lets the group log get other members, once it has the facts of the former standalone server.
+    /// Allows the group log to be replicated, once a former standalone server has copied its
+    /// consumer groups into it.
     package func releaseGroupLog() { reconciler.releaseGroupLog() }
 
     /// Fails all requests, and ignores further inputs.
@@ -269,9 +273,10 @@ package final class ControlNode {
 
     /// Begins a turn with the events that were committed since the last one.
     ///
-    /// The owner performs the outputs before it passes in the turn's inputs, so that the network knows the
-    /// latest servers when it judges callers. That may take time, in which no wait must end: it also
-    /// passes in the inputs of that time.
+    /// The owner performs these outputs before it passes in the turn's inputs, so that the network
+    /// checks callers against the latest list of servers. Performing them can be slow, so the owner
+    /// also passes in the inputs that arrive meanwhile; otherwise a wait could time out although
+    /// its response has arrived.
     package func beginTurn(following snapshot: LogSnapshot) -> [ControlOutput] {
         follow(snapshot)
         return takeOutputs()
@@ -283,7 +288,8 @@ package final class ControlNode {
     package func endTurn() -> [ControlOutput] {
         if stopFault == nil {
             if now.milliseconds >= nextTick { tick() }
-            // Each pass ends a wait or begins a proposal, and only inputs lead to further ones.
+            // The loop terminates: each iteration ends a wait or starts a proposal, and only inputs
+            // add more.
             while context.resumeWaits() || proposals.beginNext() {}
             announcer.updatePolicy()
             announcer.announceClockStep()

@@ -14,23 +14,24 @@ package enum ControlOutput {
     /// Remove topics from the catalog, and their offsets from the consumer groups.
     case topicsDeleted([ClusterState.Topic])
     case replicas(ReplicaCommand)
-    /// Show topics in the catalog; their replicas here are open.
+    /// Add or update topics in the catalog; their local replicas are open.
     case topicsChanged([AppliedTopic])
     /// Ask the replicas, then pass ``ControlInput/responded(_:_:)``.
     case ask(HostRequest, CorrelationID)
     case metadata(MetadataCommand)
-    /// Call a server, which may be this one, then pass ``ControlInput/called(_:_:)``.
+    /// Call a server, possibly this server itself, then pass ``ControlInput/called(_:_:)``.
     case call(UInt32, PeerCallKind, [UInt8], timeout: Duration, CorrelationID)
     /// Run a task on a thread that may wait for the bucket, then pass ``ControlInput/stored(_:_:)``.
     case bucket(BucketTask, CorrelationID)
     /// Send a one-way message.
     case tell([UInt32], PeerNote)
-    /// Connect to these servers and refuse the lost ones; other numbers up to `lastServer` were removed.
+    /// Connect to these servers and refuse the lost servers; all other numbers up to `lastServer`
+    /// belong to removed servers.
     case peers([PeerServer], lost: Set<UInt32>, lastServer: UInt32)
-    /// The store's membership was rewritten.
+    /// The membership file of the data directory was rewritten.
     case membership(StoreMembership)
     case log(ControlNotice)
-    /// Run the callback of a request; its effects on this server are in place.
+    /// Run the callback of a request, whose effects on this server are complete.
     case reply(() -> Void)
 }
 
@@ -52,8 +53,8 @@ package enum MetadataCommand {
 ///
 /// The owner answers each ticket once.
 package enum ControlInput: Sendable {
-    /// A connection, a note of another server or a report of the replicas; the owner has applied it to
-    /// its own copy of the view.
+    /// A change of a connection, a note from another server, or a report from the replicas. The
+    /// owner has already applied it to its own copy of the view.
     case observed(ViewChange)
     case called(CorrelationID, Result<[UInt8], Fault>)
     case responded(CorrelationID, Result<HostResponse, Fault>)
@@ -61,7 +62,7 @@ package enum ControlInput: Sendable {
     case stored(CorrelationID, Result<any Sendable, Fault>)
 }
 
-/// Work on the bucket, which shares no state with the node; it blocks.
+/// Blocking work on the bucket; it must share no state with the node.
 package typealias BucketTask = @Sendable (any Bucket) -> Result<any Sendable, Fault>
 
 /// Pairs an output with the input that answers it.
@@ -69,7 +70,7 @@ package struct CorrelationID: Hashable, Sendable {
     let number: UInt64
 }
 
-/// A topic as it acts on this server.
+/// A topic with the settings in effect on this server.
 package struct AppliedTopic: Sendable {
     package var topic: ClusterState.Topic
     package var settings: EffectiveSettings

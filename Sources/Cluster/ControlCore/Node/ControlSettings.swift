@@ -5,7 +5,7 @@ package import HostCore
 
 /// The settings of a control plane.
 package struct ControlSettings: Sendable {
-    /// `node.id`.
+    /// The server's name, from `node.id`.
     package var name: String
     package var identity: NodeIdentity
     package var layout: StoreLayout
@@ -15,15 +15,15 @@ package struct ControlSettings: Sendable {
     package var messageBytesLimit = 64 << 20
     /// Milliseconds after which the replicas of a silent server are replaced.
     package var replaceAfterMilliseconds: Int64 = 600_000
-    /// The limit for copies with which the replicas start, in bytes a second.
+    /// The initial throttle for copying replicas, in bytes a second.
     package var copyBytesPerSecond = 100 << 20
-    /// Least growth of the metadata log, in bytes, before a new snapshot of its state.
+    /// The minimum growth of the metadata log between two snapshots, in bytes.
     package var metadataSnapshotBytes = 1 << 20
-    /// The feature level above which this server does not let its cluster rise.
+    /// The highest feature level that this server allows its cluster to use.
     package var featureLevelMax = UInt16.max
     /// Whether a new data directory begins with enforced access rules.
     package var enforcesAccessIfNew = false
-    /// Whether the group log keeps its members until ``ControlNode/releaseGroupLog()``.
+    /// Whether the group log's replicas stay unchanged until ``ControlNode/releaseGroupLog()``.
     package var holdsGroupLog = false
     /// The settings of restore points; `nil` for a server without a bucket.
     package var remote: PointSettings?
@@ -37,15 +37,15 @@ package struct ControlSettings: Sendable {
 
 /// The settings of restore points.
 package struct PointSettings: Sendable, Equatable {
-    /// `remote.point.interval`, in milliseconds.
+    /// Milliseconds between two restore points, from `remote.point.interval`.
     package var interval: Int64 = 300_000
-    /// `remote.points`.
+    /// The number of restore points to retain, from `remote.points`.
     package var count = 288
     /// The number of points from one sweep to the next.
     package var sweepCount: UInt64 = 12
-    /// The least milliseconds for which a round waits for uploads.
+    /// The minimum time for which a round waits for uploads, in milliseconds.
     package var patienceMin: Int64 = 10_000
-    /// `cluster.name`.
+    /// The cluster's name, from `cluster.name`.
     package var clusterName = "cordwood"
     /// The endpoint, the bucket and the prefix, in one line.
     package var location = "bucket"

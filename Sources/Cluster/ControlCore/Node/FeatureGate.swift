@@ -4,10 +4,11 @@ internal import ClusterCore
 internal import Faults
 internal import HostCore
 
-/// Decides whether this server may originate the formats of a feature level.
+/// Decides whether this server may be the first to write the formats of a feature level.
 ///
-/// Invariant: `store.id` names a level before the server originates one of its formats, so that an
-/// older release refuses the directory. Decoders are never gated: a follower may learn the level late.
+/// Invariant: `store.id` records a level before the server writes a format of that level, so that
+/// an older release refuses the directory. Decoders are never gated, since a follower may learn the
+/// level late.
 final class FeatureGate {
     private let context: ControlContext
     /// The level in `store.id`.
@@ -17,19 +18,21 @@ final class FeatureGate {
     init(_ context: ControlContext) throws(Fault) {
         self.context = context
         markedLevel = try context.directory.readFeatureLevel()
-        // A configured default acts without an event.
+        // A standalone server's configured defaults take effect without an event, so mark their
+        // level now.
         guard !context.settings.layout.hasPeers else { return }
         try mark(TopicDefaults.featureLevel(of: context.settings.topicDefaults.entries))
     }
 
-    /// The highest level that features may require: the cluster's, or any without a cluster.
+    /// The highest usable level: the cluster's level, or on a standalone server any level up to the
+    /// configured limit.
     var level: UInt16 {
         context.settings.layout.hasPeers
             ? context.state.featureLevel
             : min(ClusterState.knownLevel, max(markedLevel, context.settings.featureLevelMax))
     }
 
-    /// Marks the directory with the cluster's level; the next call retries after a failure.
+    /// Records the cluster's level in `store.id`; after a failure, the next call retries.
     func follow() {
         do throws(Fault) {
             try mark(context.state.featureLevel)
@@ -43,7 +46,7 @@ final class FeatureGate {
         }
     }
 
-    /// Throws if a feature, which the message names, needs a higher level.
+    /// Throws if the current level is below `needed`; the error message names `feature`.
     func require(_ needed: UInt16, for feature: String, else code: ErrorCode) throws(Fault) {
         guard level < needed else { return }
         throw Fault(
@@ -56,7 +59,7 @@ final class FeatureGate {
         try TopicSettingDefinition.check(settings, featureLevel: level)
     }
 
-    /// Marks the directory with the level that settings need.
+    /// Records in `store.id` the level that the settings need.
     func mark(for settings: [TopicOverride]) throws(Fault) {
         let levels = settings.compactMap {
             TopicSettingDefinition.named($0.name)?.featureLevel(of: $0.value)
@@ -64,7 +67,9 @@ final class FeatureGate {
         try mark(levels.max() ?? 0)
     }
 
-    /// Marks the directory before a format is used; a standalone server does so only then.
+    /// Records a level in `store.id` before its formats are used.
+    ///
+    /// A standalone server records a level only on first use.
     func mark(_ level: UInt16) throws(Fault) {
         guard level > markedLevel else { return }
         try context.directory.write(featureLevel: level)

@@ -3,10 +3,10 @@
 internal import ClusterCore
 internal import Faults
 
-/// The differences between what a standalone server and a member of a cluster store.
+/// Whether a server stores its metadata in the standalone format or in the cluster format.
 ///
-/// Both make the same decisions. A standalone server writes the events of format version 1, which
-/// name no servers.
+/// Both layouts lead to the same decisions. A standalone server writes the events of format version
+/// 1, which name no servers.
 package enum StoreLayout: Sendable {
     case standalone
     case clustered
@@ -14,7 +14,7 @@ package enum StoreLayout: Sendable {
     /// Whether there are, or can be, other servers.
     package var hasPeers: Bool { self == .clustered }
 
-    /// The form in which an event is stored; `nil` if it need not be.
+    /// Converts an event to its stored form; returns `nil` if the event changes nothing.
     func stored(_ event: ClusterEvent, in state: ClusterState) throws(Fault) -> ClusterEvent? {
         guard self == .standalone else { return event }
         switch event {
@@ -35,7 +35,7 @@ package enum StoreLayout: Sendable {
         }
     }
 
-    /// The outcome of an event, given that of its stored form.
+    /// Converts the outcome of a stored form back to the outcome of the original event.
     func outcome(
         of event: ClusterEvent, stored: ClusterEvent, _ outcome: ClusterOutcome
     ) -> ClusterOutcome {

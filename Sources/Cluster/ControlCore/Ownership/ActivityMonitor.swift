@@ -8,27 +8,28 @@ internal import Faults
 internal import Records
 internal import Replication
 
-/// Finds out whether other clusters still write points, by watching their folders.
+/// Detects whether other clusters are still running, by watching their folders for new restore
+/// points.
 ///
-/// The time is measured here, since the clock of another cluster may be wrong. A watch can take longer
-/// than a request, so the next request to this server continues it.
+/// This server measures the time, since another cluster's clock may be wrong. Watching can take
+/// longer than one request, so the next request to this server continues it.
 final class ActivityMonitor {
-    /// The newest point of a cluster, and since when this server knows it.
+    /// The newest point of a cluster, and the time when this server first saw it.
     private struct NewestPoint {
         var newest: PointName?
         var since: Int64
     }
 
-    /// The state of a watch.
+    /// The result of listing the watched folders.
     struct Findings {
         var activities: [ClusterActivity]
         /// The milliseconds after which all of the clusters count as stopped.
         var remainingTime: Int64
     }
 
-    /// Milliseconds for which a request watches; less than its caller waits.
+    /// Milliseconds for which one request watches; shorter than the caller's timeout.
     private static let timeout: Int64 = 10_000
-    /// The most milliseconds between two looks.
+    /// The most milliseconds between two listings.
     private static let pollInterval: Int64 = 1000
     /// The most clusters whose points are remembered.
     private static let clustersMax = 10_000
@@ -38,7 +39,8 @@ final class ActivityMonitor {
 
     init(_ context: ControlContext) { self.context = context }
 
-    /// Looks once for a preview; otherwise continues only once all of the clusters have stopped.
+    /// Lists the folders once for a preview; otherwise continues only after all clusters have
+    /// stopped.
     func watch(
         _ clusters: [StoreID], for consent: Consent, then completion: @escaping Completion<Findings>
     ) {
@@ -104,7 +106,8 @@ final class ActivityMonitor {
         .run(then: completion)
     }
 
-    /// Returns the milliseconds after which the cluster counts as stopped.
+    /// Records a cluster's newest point, and returns the milliseconds until the cluster counts as
+    /// stopped.
     private func remainingTime(_ activity: ClusterActivity, listedAfter began: Int64) -> Int64 {
         guard !activity.hasLongStopped(at: context.now.wall.rawValue) else { return 0 }
         if let known = newestPoints[activity.cluster], known.newest == activity.newest {
@@ -118,7 +121,8 @@ final class ActivityMonitor {
 }
 
 extension ActivityMonitor.Findings {
-    /// The points to make before anything is deleted: some, and enough for a cluster that returns to object.
+    /// The number of restore points to make before deleting anything: at least `count`, and enough
+    /// that a returning cluster has time to object.
     func holdCount(atLeast count: Int, _ settings: PointSettings) -> UInt32 {
         let time = activities.map(\.quietTime).max() ?? 0
         return UInt32(
@@ -127,7 +131,7 @@ extension ActivityMonitor.Findings {
 }
 
 extension PointSettings {
-    /// The time of some points, for a sentence.
+    /// Describes a number of restore points and the time that they take, for messages.
     func durationText(of hold: UInt32) -> String {
         let seconds = Int64(hold) * (interval / 100) / 10
         let time =

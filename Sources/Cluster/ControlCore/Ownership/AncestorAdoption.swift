@@ -7,7 +7,8 @@ internal import Completions
 internal import Faults
 internal import Records
 
-/// The adoption of the folders of the clusters that this one was restored from.
+/// Takes ownership of the folders of the ancestors, the clusters that this cluster was restored
+/// from.
 struct AncestorAdoption {
     private let request: FolderRequest
     private let remote: RemoteState
@@ -19,7 +20,8 @@ struct AncestorAdoption {
 
     private var context: ControlContext { request.context }
 
-    /// Watches the ancestors, and their other heirs that are not released.
+    /// Waits until the ancestors and their other unreleased heirs have stopped, then adopts the
+    /// folders.
     func run(then completion: @escaping Completion<BucketPlan>) {
         let ancestors = remote.ancestors
         let known = ancestors + [context.clusterID] + remote.ownership.releases.map(\.cluster)
@@ -55,9 +57,10 @@ struct AncestorAdoption {
             .run(then: completion)
     }
 
-    /// The records that each ancestor has got after the point from which the next cluster was restored.
+    /// The records that each ancestor received after the point from which its successor was
+    /// restored.
     ///
-    /// - Parameter ownEnds: Stand in for that point if it is unknown.
+    /// - Parameter ownEnds: This cluster's uploaded end offsets, used if that point is unknown.
     private static func losses(
         of remote: RemoteState, _ ownEnds: [LogID: Offset], in bucket: any Bucket
     ) throws(BucketError) -> [BucketPlan.Loss] {

@@ -6,7 +6,7 @@ internal import ClusterCore
 package import Completions
 package import Faults
 
-/// An operator's requests after the loss of the bucket: replacing it, and giving it up.
+/// An operator's requests after the loss of the bucket: replace it, or abandon it.
 package final class BucketChanges {
     private let context: ControlContext
     private let monitor: BucketMonitor
@@ -33,7 +33,7 @@ package final class BucketChanges {
 
     // MARK: Replacing
 
-    /// Makes the empty bucket of this server's settings the cluster's.
+    /// Adopts the empty bucket in this server's settings as the cluster's bucket.
     ///
     /// The lost offsets stay in their logs, and are reported until the caller deletes them.
     package func replace(_ consent: Consent, then completion: @escaping Completion<BucketPlan>)
@@ -60,7 +60,7 @@ package final class BucketChanges {
             .run(then: completion)
     }
 
-    /// Continues unless the bucket has objects of this cluster, which may be the missing records.
+    /// Fails if the bucket has objects of this cluster, since they may hold the missing records.
     private func checkIsEmpty(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         context.inBucket { bucket throws(BucketError) in
@@ -133,7 +133,8 @@ package final class BucketChanges {
         }
     }
 
-    /// A standalone server's defaults are in its configuration.
+    /// Disables tiering in the cluster's topic defaults; a standalone server's defaults are in its
+    /// configuration.
     private func endTieringByDefault(then completion: @escaping Completion<Void>) throws(Fault) {
         guard context.settings.layout.hasPeers,
             context.state.topicDefaults.contains(TopicOverride(name: Self.off.name, value: "true"))
@@ -143,12 +144,13 @@ package final class BucketChanges {
 
     private static let off = TopicOverride(name: RemoteTopicSettings.enableName, value: "false")
 
-    // MARK: Both
+    // MARK: Shared checks
 
     private static let alternative =
         "If the old bucket or a copy of it still exists, configure that instead."
 
-    /// Continues with the offsets on the disks, unless a server still reaches the cluster's bucket.
+    /// Continues with the offsets on the servers' disks; fails if any server still reaches the
+    /// cluster's bucket.
     private func survey(then completion: @escaping Completion<ReplicaOffsets>) {
         Steps(log.proposals.catchUp)
             .then { [self] _, next in checkIsUnused(then: next) }

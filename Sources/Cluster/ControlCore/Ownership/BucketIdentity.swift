@@ -8,11 +8,12 @@ internal import Completions
 internal import Faults
 internal import HostCore
 
-/// Writes and checks the object by which a cluster recognizes its bucket.
+/// Writes and checks the identity object, by which a cluster recognizes its bucket.
 ///
-/// If the object is gone from the place where this server has seen it, the bucket was emptied, and the
-/// server writes another one. Its new token makes all servers stop, and check their own buckets. So the
-/// cluster never uses two buckets. In any other place the settings may be wrong, and an operator decides.
+/// If the object has vanished from a location where this server saw it, the bucket was emptied, and
+/// the server writes a new object. The new token makes all servers stop uploading and check their
+/// own buckets, so the cluster never uses two buckets. If the object is missing at any other
+/// location, the settings may be wrong, and an operator must decide.
 final class BucketIdentity {
     /// Whether a check has found the identity object with a token.
     private enum CheckResult: Equatable {
@@ -25,23 +26,23 @@ final class BucketIdentity {
     /// The result of the last check; `nil` before the first check.
     private var lastCheck: CheckResult?
     private var sighting: BucketMark.Sighting?
-    /// The content of the file in the data directory.
+    /// The content of the bucket marker file in the data directory.
     private var mark: BucketMark?
 
     init(_ context: ControlContext, _ log: OwnershipProposals) {
         self.context = context
         self.log = log
-        // Without the file, an emptied bucket is taken for wrong settings, which loses nothing.
+        // Without the file, an emptied bucket looks like wrong settings, which is safe.
         mark = try? BucketMark.read(in: context.directory.path, on: context.directory.fileSystem)
         sighting = mark?.sighting
     }
 
     private var token: UInt64? { context.state.remote.token }
 
-    /// Whether this server's bucket is the cluster's.
+    /// Whether the configured bucket has the cluster's current identity.
     var isFound: Bool { token.map { lastCheck == .found(token: $0) } ?? false }
 
-    /// Brings the file in the data directory up to date.
+    /// Updates the bucket marker file in the data directory.
     func record() {
         guard token != nil || mark != nil else { return }
         let present = BucketMark(of: context.clusterID, context.state.remote, sighting: sighting)
@@ -66,7 +67,7 @@ final class BucketIdentity {
         }
     }
 
-    /// Continues if the bucket has the identity.
+    /// Fails unless the bucket has the cluster's identity object.
     func verify(then completion: @escaping Completion<Void>) {
         guard let token else { return completion(.failure(.noBucket)) }
         let cluster = context.clusterID
@@ -92,10 +93,10 @@ final class BucketIdentity {
         .run(then: completion)
     }
 
-    /// Makes this server's bucket the cluster's, in place of the one with a token.
+    /// Writes a new identity to the configured bucket, and commits it in place of the token `old`.
     func renew(_ old: UInt64, then completion: @escaping Completion<Void>) {
         let new = context.random.next()
-        // The old bucket may come back, if a gateway has only hidden it.
+        // Delay sweeps: the old objects may reappear, if a gateway has only hidden them.
         let hold = UInt32(clamping: context.settings.remote?.count ?? 0)
         Steps { [self] next in write(new, then: next) }
             .then { [log] _, next in log.commit(.renew(old: old, new: new, hold: hold), then: next)
@@ -104,7 +105,7 @@ final class BucketIdentity {
             .run(then: completion)
     }
 
-    /// Makes this server's bucket the first one of the cluster.
+    /// Writes and commits the identity of the cluster's first bucket.
     private func createFirstIdentity(then completion: @escaping Completion<Void>) {
         let token = context.random.next()
         Steps { [self] next in write(token, then: next) }
@@ -116,7 +117,8 @@ final class BucketIdentity {
             .run(then: completion)
     }
 
-    /// Verifies the identity after this server has proposed a token; another server's may have won.
+    /// Verifies the identity after this server has proposed a token; another server's proposal may
+    /// have won.
     private func verifyCommitted(_ proposed: UInt64, then completion: @escaping Completion<Void>) {
         if token == proposed { sighting = sighting(of: proposed) }
         verify(then: completion)

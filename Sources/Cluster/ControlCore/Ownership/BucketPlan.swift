@@ -5,7 +5,7 @@ internal import ClusterCore
 internal import Faults
 internal import Records
 
-/// How far an operator has agreed to a change of the bucket.
+/// The level of confirmation that an operator has given for a change of the bucket.
 package enum Consent: Sendable {
     /// Nothing is changed.
     case preview
@@ -14,7 +14,7 @@ package enum Consent: Sendable {
     case acceptingLoss
 }
 
-/// The consequences of a change of the bucket, as an operator sees them before it.
+/// The preview of a change of the bucket, which an operator sees before confirming it.
 package struct BucketPlan: Sendable, Equatable {
     /// Offsets of which no other copy is known.
     package struct Loss: Sendable, Equatable {
@@ -26,15 +26,16 @@ package struct BucketPlan: Sendable, Equatable {
     /// The most losses that an error names.
     private static let lossesMax = 3
 
-    /// Sentences for people; none if there is nothing to change.
+    /// Descriptions of the effects; empty if there is nothing to change.
     package var effects: [String] = []
     package var losses: [Loss] = []
-    /// The milliseconds for which other clusters have yet to be watched.
+    /// The remaining milliseconds for which other clusters must be watched.
     package var watchTime: Int64 = 0
 
-    /// Whether the change is to be made now; throws if it needs a consent that is not given.
+    /// Whether to make the change now; throws if it loses records and the operator has not accepted
+    /// that.
     ///
-    /// - Parameter alternative: The way to keep the records.
+    /// - Parameter alternative: A hint on how to keep the records.
     func isApproved(by consent: Consent, alternative: String) throws(Fault) -> Bool {
         guard consent == .confirmed, !losses.isEmpty else {
             return consent != .preview && !effects.isEmpty
@@ -56,7 +57,7 @@ extension RestorePoint {
         Dictionary(partitions.map { ($0.log, $0.end) }) { _, later in later }
     }
 
-    /// The offsets of users' topics that the point has from some ends on, by topic and partition.
+    /// The point's offsets of user topics at or after `ends`, sorted by topic and partition.
     func offsets(beyond ends: [LogID: Offset]) -> [BucketPlan.Loss] {
         let names = Dictionary(state.topics.map { ($0.id, $0.name) }) { first, _ in first }
         return partitions.compactMap { row -> BucketPlan.Loss? in

@@ -7,16 +7,17 @@ internal import Completions
 internal import Faults
 internal import Records
 
-/// The release of another cluster: of an heir, such as a drill, or of any folder that nobody needs.
+/// Releases another cluster: an heir such as a restore drill, or any cluster whose folder nobody
+/// needs.
 ///
-/// An heir's folder is deleted with it unless it has records of its own. These, and the folder of a
-/// cluster that is no heir, go only if the operator accepts the loss.
+/// An heir's folder is deleted unless the heir has written records of its own. Such a folder, or
+/// the folder of a cluster that is not an heir, is deleted only if the operator accepts the loss.
 struct ClusterRelease {
-    /// The place of the released cluster among the others.
+    /// How the released cluster shares objects with other clusters.
     private struct Dependencies: Sendable {
-        /// Whether it uses objects of this cluster, or of an ancestor.
+        /// Whether the released cluster uses objects of this cluster or of an ancestor.
         var isHeir: Bool
-        /// The clusters that use its objects.
+        /// The clusters that use objects of the released cluster.
         var heirs: [StoreID]
     }
 
@@ -107,9 +108,10 @@ struct ClusterRelease {
         .run(then: completion)
     }
 
-    /// The records that the deletion of a cluster's folder loses; `nil` if it has no folder.
+    /// The records that deleting a cluster's folder would lose; `nil` if it has no folder.
     ///
-    /// - Parameter areInheritedKept: Whether only those count that it has got since its restore.
+    /// - Parameter areInheritedKept: Whether to count only the records written since that cluster's
+    ///   restore.
     private static func records(of cluster: StoreID, areInheritedKept: Bool, in bucket: any Bucket)
         throws(BucketError) -> [BucketPlan.Loss]?
     {
@@ -132,7 +134,8 @@ struct ClusterRelease {
         let released = findings.activities[0]
         let isLossless = dependencies.isHeir && own.isEmpty
         let deletesFolder = isLossless || request.consent == .acceptingLoss
-        // The original deletes nothing meanwhile, so a drill is not held for all kept points.
+        // This cluster's sweeps pause during the hold, so a drill gets a shorter hold than the
+        // number of retained points.
         let briefCount = min(settings.count, Int(clamping: settings.sweepCount))
         let shortHold = findings.holdCount(atLeast: briefCount, settings)
         let longHold = findings.holdCount(atLeast: settings.count, settings)

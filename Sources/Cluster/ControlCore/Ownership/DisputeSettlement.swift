@@ -6,7 +6,7 @@ internal import ClusterCore
 internal import Completions
 internal import Faults
 
-/// The adoption of the cluster's own folder, which a copy has used or another cluster has claimed.
+/// Takes back the cluster's own folder, after a copy has used it or another cluster has claimed it.
 struct DisputeSettlement {
     private let request: FolderRequest
     private let remote: RemoteState
@@ -89,7 +89,9 @@ struct DisputeSettlement {
         return [taken, hasCopy ? copy : nil, resumption].compactMap(\.self)
     }
 
-    /// The marker goes last: it protects the folder until the hold does.
+    /// Commits the settlement.
+    ///
+    /// The heir marker is removed last: it protects the folder until the hold is committed.
     private func settle(_ change: OwnershipChange, then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         let isDisputed = remote.isDisputed

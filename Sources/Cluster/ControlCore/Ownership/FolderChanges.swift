@@ -12,7 +12,8 @@ package import Faults
 /// watch the other clusters ─▶ name the losses ─▶ claim the folders ─▶ commit ─▶ hold ─▶ delete
 /// ```
 ///
-/// A cluster that comes back before the hold ends finds the claim, objects, and loses nothing.
+/// A cluster that returns before the hold ends finds the claim and disputes it, so it loses
+/// nothing.
 package final class FolderChanges {
     private let context: ControlContext
     private let monitor: BucketMonitor
@@ -42,7 +43,8 @@ package final class FolderChanges {
             }
             .then { [context] heirs, next in
                 let remote = context.state.remote
-                // A copy that has written no point leaves its marker without a dispute here.
+                // A copy that has not written a point leaves its heir marker, but causes no
+                // dispute.
                 if remote.isDisputed || heirs.contains(cluster) {
                     DisputeSettlement(request, remote).run(then: next)
                 } else if !remote.ancestors.isEmpty, !remote.ownsAncestors {
@@ -75,7 +77,7 @@ package final class FolderChanges {
     }
 }
 
-/// The things that the steps of an adoption or a release share.
+/// The context that the steps of an adoption or a release share.
 struct FolderRequest {
     let consent: Consent
     let context: ControlContext

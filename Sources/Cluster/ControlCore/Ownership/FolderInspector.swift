@@ -6,10 +6,11 @@ internal import ClusterCore
 internal import Completions
 internal import Faults
 
-/// Compares the cluster's folder with its state, and begins a dispute if another cluster is at work there.
+/// Compares the cluster's folder with the cluster state, and opens a dispute if another cluster
+/// uses the folder.
 ///
-/// A point that the state does not know is from a copy of this cluster, or from before this one was
-/// rolled back. A claim is from a cluster that takes this one for lost.
+/// A point that the state does not know was written by a copy of this cluster, or before this
+/// cluster was rolled back. A claim was written by a cluster that considers this cluster lost.
 struct FolderInspector {
     private struct Listing: Sendable {
         var points: [PointName]
@@ -31,11 +32,12 @@ struct FolderInspector {
                 points: try folder.points(), claimant: try folder.claims().last?.owner)
         }
         .then { listing, next in
-            // A state from before the listing may lack a point of the next controller.
+            // Catch up after the listing, which may include a point that a newer controller has
+            // written.
             log.proposals.catchUp { next($0.map { listing }) }
         }
         .then { listing, next throws(Fault) in
-            // An adoption has removed the claims that were listed.
+            // A concurrent adoption has removed the listed claims.
             if wasDisputed, !remote.isDisputed { throw .bucketChanged }
             detectDispute(listing, then: next)
         }
@@ -55,7 +57,8 @@ struct FolderInspector {
             .run { result in completion(.failure(result.failure ?? .disputed)) }
     }
 
-    /// Becomes an heir of all folders with objects of this cluster, so that no other one deletes them.
+    /// Adds this cluster as an heir of every folder with its objects, so that no other cluster
+    /// deletes them.
     private func addHeirMarkers(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         let folders = [cluster] + remote.ancestors + (remote.restoration.map { [$0.source] } ?? [])
@@ -83,9 +86,10 @@ struct FolderInspector {
         }
     }
 
-    /// Stops counting on the oldest kept points, as far as they are gone.
+    /// Drops the oldest retained points from the state if they have vanished from the bucket.
     ///
-    /// For sweeps this is the same as their expiry. A missing point between others stays, and is reported.
+    /// Sweeps treat dropped points as expired. A missing point between two existing points stays in
+    /// the state, and is reported.
     private func dropVanished(
         besides stored: [PointName], then completion: @escaping Completion<Void>
     ) {
@@ -94,7 +98,7 @@ struct FolderInspector {
         let unlisted = Array(remote.points.lazy.map(\.name).prefix { !stored.contains($0) })
         guard !unlisted.isEmpty, log.isSupported else { return completion(.success(())) }
         context.inBucket { bucket throws(BucketError) -> UInt64? in
-            // A point may be newer than the listing, and a listing may be wrong.
+            // Read each point: it may be newer than the listing, or the listing may be stale.
             let folder = ClusterFolder(of: cluster, in: bucket)
             var number: UInt64?
             for name in unlisted {

@@ -6,7 +6,7 @@ internal import ClusterCore
 internal import Completions
 internal import Faults
 
-/// The controller's work on whole folders, for which no round waits.
+/// The controller's background work on cluster folders: labels, heir markers and releases.
 final class FolderMaintenance {
     /// The outcome of an attempt to carry out a release.
     private enum Progress: Sendable {
@@ -26,9 +26,11 @@ final class FolderMaintenance {
 
     private var remote: RemoteState { context.state.remote }
 
-    /// Does what is due, unless the last run goes on; then `completion` is not called.
+    /// Runs the work that is due.
     ///
-    /// - Parameter points: Those in the cluster's folder, which is not disputed.
+    /// If the previous run is still going, returns without calling `completion`.
+    ///
+    /// - Parameter points: The restore points in the cluster's folder, which must not be disputed.
     func run(after points: [PointName], then completion: @escaping Completion<Void>) {
         guard !isRunning else { return }
         isRunning = true
@@ -56,7 +58,8 @@ final class FolderMaintenance {
         .run(then: completion)
     }
 
-    /// Deletes the points from before this cluster's restore, which nobody must take for its backup.
+    /// Deletes the empty points that this cluster made before its restore, so that nobody mistakes
+    /// them for a backup.
     private func deleteEmpty(among points: [PointName], then completion: @escaping Completion<Void>)
     {
         let cluster = context.clusterID
@@ -69,7 +72,8 @@ final class FolderMaintenance {
         .run(then: completion)
     }
 
-    /// Replaces this cluster's lost markers, and gives up an adoption that an ancestor has refuted.
+    /// Rewrites this cluster's missing heir markers, and cancels an adoption if an ancestor is
+    /// still running.
     private func checkAncestors(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         let ancestors = remote.ancestors

@@ -4,22 +4,23 @@ internal import ClusterCore
 internal import Completions
 internal import Faults
 
-/// Commits changes of ownership, which need a feature level.
+/// Commits changes to the ownership of bucket folders, if the feature level allows them.
 struct OwnershipProposals {
     let proposals: Proposals
     let gate: FeatureGate
 
-    /// Whether all servers can apply such changes.
+    /// Whether all servers can apply ownership changes.
     var isSupported: Bool { gate.level >= ClusterState.lastCopyLevel }
 
-    /// Throws unless they can.
+    /// Throws unless all servers can apply ownership changes.
     func require(for feature: String) throws(Fault) {
         try gate.require(ClusterState.lastCopyLevel, for: feature, else: .invalidArgument)
     }
 
-    /// Continues once a change is applied here.
+    /// Commits a change, and continues once this server has applied it.
     ///
-    /// - Parameter condition: Holds for the states that the change was decided for.
+    /// - Parameter condition: Must still hold when the change is proposed; otherwise the commit
+    ///   fails.
     func commit(
         _ change: OwnershipChange, if condition: @escaping (RemoteState) -> Bool = { _ in true },
         then completion: @escaping Completion<Void>

@@ -9,17 +9,18 @@ internal import Faults
 /// The restore points and the heirs of one cluster in a bucket.
 package struct PointListing: Sendable, Equatable {
     package var cluster: StoreID
-    /// Whether it is the listing cluster.
+    /// Whether this is the cluster that made the listing.
     package var isOwn = false
     /// `cluster.name`; `nil` if the cluster has not stored it.
     package var name: String?
     /// The number of stored points.
     package var count: Int
-    /// The newest of them that can be read, the newest first.
+    /// The newest readable points, newest first.
     package var points: [RemoteState.Point] = []
-    /// Without those that the listing cluster has released.
+    /// The clusters that use this cluster's objects, except the clusters that the listing cluster
+    /// has released.
     package var heirs: [StoreID]
-    /// The cluster that has adopted or released this one.
+    /// The cluster that has adopted or released this cluster.
     package var claimant: StoreID?
 }
 

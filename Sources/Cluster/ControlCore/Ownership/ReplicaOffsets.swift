@@ -7,9 +7,9 @@ internal import Faults
 internal import HostCore
 internal import Records
 
-/// The offsets that the replicas of all answering servers have.
+/// The local offsets and archive states of the replicas on all responding servers.
 struct ReplicaOffsets {
-    /// Milliseconds for which the servers are asked.
+    /// Milliseconds to wait for the servers' responses.
     static let surveyTimeout: Int64 = 5000
 
     private let logs: [LogID: [ArchiveHolding]]
@@ -31,8 +31,8 @@ struct ReplicaOffsets {
 
     /// The offset up to which this cluster has uploaded each log.
     ///
-    /// A cluster uploads nothing once it has seen a point of another, so both have the records before
-    /// these ends. Their later records can differ at the same offsets.
+    /// A cluster stops uploading when it sees another cluster's point, so both clusters have the
+    /// same records before these offsets. Later records can differ at equal offsets.
     var uploadedEnds: [LogID: Offset] {
         logs.compactMapValues { $0.compactMap(\.state?.tailEnd.offset).max() }
     }
@@ -44,7 +44,8 @@ struct ReplicaOffsets {
         }
     }
 
-    /// The offsets of users' topics that no disk has; throws if the replicas of a partition are silent.
+    /// The offsets of user topics that exist only in the bucket; throws if no replica of a
+    /// partition has responded.
     func evicted(of state: ClusterState) throws(Fault) -> [BucketPlan.Loss] {
         var losses: [BucketPlan.Loss] = []
         for topic in state.topics where !TopicName.isInternal(topic.name) {

@@ -8,16 +8,18 @@ internal import Faults
 internal import HostCore
 internal import Replication
 
-/// Decides whether this server may write to its bucket, and keeps its troubles with that.
+/// Decides whether this server may write to its bucket, and tracks the failures of bucket
+/// operations.
 ///
-/// It may while it finds the cluster's identity there, and no other cluster uses or claims the folder.
+/// Writing is allowed while the bucket has the cluster's identity object, and no other cluster uses
+/// or claims the cluster's folder.
 final class BucketMonitor {
     /// The kinds of work that can fail.
     enum Work: CaseIterable {
         case identity, point, sweep, audit, restore, upkeep
     }
 
-    /// The parts of the state whose change calls for a look at the bucket, and for a new point.
+    /// The parts of the state whose change triggers a check of the bucket and a new restore point.
     private struct FolderStatus: Equatable {
         var token: UInt64?
         var isDisputed: Bool
@@ -35,7 +37,7 @@ final class BucketMonitor {
     private let gate: FeatureGate
     private let inspector: FolderInspector
     private let maintenance: FolderMaintenance
-    /// The token under which the folder was found to be this cluster's alone.
+    /// The bucket's token at the last inspection that found no other cluster in the folder.
     private var inspectedToken: UInt64?
     private var lastStatus: FolderStatus?
     private var isChecking = false
@@ -60,15 +62,15 @@ final class BucketMonitor {
 
     private var remote: RemoteState { context.state.remote }
 
-    /// Whether the bucket is the cluster's.
+    /// Whether the configured bucket has the cluster's identity object.
     var isVerified: Bool { identity.isFound }
 
-    /// Whether the last look at the bucket has found it, and found it to be the cluster's.
+    /// Whether the last check reached the bucket and found the cluster's identity object.
     var isInUse: Bool { isVerified && failures[.identity] == nil }
 
     private var isInspected: Bool { inspectedToken != nil && inspectedToken == remote.token }
 
-    /// Throws unless the bucket is the cluster's.
+    /// Throws unless the configured bucket has the cluster's identity object.
     func requireVerified() throws(Fault) {
         guard context.settings.remote != nil else { throw .noBucket }
         try gate.require(
@@ -78,7 +80,8 @@ final class BucketMonitor {
             .unreachable, failures[.identity] ?? "the server has not reached its bucket yet")
     }
 
-    /// Whether the kept points may have become useless since the last call, so that a new one is due.
+    /// Whether the retained points may have become unusable since the last call, so that a new
+    /// point is due.
     func takePointRequest() -> Bool { exchange(&isPointRequested, with: false) }
 
     /// Checks that the replicas may upload only to an inspected folder that no other cluster uses.
@@ -90,7 +93,7 @@ final class BucketMonitor {
 
     // MARK: Failures
 
-    /// Notes the outcome of some work; `nil` for a success.
+    /// Records the outcome of an operation; `failure` is `nil` for a success.
     func recordOutcome(_ failure: String?, of work: Work) {
         guard failure != failures[work] else { return }
         if let failure {
@@ -102,14 +105,15 @@ final class BucketMonitor {
         follow()
     }
 
-    /// Notes an outcome; the loss of a controller says nothing about the bucket.
+    /// Records a result, but ignores errors that are not the bucket's, such as the loss of the
+    /// controller.
     func recordOutcome<Value>(_ result: Result<Value, Fault>, of work: Work) {
         guard case .failure(let fault) = result else { return recordOutcome(nil, of: work) }
         let isOwn = [.storageFailed, .dataLoss, .diskFull, .unsupportedFormat].contains(fault.code)
         if isOwn { recordOutcome(fault.message, of: work) }
     }
 
-    /// Tells the replicas what they may do, if that has changed.
+    /// Sends the replicas a new upload permit, if it has changed.
     func follow() {
         let present = FolderStatus(
             token: remote.token, isDisputed: remote.isDisputed, origin: remote.ownership.origin)
@@ -137,7 +141,7 @@ final class BucketMonitor {
         context.command(.permitArchiving(next))
     }
 
-    // MARK: Looking at the bucket
+    // MARK: Checking the bucket
 
     func tick() {
         if !metadata.isControlling {
@@ -149,7 +153,7 @@ final class BucketMonitor {
         guard let settings = context.settings.remote, !isChecking, now >= nextCheck else { return }
         let mayFound = metadata.isControlling && gate.level >= ClusterState.objectStorageLevel
         guard remote.token != nil || mayFound else { return }
-        // Turns are not exactly a second apart.
+        // Ticks are not exactly a second apart, so schedule the check a little early.
         isChecking = true
         nextCheck = now + min(Self.checkInterval, settings.interval) * 9 / 10
         Steps(identity.establish)
@@ -164,7 +168,8 @@ final class BucketMonitor {
             }
     }
 
-    /// Inspects the folder before this server's first upload, and while no round does it.
+    /// Inspects the folder before this server's first upload, and while a dispute or a restore
+    /// suspends the rounds that usually do so.
     private func inspectIfDue(then completion: @escaping Completion<Void>) {
         recordOutcome(nil, of: .identity)
         let lacksRounds = remote.isDisputed || remote.restoration != nil

@@ -12,7 +12,7 @@ internal import Replication
 
 /// An operator's requests to restore a point.
 package final class RemoteChanges {
-    /// Milliseconds for which the servers are asked whether they have records.
+    /// Milliseconds to wait for the servers to report whether they have records.
     private static let surveyTimeout: Int64 = 5000
 
     private let context: ControlContext
@@ -30,7 +30,7 @@ package final class RemoteChanges {
         self.gate = gate
     }
 
-    /// Says what a point brings back, and begins to restore it if that is confirmed.
+    /// Previews the restore of a point, and begins it if the request is confirmed.
     ///
     /// The state's ``ClusterCore/RemoteState/restoration`` shows the progress.
     package func restore(
@@ -63,7 +63,7 @@ package final class RemoteChanges {
             .run(then: completion)
     }
 
-    /// Ends the restore that is under way; continues with whether there was one.
+    /// Aborts the running restore; continues with whether a restore was running.
     package func abortRestore(then completion: @escaping Completion<Bool>) throws(Fault) {
         try gate.require(
             ClusterState.lastCopyLevel, for: "aborting a restore", else: .invalidArgument)
@@ -85,7 +85,8 @@ package final class RemoteChanges {
         }
     }
 
-    /// Removes this cluster's markers from the folders that it does not need, so that their sweeps go on.
+    /// Removes this cluster's heir markers from the folders that it does not need, so that their
+    /// owners can sweep again.
     private func removeHeirMarkers(then completion: @escaping Completion<Void>) {
         guard monitor.isVerified else { return completion(.success(())) }
         let heir = context.clusterID
@@ -128,7 +129,7 @@ package final class RemoteChanges {
         .run(then: completion)
     }
 
-    /// Continues if no topic of a user has had a record.
+    /// Fails if any user topic has ever had a record.
     private func checkIsNew(then completion: @escaping Completion<Void>) throws(Fault) {
         try context.state.checkIsRestorable()
         let servers = context.state.servers.map(\.number)
@@ -169,10 +170,11 @@ package final class RemoteChanges {
         }
     }
 
-    /// Marks a point's objects as used by an heir.
+    /// Adds `heir` as a user of every folder that holds objects of the point.
     ///
-    /// A sweep deletes a point before it looks for heirs. So one that has missed the markers has deleted
-    /// the point by now, or keeps its objects.
+    /// A sweep deletes expired points before it looks for heirs. If the point still exists after
+    /// the markers are written, every sweep therefore sees the markers or keeps the point's
+    /// objects.
     private static func mark(_ source: RestoreSource, for heir: StoreID, in bucket: any Bucket)
         throws(BucketError)
     {
@@ -182,7 +184,8 @@ package final class RemoteChanges {
         _ = try RestorePoint.header(source.point.name, of: source.point.cluster, in: bucket)
     }
 
-    /// The event that spreads the point's partitions over the connected servers; none to go on as before.
+    /// The events that spread the point's partitions over the connected servers; empty if the
+    /// running restore can continue.
     private func begin(_ source: RestoreSource, _ request: RestoreRequest, in state: ClusterState)
         throws(Fault)
         -> [ClusterEvent]

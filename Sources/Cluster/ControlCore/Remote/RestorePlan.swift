@@ -7,25 +7,25 @@ internal import CommitLog
 internal import Faults
 internal import Records
 
-/// The content of a restore point, as an operator sees it before the restore.
+/// The preview of a restore that an operator sees before confirming it.
 package struct RestorePlan: Sendable, Equatable {
     package struct Topic: Sendable, Equatable {
         package var name: String
         package var partitionCount: Int
-        /// Whether its records were being uploaded; otherwise it may return empty.
+        /// Whether the topic was tiered; otherwise it may be restored empty.
         package var isUploaded: Bool
-        /// The offsets that return, over all partitions.
+        /// The number of offsets that will be restored, over all partitions.
         package var offsetCount: Int64 = 0
-        /// The time up to which all its records return, in milliseconds since 1970; `nil` unless uploaded,
-        /// and 0 if the first upload of a partition was unfinished.
+        /// The time up to which all records are restored, in milliseconds since 1970; `nil` if the
+        /// topic was not tiered, and 0 if the first upload of a partition was unfinished.
         package var time: Int64?
     }
 
     /// Records of one log whose objects are missing or damaged.
     package struct Loss: Sendable, Equatable {
-        /// The partition, for people.
+        /// The display name of the partition.
         package var log: String
-        /// From the first to the last lost record.
+        /// The range from the first to the last lost record.
         package var offsets: Range<Int64>
         package var offsetCount: Int64
         package var reason: String
@@ -39,11 +39,12 @@ package struct RestorePlan: Sendable, Equatable {
     package var topics: [Topic]
     /// The empty topics of the new cluster, which the restore deletes.
     package var deletedTopics: [String]
-    /// Whether the point lacks the topic defaults, as those of standalone servers of earlier releases do.
+    /// Whether the point lacks the topic defaults; standalone servers of earlier releases did not
+    /// store them.
     package var lacksDefaults: Bool
     /// The losses of the logs that were checked.
     package var losses: [Loss] = []
-    /// The place from which a further request checks logs; `nil` after the last one.
+    /// The index of the next log to check in a further request; `nil` after the last log.
     package var nextCheck: Int?
 
     init(_ source: RestoreSource, replacing state: ClusterState) {
@@ -64,7 +65,7 @@ package struct RestorePlan: Sendable, Equatable {
         }
     }
 
-    /// Checks the objects of some logs; blocks.
+    /// Checks the objects of the next logs from index `start`; blocks.
     mutating func check(
         _ source: RestoreSource, from start: Int, in bucket: any Bucket, now: Timestamp
     )

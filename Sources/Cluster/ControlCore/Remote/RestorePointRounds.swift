@@ -10,15 +10,16 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// The rounds in which the controller makes restore points.
+/// The rounds in which the controller makes restore points; a point has one row for each log.
 ///
 /// ```
-/// check the folder ─▶ logs of groups ─▶ the same again ─▶ partitions ─▶ state ─▶ announce ─▶ put ─▶ keep
-///                       (offsets)       (transactions)
+/// check the folder ─▶ group logs ─▶ group logs again ─▶ partitions ─▶ state ─▶ announce ─▶ upload ─▶ keep
+///                     (offsets)     (transactions)
 /// ```
 ///
-/// Each step sees all that was committed before the step began. So a restored offset of a transaction
-/// comes with the decision or with the markers, and with the records that were written before it.
+/// Each step sees everything that was committed before the step began. A restored transactional
+/// offset therefore comes with the transaction's decision or markers, and with the records that
+/// were written before it.
 final class RestorePointRounds {
     private enum Phase {
         case idle
@@ -32,14 +33,15 @@ final class RestorePointRounds {
     private static let pollBackoff = Backoff<Int64>(first: 20, limit: 1000)
     /// Milliseconds for which one request for rows waits for the leaders' responses.
     private static let responseTimeout: Int64 = 1000
-    /// Milliseconds for which a round waits for the rows of logs that are not uploaded.
+    /// Milliseconds for which a round waits for the rows of logs that are not tiered.
     private static let localLogTimeout: Int64 = 1000
     /// The longest pause after a failed round, in milliseconds.
     private static let retryPause: Int64 = 10_000
 
-    /// The points that a server makes after its start before it sweeps.
+    /// The number of restore points that a server makes after startup before its first sweep.
     ///
-    /// If it is a copy, it finds a point of the original meanwhile.
+    /// If this cluster is a copy of a running cluster, it finds a point of the original in that
+    /// time.
     private static let pointsBeforeSweep = 3
 
     private static let groupsMoving = Fault(.unreachable, "the consumer groups are being moved")
@@ -53,7 +55,7 @@ final class RestorePointRounds {
     private var nextRoundTime: Int64?
     private var phase = Phase.idle
     private var pointCount = 0
-    /// The newest kept point without its state, for the logs that do not finish in time.
+    /// The newest retained point, whose rows stand in for logs that do not respond in time.
     private var lastPoint: RestorePoint?
 
     init(
@@ -75,7 +77,7 @@ final class RestorePointRounds {
         }
     }
 
-    /// Derives the effects of a new state.
+    /// Updates the sweeper after a change of the cluster state.
     func follow() { sweeper.follow() }
 
     /// Begins a round if one is due.
@@ -179,7 +181,7 @@ final class RestorePointRounds {
             do throws(BucketError) {
                 return try RestorePoint(name, of: cluster, in: bucket)
             } catch  where error.isLoss {
-                // The sweep reports it, and new points must not depend on it.
+                // The sweep reports the lost point; new points must not depend on it.
                 return nil
             }
         }
@@ -243,7 +245,7 @@ final class RestorePointRounds {
         }
     }
 
-    /// Asks the leaders until all rows have come, or the time is over.
+    /// Polls the leaders until all rows have arrived, or the deadline has passed.
     private func poll(
         _ pass: Pass, for logs: [WantedLog], after earlier: [PointRow],
         then completion: @escaping Completion<[PointRow]>
@@ -257,7 +259,8 @@ final class RestorePointRounds {
             missing.contains(where: \.isUploaded)
             ? pass.deadline : pass.began + Self.localLogTimeout
         guard !missing.isEmpty, now < deadline || !pass.hasPolled else {
-            // The facts of a standalone server's log have moved, and its row does not stand in.
+            // The standalone group log has moved to the groups topic, so its old row cannot stand
+            // in for a missing row.
             let hasMoved = earlier.contains { $0.log.group == .consumerGroups }
             guard !hasMoved || !missing.contains(where: { $0.log.topic == GroupsTopic.id }) else {
                 return completion(.failure(Self.groupsMoving))
@@ -310,7 +313,8 @@ final class RestorePointRounds {
 
     private func leader(of log: LogID) -> UInt32? { context.view.leader(of: log.group)?.server }
 
-    /// The rows of a pass; a log that has not answered keeps its row, and the time of that.
+    /// The rows of a pass; a log without a response keeps its earlier row, including that row's
+    /// time.
     private func rows(of logs: [WantedLog], _ pass: Pass, after earlier: [PointRow]) -> [PointRow] {
         let earlier = Dictionary(earlier.map { ($0.log, $0) }) { first, _ in first }
         return logs.map { log, isUploaded in
@@ -320,7 +324,8 @@ final class RestorePointRounds {
             if !isUploaded || pass.rows[log] != nil {
                 row.time = isUploaded ? pass.round.time : .none
             } else if row.time == .none {
-                // A log that the last point lacks had no records at its time.
+                // A log that is absent from the last point had no records at the time of that
+                // point.
                 row.time = (earlier[log] == nil ? lastPoint?.time : nil) ?? Timestamp(rawValue: 0)
             }
             return row
@@ -329,7 +334,8 @@ final class RestorePointRounds {
 
     // MARK: Storing
 
-    /// Commits the point's name in this controller's term, puts the point, and commits that it is stored.
+    /// Commits the point's name in this controller's term, uploads the point, and commits that it
+    /// is stored.
     private func store(
         _ collected: RestorePoint, in term: Term, keeping count: Int,
         then completion: @escaping Completion<PointName>

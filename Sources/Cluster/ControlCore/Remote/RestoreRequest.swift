@@ -5,7 +5,7 @@ package import ClusterCore
 /// An operator's request to preview or to begin a restore.
 package struct RestoreRequest: Sendable {
     package var cluster: StoreID
-    /// `nil` for the point of the restore that is under way, or else the newest.
+    /// The point's number; `nil` for the point of the running restore, or else the newest point.
     package var point: UInt64?
     package var isConfirmed: Bool
     /// Whether the records of missing and damaged objects are left out.

@@ -11,14 +11,15 @@ internal import Records
 
 /// A restore point with its rows by log.
 struct RestoreSource: Sendable {
-    /// The assignments by which a seed is ahead of its partition, which may move meanwhile.
+    /// How far a seed's assignment number is ahead of its partition's, since the partition may move
+    /// during the restore.
     private static let assignmentGap: UInt32 = 32
 
     let point: RestorePoint
     /// The latest row of each log.
     let rows: [LogID: PointRow]
 
-    /// The manifests of the point before it, if that was read.
+    /// The manifests of the previous restore point, if that point was read.
     var earlierManifests: [LogID: ObjectReference.Serial] = [:]
     /// The missing records of the logs that a recovery has checked.
     var losses: [LogID: RestorePlan.Loss] = [:]
@@ -28,23 +29,23 @@ struct RestoreSource: Sendable {
         rows = Dictionary(point.rows.map { ($0.log, $0) }) { _, later in later }
     }
 
-    /// The clusters in whose folders the point has objects, its own last.
+    /// The clusters whose folders hold objects of the point; the point's own cluster is last.
     var clusters: [StoreID] { point.state.remote.ancestors + [point.cluster] }
 
-    /// The rows that have objects, each once.
+    /// The rows that refer to objects, without duplicates.
     var archivedRows: [PointRow] {
         let offsets = point.offsets.filter { $0.state != rows[$0.log]?.state }
         return (offsets + point.transactions + point.partitions).filter { $0.state != nil }
     }
 
-    /// `nil` for a row without an archive.
+    /// The inspection that checks a row's objects; `nil` for a row without an archive.
     func inspection(of row: PointRow, now: Timestamp) -> ArchiveInspection? {
         guard var state = row.state else { return nil }
         state.start = max(state.start, row.start)
         return ArchiveInspection(of: row.log, state, in: clusters, now: now)
     }
 
-    /// The records that an inventory lacks; `nil` if it has all.
+    /// The records that an inventory lacks; `nil` if it is complete.
     func loss(in inventory: ArchiveInventory) -> RestorePlan.Loss? {
         let gaps = inventory.gaps.filter {
             $0.offsets.upperBound > max($0.offsets.lowerBound, inventory.state.start)
@@ -69,7 +70,8 @@ struct RestoreSource: Sendable {
         guard var inspection = inspection(of: row, now: now), let state = row.state else {
             return nil
         }
-        // Damage that showed only while the tail is replayed could not be skipped any more.
+        // Read the tail now: damage found later, while the tail is replayed, could no longer be
+        // skipped.
         if skipsMissing { inspection.reading = .init(from: state.end.offset) }
         let inventory = try onBucket { () throws(BucketError) in try inspection.run(bucket) }
         if !skipsMissing, let loss = loss(in: inventory) { throw Fault(.dataLoss, loss.text) }
@@ -78,7 +80,7 @@ struct RestoreSource: Sendable {
 
     /// Whether a sweep may have deleted objects of a replica's latest manifest.
     ///
-    /// A sweep spares the lowest manifest of the kept points, and all later ones.
+    /// A sweep keeps the oldest manifest that a retained point refers to, and all later manifests.
     func mayHaveSwept(_ replica: RemainingReplica) -> Bool {
         let log = LogID(replica.group)
         guard let count = replica.uploadCount, let newest = rows[log]?.state?.manifest.serial else {
@@ -89,11 +91,12 @@ struct RestoreSource: Sendable {
         return latest < min(newest, earlierManifests[log] ?? newest)
     }
 
-    /// The seed of a partition, with a term above all that its clients may have seen.
+    /// The seed of a partition, with a term above every leader epoch that its clients may have
+    /// seen.
     ///
     /// - Parameters:
     ///   - assignment: The partition's present assignment; `nil` if it does not exist yet.
-    ///   - known: The highest term of the partition that is known besides the point's.
+    ///   - known: The partition's highest term from sources other than the point.
     func seed(
         of log: LogID, on server: UInt32, after assignment: UInt32?, known: Term, attempt: UInt32
     ) -> Restoration.Seed {

@@ -12,14 +12,14 @@ internal import Participation
 internal import Records
 internal import TransactionCore
 
-/// The facts of a restore point that one partition of the topic of groups gets.
+/// The group records that a restore copies into one partition of the groups topic.
 ///
 /// These are committed offsets, the start offsets of share groups, and transactions that are ending.
 /// Members, pending offsets and other transactional ids belong to clients of the lost cluster.
 struct RestoredGroupRecords {
     private typealias KeyValue = (key: [UInt8], value: [UInt8]?)
 
-    /// The size from which a batch is complete, in bytes.
+    /// The size in bytes at which a batch is closed.
     private static let batchSize = 256 << 10
 
     let partition: Int
@@ -27,7 +27,7 @@ struct RestoredGroupRecords {
     let skipsMissing: Bool
     let bucket: any Bucket
 
-    /// Reads the facts, and passes them on in batches; blocks.
+    /// Reads the records, and passes them to `body` in batches; blocks.
     func forEachBatch(at now: Timestamp, _ body: (BatchBuffer) throws(Fault) -> Void) throws(Fault)
     {
         var entries: [KeyValue] = []
@@ -49,7 +49,7 @@ struct RestoredGroupRecords {
         }
     }
 
-    /// The facts that hold at the end of the partition's log, or of a standalone server's, by key.
+    /// The latest value of each key in the partition's log, or in a standalone server's group log.
     private func replay(_ rows: [PointRow], at now: Timestamp) throws(Fault) -> [(
         key: [UInt8], value: [UInt8]
     )] {
@@ -85,9 +85,10 @@ struct RestoredGroupRecords {
         .unsupportedFormat,
         "the restore point has a record of consumer groups in an unsupported format")
 
-    /// The fact of a group as the new cluster has it; `nil` if it has none.
+    /// Converts a group record for the new cluster; returns `nil` if the record is not restored.
     private func restored(_ key: [UInt8], _ value: [UInt8]) throws(Fault) -> GroupRecord? {
-        // A malformed key is no record of a group either.
+        // Skip transaction records. A malformed key fails below, when it is decoded as a group
+        // record.
         guard (try? TransactionState.id(inKey: key)) == nil else { return nil }
         guard let record = try? GroupRecord(key: key, value: value) else {
             throw Self.unsupportedRecord
@@ -99,7 +100,7 @@ struct RestoredGroupRecords {
                 [0, topic.id.number].contains(committed.topicID)
             else { return nil }
             let end = end(of: topic.id, partition.partition)
-            // The terms of the new cluster's controllers begin anew.
+            // Import rounds derive from controller terms, which restart in the new cluster.
             committed.importRound = min(committed.importRound, 1)
             if committed.offset > end, !topic.isMirror {
                 committed.offset = end

@@ -9,11 +9,14 @@ internal import Faults
 internal import HostCore
 internal import Replication
 
-/// Carries out the restoration of the committed state: each server builds its seeds, and the controller
-/// then puts them all in place with one event.
+/// Runs the restore that the committed state describes.
 ///
-/// A server that restarts goes on where the state says, and keeps the folders that it has built. A
-/// missing or damaged object halts the restore on all servers, until an operator repeats or aborts it.
+/// Each server builds its seeds, the initial logs of the restored partitions, and the controller
+/// then activates all seeds with one event.
+///
+/// A restarted server resumes from the committed progress, and keeps the folders that it has built.
+/// A missing or damaged object halts the restore on all servers, until an operator repeats or
+/// aborts it.
 final class Restorer {
     private enum Phase {
         case ready
@@ -49,7 +52,7 @@ final class Restorer {
         self.monitor = monitor
     }
 
-    /// Takes the next step of a restoration, if this server has one.
+    /// Starts the next step of a restore, if this server has work to do.
     func tick() {
         let attempt = context.state.remote.attemptCount
         guard let restoration = context.state.remote.restoration, restoration.obstacle == nil else {
@@ -122,7 +125,8 @@ final class Restorer {
         }
     }
 
-    /// Goes on after a step: at once, after a pause, or not at all if another attempt would fail too.
+    /// Continues at once after a success, retries a transient failure after a pause, and halts the
+    /// restore after a permanent failure.
     private func endStep(_ attempt: UInt32, _ result: Result<Void, Fault>) {
         guard case .failure(let fault) = result else {
             monitor.recordOutcome(nil, of: .restore)
@@ -135,11 +139,11 @@ final class Restorer {
         else { return monitor.recordOutcome(result, of: .restore) }
         context.log(.error, "the restore halts", ["reason": fault.message])
         let halt = ClusterEvent(.halt(attempt: attempt, reason: String(fault.message.prefix(1000))))
-        // After a failure the next attempt proposes it again.
+        // If this proposal fails, the next attempt repeats it.
         proposals.submit({ _ in [halt] }, then: { _ in })
     }
 
-    /// Builds some of the seeds at these places, and records that.
+    /// Builds the seeds at these indexes until the deadline, then commits which seeds are built.
     private func build(
         _ indexes: ArraySlice<Int>, of restoration: Restoration, _ attempt: UInt32,
         from source: RestoreSource, until deadline: Int64, after built: [UInt32] = [],

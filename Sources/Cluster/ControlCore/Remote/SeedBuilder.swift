@@ -11,21 +11,23 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// Builds the log of one seed from a restore point, before any replica opens it.
+/// Builds the initial log of one restored partition from a restore point, before any replica opens
+/// it.
 ///
 /// ```
 /// reset at the tiered end ─▶ entries of the tail ─▶ the only voter, in a new term ─▶ log start ─▶ archive
 /// ```
 ///
-/// Entries keep their indexes, so the log continues the point's manifest and nothing is uploaded again.
-/// Only after a loss of objects the builder writes a new manifest, in which their offsets have no records.
+/// Entries keep their indexes, so the log continues the point's manifest and nothing is uploaded
+/// again. The builder writes a new manifest only if objects are lost; their offsets then have no
+/// records.
 struct SeedBuilder: Sendable {
     let seed: Restoration.Seed
     let source: RestoreSource
-    /// Whether a log of consumer groups gets only the facts that hold in a new cluster.
+    /// Whether the groups topic gets only the records that are valid in a new cluster.
     let filtersGroups: Bool
     let skipsMissing: Bool
-    /// The cluster whose folder takes a new manifest.
+    /// The cluster in whose folder a new manifest is written.
     let cluster: StoreID
     let identity: NodeIdentity
     let directory: DataDirectory
@@ -44,7 +46,7 @@ struct SeedBuilder: Sendable {
         .encoded
     }
 
-    /// Blocks on the bucket and on the disk.
+    /// Builds the log; blocks on the bucket and on the disk.
     func run(_ bucket: any Bucket) throws(Fault) {
         try directory.build(folder) { path throws(Fault) in
             let log = try onLog { () throws(LogError) in
@@ -94,7 +96,8 @@ struct SeedBuilder: Sendable {
         let state = inventory.state
         let end = inventory.state.end
         if end.index > LogIndex(1) {
-            // No replica compares the term before the first entry with that of the lost cluster.
+            // Any term will do before the first entry: no replica compares it with the lost
+            // cluster's log.
             try onLog { () throws(LogError) in
                 try log.reset(
                     after: end.index.previous, term: entries.first?.term ?? Term(seed.term - 1),
@@ -117,7 +120,7 @@ struct SeedBuilder: Sendable {
         }
         try beginTerm(of: log)
         let isWhole = inventory.tailGaps.isEmpty
-        // The offsets of a lost last object are not given again.
+        // Fill the offsets of lost tail objects with gaps, so that they are never reused.
         while !isWhole, log.nextOffset < state.tailEnd.offset {
             let gap = log.gap(before: state.tailEnd.offset)
             try onLog { () throws(LogError) in try log.append(replicated: [gap], now: now) }
@@ -143,7 +146,8 @@ struct SeedBuilder: Sendable {
         }
     }
 
-    /// Writes a manifest of the objects that exist; a tail with gaps is left to the first upload.
+    /// Writes a manifest of the objects that still exist; the first upload replaces a tail that has
+    /// gaps.
     private func rewrite(_ inventory: ArchiveInventory, in bucket: any Bucket) throws(Fault)
         -> ArchiveState
     {
@@ -165,7 +169,7 @@ struct SeedBuilder: Sendable {
         }
     }
 
-    /// An entry as the new group has it: without the members and the archive of the lost one.
+    /// Replaces an entry with the lost cluster's Raft members or archive state by a no-op.
     private static func neutralized(_ entry: LogEntry) -> LogEntry {
         guard entry.kind == .configuration || entry.kind == .state && !entry.isMirrorMark else {
             return entry

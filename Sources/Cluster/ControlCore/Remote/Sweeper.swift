@@ -9,9 +9,11 @@ internal import Faults
 internal import HostCore
 internal import Replication
 
-/// Runs the controller's sweeps: decides between two rounds, and then deletes one log after the other.
+/// Deletes unreferenced objects from the bucket: chooses them between two rounds of restore points,
+/// then deletes them log by log.
 ///
-/// A deposed controller may go on deleting, since garbage stays garbage.
+/// A deposed controller may continue deleting, since an unreferenced object never becomes
+/// referenced again.
 final class Sweeper {
     enum Phase {
         case idle
@@ -32,16 +34,19 @@ final class Sweeper {
     private let proposals: Proposals
     private let monitor: BucketMonitor
     private(set) var phase = Phase.idle
-    /// Whether the last sweep has found heirs, so that the next round looks again.
+    /// Whether the last sweep found other clusters that use this folder; the next round then sweeps
+    /// again.
     private(set) var isHeldByHeirs = false
-    /// The state by which each log was last cleaned, so that an idle one causes no request.
+    /// The archive state at each log's last cleaning, so that an idle log causes no request.
     private var cleaned: [LogID: ArchiveState] = [:]
     private var cleanedClusters: [StoreID] = []
-    /// The folders that the last sweep has found without a topic.
+    /// The log folders that the last sweep found without a topic.
     ///
-    /// Only the next one removes them. Had a copy of this cluster made one, it would have a point by then.
+    /// Only the next sweep removes them. If a copy of this cluster created such a folder, the copy
+    /// will have written a point by then.
     private var orphans: Set<LogID> = []
-    /// The number of the point whose round may have been under way when a log last had a recorded loss.
+    /// For each log with a recent loss, the number of the last point that may still refer to the
+    /// lost objects.
     private var pointNumberOfLoss: [LogID: UInt64] = [:]
 
     init(_ context: ControlContext, _ proposals: Proposals, _ monitor: BucketMonitor) {
@@ -50,7 +55,7 @@ final class Sweeper {
         self.monitor = monitor
     }
 
-    /// Begins a sweep after a round, unless the last one is still deleting.
+    /// Begins a sweep after a round, unless the previous sweep is still deleting.
     ///
     /// - Parameter decided: Called once the next round may begin.
     func begin(decided: @escaping () -> Void) {
@@ -190,12 +195,13 @@ final class Sweeper {
         .run(then: completion)
     }
 
-    /// Whether a log has lost objects, or had so lately that the points may not name their substitutes.
+    /// Whether a log must not be swept, because the retained points may not refer to the
+    /// replacements of its lost objects yet.
     private func isHeld(_ log: LogID, from sweep: Sweep) -> Bool {
         pointNumberOfLoss[log].map { sweep.newestNumber <= $0 } ?? false
     }
 
-    /// Notes the recorded losses; every server does so after each change of the state.
+    /// Tracks the recorded losses; every server does so after each change of the state.
     func follow() {
         let remote = context.state.remote
         for loss in remote.losses { pointNumberOfLoss[loss.log] = remote.lastNumber + 1 }

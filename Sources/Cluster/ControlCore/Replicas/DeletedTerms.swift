@@ -5,17 +5,18 @@ internal import Faults
 internal import HostCore
 internal import Records
 
-/// Chooses terms above those of deleted topics where the metadata log has no term floor.
+/// Chooses initial terms above the terms of deleted topics, where the metadata log has no term
+/// floor.
 ///
-/// Kafka's clients ignore a leader epoch below the last one that they saw for a topic's name, and with an
-/// equal one they keep their position in the deleted topic.
+/// Kafka's clients ignore a leader epoch below the last epoch that they saw for a topic name; with
+/// an equal epoch they keep their position in the deleted topic.
 ///
-/// There are three floors, each part of a stored format: ``ClusterCore/ClusterState/termFloor``, the
-/// term of the metadata log, and the one in a standalone server's ``HostCore/DeletionCount``.
+/// There are three floors, each part of a stored format: ``ClusterCore/ClusterState/termFloor``,
+/// the term of the metadata log, and the floor in a standalone server's ``HostCore/DeletionCount``.
 ///
-/// Invariant: each start of a standalone server raises all terms by one, so none exceeds that of the
-/// metadata log plus the number of deletions. If the server founds a cluster, its metadata log
-/// continues above the deleted terms.
+/// Invariant: each start of a standalone server raises all terms by one, so no term exceeds the
+/// metadata log's term plus the number of deletions. If the server founds a cluster, its metadata
+/// log continues above the deleted terms.
 struct DeletedTerms {
     private let directory: DataDirectory
     private let isStandalone: Bool
@@ -32,7 +33,8 @@ struct DeletedTerms {
         max(1, metadataTerm.rawValue + (isStandalone ? deletions.count : 0), deletions.termFloor)
     }
 
-    /// Counts a deletion that a standalone server is about to propose, also if this throws.
+    /// Counts a deletion that a standalone server is about to propose; the count rises even if the
+    /// write fails.
     mutating func countDeletion(metadataTerm: Term) throws(Fault) {
         deletions.count += 1
         deletions.termFloor = firstTerm(metadataTerm: metadataTerm)
@@ -40,7 +42,8 @@ struct DeletedTerms {
         try deletions.write(in: directory)
     }
 
-    /// Notes a deleted partition: a log that was reopened has had more elections than there were starts.
+    /// Raises the floor above a deleted partition's term: a reopened log has had more elections
+    /// than the server had starts.
     mutating func noteDeletion(inTerm term: Term) {
         deletions.termFloor = max(deletions.termFloor, term.rawValue + 1)
     }

@@ -7,39 +7,43 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// Lets an unsound replica be stopped, and then copied anew, while its group can do without it.
+/// Stops a damaged replica and rebuilds it from its leader, but only while its Raft group can do
+/// without it.
 ///
-/// The replica stops with a permit of the group's leader, which gives no two that a majority depends on. The
-/// files are set aside only once the leader counts the replica as absent and a majority as in sync, so that
-/// two replicas that fail together do not count on each other.
+/// The replica stops with a permit from the group's leader, which never permits two stops that
+/// together break the majority. The files are set aside only once the leader counts the replica as
+/// absent and a majority as in sync, so that two replicas that fail together do not rely on each
+/// other.
 ///
-/// A replica whose storage fails, or whose server runs an earlier release, stops without a permit. So while
-/// other servers report failures, each waits for its turn before it asks.
+/// A replica whose storage fails, or whose server runs an earlier release, stops without a permit.
+/// While other servers report failures, each server therefore waits for its turn before it asks.
 ///
-/// Followers that lack an entry which their leader cannot read never get in sync. So an unsound leader that
-/// cannot commit stops once a majority is sound without it; that majority has every committed entry.
+/// Followers that lack an entry which their leader cannot read never get in sync. A damaged leader
+/// that cannot commit therefore stops once a majority is healthy without it; that majority has
+/// every committed entry.
 final class RebuildGate {
     private let context: ControlContext
-    /// Milliseconds after which a replica that is not reported again counts as sound.
+    /// Milliseconds after which a replica that is not reported again counts as healthy.
     private static let reportAge: Int64 = 3000
     /// Milliseconds in which a leader notices that a replica has stopped.
     private static let turnLength: Int64 = 4000
     /// Milliseconds in which the followers of an unsound leader may still catch up.
     private static let stallTimeout: Int64 = 10_000
 
-    /// The reports of an unsound replica.
+    /// The history of the reports on one damaged replica.
     private struct ReportHistory {
         var isStopped: Bool
-        /// The times of the latest report and of the first.
+        /// The times of the latest report and of the first report.
         var time: Int64
         var since: Int64
-        /// The time since which it has led without being able to commit.
+        /// The time since which the replica has led without being able to commit.
         var stalledSince: Int64?
     }
 
-    /// Each shard reports its own replicas.
+    /// The damaged replicas, merged from the separate reports of all shards.
     private var unsound: [GroupID: ReportHistory] = [:]
-    /// The groups whose replicas on each server have failures, and when the server was asked.
+    /// For each server, the groups whose replicas have failed on it, and the time when it was
+    /// asked.
     private var failures: [UInt32: (groups: Set<GroupID>, time: Int64)] = [:]
     /// The servers whose report is awaited.
     private var asked: Set<UInt32> = []
@@ -54,7 +58,9 @@ final class RebuildGate {
         }
     }
 
-    /// Asks the servers that may lead the groups; the replicas report again until they are rebuilt.
+    /// Takes reports of damaged replicas, and asks the groups' servers for their state.
+    ///
+    /// Replicas repeat the report until they are rebuilt.
     func submit(_ replicas: [UnsoundReplica]) {
         let now = context.now.milliseconds
         unsound = unsound.filter { now - $0.value.time < Self.reportAge }
@@ -87,7 +93,8 @@ final class RebuildGate {
         }
     }
 
-    /// Whether a leader has been unable to commit for long, and the others can elect its successor.
+    /// Whether a leader has been unable to commit for too long, and the other voters can elect a
+    /// successor.
     private func blocksItsGroup(_ replica: UnsoundReplica) -> Bool {
         let now = context.now.milliseconds
         guard let since = unsound[replica.group]?.stalledSince, now - since >= Self.stallTimeout
@@ -125,23 +132,26 @@ final class RebuildGate {
         if !rebuilding.isEmpty { context.command(.rebuild(rebuilding)) }
     }
 
-    /// Asks a leader for permits, and stops the replicas that get one; the others ask again.
+    /// Asks a leader for permits, and stops the replicas that get one; refused replicas ask again
+    /// later.
     private func request(_ wanted: [StopPermit], from leader: UInt32) {
         let call = StopPermitCall(server: context.own, groups: wanted.map(\.group))
         context.call(leader, call) { [context] result in
             let permits: [StopPermit] =
                 switch result {
                 case .success(let response): response.permits
-                // Earlier releases do not know the call, so their report has to do.
+                // Earlier releases do not know the call, so rely on their report instead.
                 case .failure(let fault): fault.code == .invalidArgument ? wanted : []
                 }
             if !permits.isEmpty { context.command(.stop(permits)) }
         }
     }
 
-    /// The time for which a replica keeps running, since the others may stop without a permit.
+    /// The milliseconds that a damaged replica waits for its turn, since other replicas may stop
+    /// without a permit.
     ///
-    /// Each is reported before it asks, so of two that are damaged together at least one sees the other.
+    /// Each server reports its failure before it asks, so if two replicas are damaged together, at
+    /// least one sees the other.
     private func pause(of group: GroupID, since: Int64, relyingOn servers: [UInt32]) -> Int64 {
         let alsoDamaged = servers.filter { server in
             guard let known = failures[server], known.time >= since else { return true }

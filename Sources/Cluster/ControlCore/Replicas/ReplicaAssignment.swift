@@ -6,12 +6,14 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// The replicas that a state of the cluster assigns to this server, and the goals of their groups.
+/// The replicas that the cluster state assigns to this server, and the target members of their Raft
+/// groups.
 struct ReplicaAssignment {
     private let state: ClusterState
     private let identity: NodeIdentity
     private let hasPeers: Bool
-    /// The term of the first leader of a new partition, as far as this server knows deleted topics.
+    /// The term of a new partition's first leader, above the terms of the deleted topics that this
+    /// server knows.
     private let firstTerm: UInt64
 
     init(_ context: ControlContext) {
@@ -21,12 +23,12 @@ struct ReplicaAssignment {
         firstTerm = context.deletedTerms.firstTerm(metadataTerm: context.metadataTerm)
     }
 
-    /// The replica that belongs on this server, or is still needed here.
+    /// This server's replica in a placement, including a replica that is being moved away.
     private func replica(in placement: Placement) -> Placement.Replica? {
         placement.replicas.first { $0.server == identity.server }
     }
 
-    /// The folder of the replica here; `nil` if there is none.
+    /// The folder of the local replica; `nil` if this server has no replica.
     func folder(_ topic: ClusterState.Topic, _ number: Int) -> ReplicaFolder? {
         replica(in: topic.placements[number]).map {
             ReplicaFolder(topic: topic.id, partition: number, assignment: $0.assignment)
@@ -47,9 +49,11 @@ struct ReplicaAssignment {
         return spec
     }
 
-    /// The term before a partition's first election, which leads above the terms of deleted topics.
+    /// The term before a partition's first election, chosen so that its first leader is above the
+    /// terms of deleted topics.
     ///
-    /// ``DeletedTerms`` also covers the partitions that the topics of a standalone server get in a cluster.
+    /// ``DeletedTerms`` also applies to partitions that a former standalone server's topics get
+    /// after it has founded a cluster.
     private func initialTerm(of folder: ReplicaFolder, _ topic: ClusterState.Topic) -> UInt64 {
         let mayPredateCluster =
             folder.assignment == 1 && topic.placements[0].first.servers == [ClusterState.founder]
@@ -58,7 +62,8 @@ struct ReplicaAssignment {
 
     private func place(of folder: ReplicaFolder, _ placement: Placement) -> ReplicaPlace {
         guard hasPeers else { return ReplicaPlace(only: identity.replica) }
-        // Only the first members begin with members; others learn them from the log.
+        // Only the initial replicas start with a configuration; later replicas learn it from the
+        // log.
         let first = folder.assignment == 1 ? placement.first : nil
         return ReplicaPlace(
             id: ReplicaID(identity.server, of: identity.store, assignment: folder.assignment),
@@ -68,7 +73,7 @@ struct ReplicaAssignment {
     private func firstID(_ server: UInt32) -> ReplicaID {
         // A server that founds a cluster opens its partitions before the state knows it.
         if server == identity.server { return identity.replica }
-        // A removed server keeps its part in the majority, although it never answers.
+        // A removed server still counts toward the initial quorum size, although it never responds.
         guard let store = state.server(server)?.store else {
             return ReplicaID(node: UInt64(server))
         }

@@ -7,13 +7,14 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// Compares the committed state with this server's replicas, and commands the differences.
+/// Compares the committed state with this server's replicas, and issues commands for the
+/// differences.
 ///
-/// This is the only place where replicas are opened, configured, released and removed. It visits the
-/// topics that events name, and all of them after a change of servers or defaults, or a snapshot.
+/// No other type opens, configures, releases or removes replicas. It visits the topics that events
+/// name, and all topics after a snapshot or a change of servers or defaults.
 ///
-/// Invariant: a folder is removed only if its topic is deleted, if an aborted restore has built it, or if
-/// an assignment at least as new as the folder's has no such replica here.
+/// Invariant: a folder is removed only if its topic is deleted, if an aborted restore built it, or
+/// if an assignment at least as new as the folder's has no replica on this server.
 final class ReplicaReconciler {
     /// A topic as it was applied last.
     private struct Entry {
@@ -34,7 +35,9 @@ final class ReplicaReconciler {
     private let context: ControlContext
     private var entries: [TopicID: Entry] = [:]
     private var defaults: TopicDefaults?
-    /// Folders from before the start or from a restore that are not open: the state may be older than they are.
+    /// Unopened folders found at startup or built by a restore.
+    ///
+    /// They are kept because the state may be older than they are.
     private var unopenedFolders: [ReplicaFolder] = []
     private var holdsGroupLog: Bool
 
@@ -45,7 +48,7 @@ final class ReplicaReconciler {
 
     private var assignment: ReplicaAssignment { ReplicaAssignment(context) }
 
-    /// Opens the replicas of all topics, and removes the leftovers of others.
+    /// Opens the replicas of all topics, and removes obsolete folders.
     func start() throws(Fault) {
         let folders = try context.directory.partitions()
         for name in folders.strays {
@@ -56,7 +59,8 @@ final class ReplicaReconciler {
         reconcile(context.state.topics, areNew: false)
         for folder in unopenedFolders where entries[folder.topic] == nil {
             let fields: KeyValuePairs = ["folder": context.directory.path(of: folder)]
-            // After a crash, a member learns from the controller that its latest events are committed.
+            // After a crash, a member may know the topic only once the controller confirms that the
+            // latest events are committed.
             if context.settings.layout.hasPeers {
                 context.log(
                     .notice, "keeping a partition directory whose topic is not known yet", fields)
@@ -79,12 +83,12 @@ final class ReplicaReconciler {
         let topics = state.topics.filter {
             concernsAll || haveDefaultsChanged || named.contains($0.id)
         }
-        // Deleted ones first: a new topic may have the name of one.
+        // Delete first: a new topic may reuse a deleted topic's name.
         delete((concernsAll ? Set(entries.keys) : named).subtracting(topics.map(\.id)).sorted())
         reconcile(topics, areNew: true)
     }
 
-    /// Takes a folder that a restore has built, and that a later attempt may have made useless.
+    /// Tracks a folder that a restore has built; a later attempt may have made it obsolete already.
     func noteBuilt(_ folder: ReplicaFolder) {
         if !unopenedFolders.contains(folder) { unopenedFolders.append(folder) }
         removeObsoleteFolders()
@@ -95,7 +99,7 @@ final class ReplicaReconciler {
         if let topic = context.state.topic(id: GroupsTopic.id) { reconcile([topic], areNew: true) }
     }
 
-    /// Checks that the commands so far have followed the whole committed state.
+    /// Checks that the commands issued so far reflect the whole committed state.
     func checkInvariants() {
         let topics = context.state.topics
         precondition(
@@ -108,7 +112,7 @@ final class ReplicaReconciler {
         }
     }
 
-    /// Takes the present topic defaults; returns whether they have changed.
+    /// Reads the current topic defaults; returns whether they have changed.
     private func updateDefaults() -> Bool {
         guard context.topicDefaults != defaults else { return false }
         defaults = context.topicDefaults
@@ -159,7 +163,7 @@ final class ReplicaReconciler {
         release(
             plan.leaving, because: Fault(.notLeader, "the partition has moved to other servers"))
         context.outputs += plan.configuring.map { .replicas($0) }
-        // All together, so that their syncs overlap.
+        // Open all replicas with one command, so that their syncs overlap.
         if !plan.opening.isEmpty {
             context.outputs.append(.replicas(.open(plan.opening, areNew: areNew)))
         }
@@ -210,7 +214,7 @@ final class ReplicaReconciler {
         }
     }
 
-    /// Removes the folders from before the start that the state shows to be of no use.
+    /// Removes the unopened folders that the state shows to be obsolete.
     private func removeObsoleteFolders() {
         var obsolete: [ReplicaFolder] = []
         unopenedFolders.removeAll { folder in
@@ -225,7 +229,7 @@ final class ReplicaReconciler {
             }
             guard entry.folders.indices.contains(folder.partition) else { return false }
             if entry.folders[folder.partition] == folder { return true }
-            // Without its cluster, a server does not know its own number.
+            // A member that runs standalone does not know its own number, and so keeps the folder.
             guard context.settings.layout.hasPeers,
                 folder.assignment <= entry.applied.topic.placements[folder.partition].assignment
             else { return false }

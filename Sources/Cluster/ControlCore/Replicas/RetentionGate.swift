@@ -9,13 +9,15 @@ internal import Replication
 ///
 /// A server that was down or cut off can lead a partition before it learns that retention was raised.
 final class RetentionGate {
-    /// Failures in a row after which the log reports the pause: an election causes one or two.
+    /// The number of consecutive failures before a warning is logged; an election causes one or
+    /// two.
     private static let failuresBeforeWarning = 3
 
     private let context: ControlContext
     private let proposals: Proposals
     private var isWaiting = false
-    /// The records for the next confirmation: a running one began too early for them.
+    /// The records for the next confirmation; a confirmation that is already running began too
+    /// early for them.
     private var submitted: [GroupID: ExpiredRecords] = [:]
     private var passes: [GroupID: PlannedPass] = [:]
     private var failureCount = 0
@@ -25,15 +27,16 @@ final class RetentionGate {
         self.proposals = proposals
     }
 
-    /// Has expired records deleted once the settings are confirmed.
+    /// Deletes expired records once the controller has confirmed the settings.
     ///
-    /// Records that do not pass are submitted again by the next retention check.
+    /// If the confirmation fails, the next retention check submits the records again.
     func submit(_ expired: [ExpiredRecords]) {
         for records in expired { submitted[records.group] = records }
         confirm()
     }
 
-    /// Has a pass of compaction run once the settings are confirmed; one that is not is planned again.
+    /// Runs a compaction pass once the controller has confirmed the settings; otherwise the pass is
+    /// planned again.
     func submit(_ pass: PlannedPass) {
         passes[pass.group] = pass
         confirm()

@@ -13,7 +13,7 @@ struct StopCheck {
     /// The servers that report a failed or damaged replica of each group.
     private var failures: [GroupID: Set<UInt32>] = [:]
 
-    /// A check of the servers' answers; a server without a phase counts as absent.
+    /// Evaluates the servers' responses; a server without a phase counts as absent.
     init(_ view: ClusterView, phases: [UInt32: StopPhase], reports: [UInt32: ServerReport]) {
         self.view = view
         self.phases = phases
@@ -30,14 +30,15 @@ struct StopCheck {
         }
     }
 
-    /// Whether a server says that it is the controller, or the last known one runs and has not answered.
+    /// Whether a server reports that it is the controller, or the last known controller is running
+    /// but has not responded.
     var hasController: Bool {
         if leaders[.metadata] != nil { return true }
         guard let known = view.controller else { return false }
         return isRunning(known) && !reporters.contains(known)
     }
 
-    /// The reason why the first such group needs this server; `nil` if there is no such group.
+    /// The reason why a Raft group needs this server; `nil` if every group can do without it.
     var obstacle: String? {
         if let need = need(of: .metadata, planned: view.controllers) {
             return "the metadata log \(need)"
@@ -62,12 +63,13 @@ struct StopCheck {
             inSync = Set(followers.filter(\.isInSync).map(\.server) + [leader.server])
         }
         guard voters.contains(view.own) else { return nil }
-        // A group that is getting its third voter can do without this server afterwards.
+        // Wait for a planned third voter: the group can do without this server afterwards.
         if voters.count < 3, planned.count >= 3 { voters.formUnion(planned) }
         let working = voters.filter {
             inSync.contains($0) || isRunning($0) && failures[group]?.contains($0) != true
         }
-        // Waiting does not help the other groups, and a restart may be their repair.
+        // Ignore groups that are too small or already broken: waiting does not help them, and a
+        // restart may repair them.
         guard voters.count >= 3, working.contains(view.own), 2 * working.count > voters.count else {
             return nil
         }

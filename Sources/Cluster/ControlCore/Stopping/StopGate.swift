@@ -14,14 +14,14 @@ internal import Replication
 ///            waiting
 /// ```
 ///
-/// A server enters `checking` before it asks, and counts others in `checking` or `leaving` as absent.
-/// Of two servers that check at once, at least one therefore sees the other. Each keeps only its own
-/// phase, so a change of the controller loses nothing.
+/// A server enters `checking` before it asks, and counts other servers in `checking` or `leaving`
+/// as absent. If two servers check at once, at least one therefore sees the other. Each server
+/// keeps only its own phase, so a change of controller loses nothing.
 package final class StopGate {
     /// The reason why a wait has ended.
     package enum Outcome: Sendable {
         case safe, allStopping, noController, timedOut
-        /// The stop has begun without waiting any longer.
+        /// The server began to stop before the wait ended.
         case overridden
     }
 
@@ -31,7 +31,8 @@ package final class StopGate {
     private static let responseTimeout = Int64(StopPhaseCall.timeout / .milliseconds(1))
     /// The shortest pause between two checks, in milliseconds.
     private static let pauseMin: Int64 = 400
-    /// Milliseconds between log lines with different reasons, and with the same one.
+    /// The minimum milliseconds between two log lines, if the reason has changed and if it is the
+    /// same.
     private static let logPauses: (changed: Int64, same: Int64) = (2000, 30_000)
 
     private let context: ControlContext
@@ -39,7 +40,7 @@ package final class StopGate {
     private var outcome: Outcome?
     private var obstacle = "the other servers have not responded yet"
     private var logged: (obstacle: String, time: Int64)?
-    /// The time of the first of the latest checks that all found no controller.
+    /// The time since which every check has found no controller.
     private var controllerLossTime: Int64?
 
     init(_ context: ControlContext) { self.context = context }
@@ -48,7 +49,7 @@ package final class StopGate {
         handlers.add(StopPhaseCall.self) { [self] _, _, completion in completion(.success(phase)) }
     }
 
-    /// Continues when the server should stop; the others count it as absent from then on.
+    /// Continues when the server should stop; other servers count it as absent from then on.
     package func wait(atMost milliseconds: Int64, then completion: @escaping Completion<Outcome>) {
         if phase == .serving { check() }
         context.wait(atMost: milliseconds) { [self] in
@@ -82,7 +83,8 @@ package final class StopGate {
             guard running.contains(where: { phases[$0, default: .serving] == .serving }) else {
                 return finish(.allStopping)
             }
-            // An earlier report could show a server in sync that has restarted since.
+            // Fetch the reports after the phases: an older report could show a server as in sync
+            // that has restarted since.
             let servers = phases.keys.sorted() + [view.own]
             context.gather(ReportCall(), from: servers, atMost: Self.responseTimeout) {
                 [self] answers in

@@ -5,20 +5,22 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// Passes on what a server observes: its leaderships, room and clock to the other servers, and the
-/// servers that may lead to its replicas.
+/// Tells other servers of this server's leaderships, disk space and clock, and tells the local
+/// replicas which servers may lead.
 ///
-/// Leaders tell all servers of their groups, since these may have no replica of them.
+/// A leader notifies all servers, since a server without a replica cannot learn the leader from
+/// Raft.
 final class Announcer {
     private let context: ControlContext
     private var policy: LeaderPolicy?
-    /// When the other servers are told the time again.
+    /// When this server next sends its clock to the other servers.
     private var nextClockNote: Int64
     /// The ``Replication/NodeTime/machineOrigin`` of each server's clock, this one's included.
     private var clockOrigins: [UInt32: Timestamp] = [:]
 
-    /// Milliseconds between two notes of the time, without which a server with a wrong clock would
-    /// date and remove records by it.
+    /// Milliseconds between two clock notes.
+    ///
+    /// Without them, a server with a wrong clock would timestamp and expire records wrongly.
     private static let clockInterval: Int64 = 10_000
 
     init(_ context: ControlContext) {
@@ -26,13 +28,13 @@ final class Announcer {
         nextClockNote = context.now.milliseconds
     }
 
-    /// Passes a change on, before the view has it.
+    /// Announces a change; must be called before the view applies it.
     func announce(_ change: ViewChange) {
         switch change {
         case .connected(let server): greet(server)
         case .report(let report): announce(report)
         case .note(.clock(let wall), let server):
-            // A server whose clock was set needs new readings to judge it.
+            // A server whose clock has jumped needs fresh readings from its peers to validate it.
             let origin = wall.advanced(by: -context.now.milliseconds)
             if noteClock(of: server, origin: origin) { tellTime(to: [server]) }
         default: break
@@ -43,7 +45,8 @@ final class Announcer {
         let view = context.view
         switch report {
         case .elected(let group, let term, let voters):
-            // The former leader's word on the followers counts until this one has heard from them.
+            // Keep the previous leader's in-sync set until the new leader has heard from its
+            // followers.
             tell(
                 .leader(
                     LeaderNote(group: group, term: term, inSync: view.inSync(of: group) ?? voters)))
@@ -68,7 +71,7 @@ final class Announcer {
     func tick() {
         guard context.now.milliseconds >= nextClockNote else { return }
         nextClockNote = context.now.milliseconds + Self.clockInterval
-        // The last change of the capacity was told only to the servers that were known then.
+        // Repeat the capacity: its last change reached only the servers that were known then.
         tellCapacityAndTime(to: context.view.others)
     }
 
@@ -79,19 +82,21 @@ final class Announcer {
         tellTime(to: servers)
     }
 
-    /// Tells the time at once if the machine's clock was set since the last turn.
+    /// Sends the time at once if the machine's clock has jumped since the last turn.
     func announceClockStep() {
         guard noteClock(of: context.own, origin: context.now.machineOrigin) else { return }
         tellTime(to: context.view.connections)
     }
 
-    /// Notes a server's clock; returns whether it was set since the last call.
+    /// Records a server's clock; returns whether it has jumped since the last call.
     private func noteClock(of server: UInt32, origin: Timestamp) -> Bool {
         clockOrigins.updateValue(origin, forKey: server).map { PeerClocks.differ($0, origin) }
             ?? false
     }
 
-    /// Tells the machine's own time: with the cluster's, a wrong majority would keep itself in force.
+    /// Sends the machine's own time.
+    ///
+    /// Sending the corrected cluster time would let a wrong majority perpetuate itself.
     private func tellTime(to servers: [UInt32]) {
         tell(.clock(context.now.machineWall), to: servers)
     }

@@ -8,7 +8,7 @@ package import Replication
 
 /// A change of a ``ClusterView``.
 package enum ViewChange: Sendable {
-    // The owner of a ``ControlNode`` observes these.
+    // The owner of a ``ControlNode`` observes the following changes.
 
     case connected(UInt32)
     case disconnected(UInt32)
@@ -17,24 +17,24 @@ package enum ViewChange: Sendable {
     /// A server was refused because it runs on an old copy of its data directory.
     case oldCopy(UInt32)
 
-    // The node publishes these.
+    // The node itself publishes the following changes.
 
     case state(ClusterState)
     /// The groups were deleted.
     case forget([GroupID])
-    /// The servers that only others can reach, and the groups that they lead.
+    /// The servers that only other servers can reach, and the groups that they lead.
     case relayed([UInt32: [LeaderNote]])
-    /// A new server has asked for admission; the fault with which it was refused for good, if it was.
+    /// A new server has asked for admission; `refusal` is the error if it was refused permanently.
     case admission(StoreID, name: String, refusal: Fault?)
-    /// The server has the changes that were made before it started.
+    /// This server has applied all changes that were made before it started.
     case joined
-    /// All servers that were given up for good.
+    /// All servers that were declared permanently lost.
     case lost(Set<UInt32>)
 }
 
 extension ViewChange {
-    /// The command that the owner gives the replicas at once: the control thread may be opening others,
-    /// and an election must not wait for that.
+    /// The command that the owner sends the replicas immediately: an election must not wait while
+    /// the control thread opens other replicas.
     package var hostCommand: HostCommand? {
         switch self {
         case .connected(let server): .peerFound(server)
@@ -46,27 +46,27 @@ extension ViewChange {
 
 /// A server's knowledge of its cluster: the committed state, its connections, the leaders of groups.
 package struct ClusterView: Sendable {
-    /// A leader that was heard of.
+    /// The last known leader of a Raft group.
     package struct Leader: Sendable, Equatable {
         package var server: UInt32?
         package var term: Term
     }
 
-    /// Milliseconds for which clients are still told of a server that was lost.
+    /// Milliseconds for which a disconnected server is still listed to clients.
     package static let returnTime: Int64 = 10_000
 
     /// This server's number.
     package let own: UInt32
     package private(set) var state = ClusterState()
-    /// Whether a partition's group does not have the wanted members yet.
+    /// Whether any partition is being reassigned.
     package private(set) var isMoving = false
     /// The voters of the metadata log's group, as this server's replica knows them.
     package private(set) var controllers: [UInt32] = []
-    /// The room for replicas that each server has told of, this one included.
+    /// The capacity for replicas that each server has reported, including this server.
     package private(set) var capacities: [UInt32: ServerCapacity] = [:]
     package private(set) var refusals = RefusedServers()
     package private(set) var hasJoined = false
-    /// The servers that were given up for good; no other server ever gets their numbers.
+    /// The servers that were declared permanently lost; their numbers are never reused.
     package private(set) var lost: Set<UInt32> = []
     /// When a leader or a server was last lost, in milliseconds of the monotonic clock.
     package private(set) var lastLoss: Int64?
@@ -80,11 +80,11 @@ package struct ClusterView: Sendable {
     /// Servers that refuse records because their disks are full.
     private var full: Set<UInt32> = []
     private var leaders: [GroupID: Leader] = [:]
-    /// The latest leader on another server, of groups whose replica here knows none.
+    /// The last known remote leader of each group whose local replica currently knows no leader.
     private var unconfirmedLeaders: [GroupID: Leader] = [:]
-    /// The servers in sync, as the last leader of each group has told.
+    /// The in-sync replicas of each group, as its last leader has reported them.
     private var inSync: [GroupID: [UInt32]] = [:]
-    /// The servers that only others can reach, and the groups that they lead.
+    /// The servers that only other servers can reach, and the groups that they lead.
     private var relayedServers: Set<UInt32> = []
     private var relayed: [GroupID: (server: UInt32, note: LeaderNote)] = [:]
 
@@ -106,7 +106,7 @@ package struct ClusterView: Sendable {
             }
         case .disconnected(let server):
             if connected.remove(server) != nil { disconnectTimes[server] = now }
-            // It may have led groups, whose followers notice the same.
+            // The server may have led groups, whose followers now start elections.
             lastLoss = now
         case .note(let note, let server): apply(note, from: server, at: now)
         case .report(let report): apply(report, at: now)
@@ -142,7 +142,7 @@ package struct ClusterView: Sendable {
     private mutating func apply(_ report: ReplicaReport, at now: Int64) {
         switch report {
         case .leader(let group, let server, let term):
-            // A replica that was here before may have left a higher term, which no other one knows.
+            // An earlier local replica may have left a higher term that no other replica knows.
             if server != nil, leaders[group]?.server == nil,
                 term >= unconfirmedLeaders[group]?.term ?? .zero
             {
@@ -165,16 +165,17 @@ package struct ClusterView: Sendable {
         if isFull { full.insert(server) } else { full.remove(server) }
     }
 
-    /// Notes who leads a group; an earlier term counts no more.
+    /// Records the leader of a group, ignoring reports from earlier terms.
     ///
-    /// A group may be known before its topic. Notes of deleted topics may still be on their way, and
-    /// would stay for ever.
+    /// A group's leader may be known before its topic. Late notes about deleted topics are dropped,
+    /// since nothing would remove them.
     private mutating func set(
         _ leader: Leader, _ servers: [UInt32]?, of group: GroupID, at now: Int64
     ) {
         let known = leaders[group]
         if let known, known.term > leader.term {
-            // The replica here may have raised its term in an election that no other one has noticed.
+            // The local replica may have raised its term in an election that no other replica
+            // noticed.
             if known.server == nil, let server = leader.server, server != own,
                 leader.term >= unconfirmedLeaders[group]?.term ?? .zero
             {
@@ -206,12 +207,13 @@ package struct ClusterView: Sendable {
 
     // MARK: Servers
 
-    /// Whether this server can reach another one; it can always reach itself.
+    /// Whether this server is connected to a server; it can always reach itself.
     package func isConnected(_ server: UInt32) -> Bool {
         server == own || connected.contains(server)
     }
 
-    /// Whether another server reaches one that this server cannot, so that clients may reach it too.
+    /// Whether a server is unreachable from here but reachable from another server, so that clients
+    /// may reach it too.
     package func isRelayed(_ server: UInt32) -> Bool { relayedServers.contains(server) }
 
     /// The numbers of the other servers, ascending.
@@ -229,12 +231,14 @@ package struct ClusterView: Sendable {
     /// Whether a server refuses records because its disk is full.
     package func isFull(_ server: UInt32) -> Bool { full.contains(server) }
 
-    /// Milliseconds for which this server could not reach another one; `nil` while it can.
+    /// Milliseconds since this server lost its connection to a server; `nil` while they are
+    /// connected.
     package func silence(of server: UInt32, at now: Int64) -> Int64? {
         isConnected(server) ? nil : now - (disconnectTimes[server] ?? start)
     }
 
-    /// Whether a server runs as far as this one knows, or was lost without notice a moment ago.
+    /// Whether a server is known to be running, or disconnected only recently and without
+    /// announcing a stop.
     package func isExpected(_ server: UInt32, at now: Int64) -> Bool {
         guard !isRelayed(server), let silence = silence(of: server, at: now) else { return true }
         return silence < Self.returnTime && !stopped.contains(server)
@@ -282,14 +286,16 @@ package struct ClusterView: Sendable {
             ?? directLeader(of: group)
     }
 
-    /// The leader that this server names without the help of another server, and passes on to others.
+    /// The leader that this server knows without a relay, and reports to other servers.
     private func directLeader(of group: GroupID) -> Leader? {
         unconfirmedLeader(of: group) ?? leaders[group]
     }
 
-    /// The connected leader that a replica without a vote has stopped hearing.
+    /// The last leader, if it is still connected but the local non-voting replica no longer hears
+    /// from it.
     ///
-    /// No election ends such a doubt: the replica was removed from its group, or the group is quiet.
+    /// No election resolves this case: the local replica was removed from its group, or the group
+    /// is idle.
     private func unconfirmedLeader(of group: GroupID) -> Leader? {
         guard !unconfirmedLeaders.isEmpty, let leader = unconfirmedLeaders[group],
             leader.server.map(isConnected) == true
@@ -306,7 +312,7 @@ package struct ClusterView: Sendable {
     /// The controller, which may be this server; `nil` if none is known.
     package var controller: UInt32? { leader(of: .metadata)?.server }
 
-    /// The servers in sync with a group's leader; `nil` if no leader has told.
+    /// The servers in sync with a group's leader; `nil` if no leader has reported them.
     package func inSync(of group: GroupID) -> [UInt32]? {
         relayedLeader(of: group)?.note.inSync ?? inSync[group]
     }
@@ -316,10 +322,10 @@ package struct ClusterView: Sendable {
         leaders.keys.filter { directLeader(of: $0)?.server == server }.sorted()
     }
 
-    /// The note that tells of a group's latest leader.
+    /// The note that announces a group's latest leader.
     ///
-    /// - Parameter voters: The servers in sync if no leader has told: the replicas of a new partition
-    ///   have nothing to receive yet.
+    /// - Parameter voters: The in-sync servers to assume if no leader has reported any: the
+    ///   replicas of a new partition have nothing to fetch yet.
     func note(of group: GroupID, voters: [UInt32]? = nil) -> LeaderNote {
         let wanted = { () -> [UInt32] in
             let placements = state.topic(id: group.topic)?.placements ?? []

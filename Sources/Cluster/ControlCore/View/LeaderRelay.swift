@@ -16,14 +16,15 @@ internal import Replication
 final class LeaderRelay {
     private let context: ControlContext
     private let metadata: MetadataLog
-    /// The servers that reached a silent one the last time.
+    /// The servers that could reach an unreachable server in the last round.
     private var relays: [UInt32] = []
     private var isAsking = false
     private var round = 0
-    /// The rounds in a row in which another voter reached more servers than this controller.
+    /// The consecutive rounds in which another voter reached more servers than this controller.
     private var roundsWithBetterVoter = 0
 
-    /// Milliseconds of silence before others are asked: by then they have noticed a server's end too.
+    /// Milliseconds of silence before other servers are asked; by then they would have noticed a
+    /// crash too.
     private static let silenceMin: Int64 = 1000
     /// The rounds after which the controller hands over.
     private static let roundsBeforeHandOver = 3
@@ -44,7 +45,7 @@ final class LeaderRelay {
         }
     }
 
-    /// Asks the last relays and one more server about the silent ones.
+    /// Asks the last relays, and one more server in rotation, about the unreachable servers.
     func tick() {
         guard !isAsking else { return }
         let view = context.view
@@ -78,11 +79,13 @@ final class LeaderRelay {
         handOverToBetterConnectedVoter(by: responses)
     }
 
-    /// A server that cannot reach the controller learns no changes and gets no producer ids.
+    /// Transfers the controller role to a voter that reaches more servers: a server that cannot
+    /// reach the controller learns no changes and gets no producer ids.
     private func handOverToBetterConnectedVoter(by responses: [UInt32: LeadersCall.Response]) {
         let view = context.view
         let reached = Set(view.reachable + [view.own])
-        // Only to a strict superset, so that the role comes to rest.
+        // Require a strict superset of the reached servers, so that the role does not move back and
+        // forth.
         let successor = relays.first { server in
             view.controllers.contains(server) && view.state.server(server)?.mode == .open
                 && reached.isStrictSubset(

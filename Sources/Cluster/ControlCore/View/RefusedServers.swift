@@ -3,18 +3,19 @@
 package import ClusterCore
 internal import Faults
 
-/// The new servers whose admission was refused for a reason that does not pass by itself, and members
-/// that were refused because they run on old copies of their data directories.
+/// The new servers whose admission was refused permanently, and the members that were refused
+/// because they run on old copies of their data directories.
 package struct RefusedServers: Sendable {
     private struct Entry {
         var refusal: ServerReport.Refusal
         var time: Int64
     }
 
-    /// Milliseconds for which a refusal is reported: a server whose name is taken cannot ask again,
-    /// since it has lost its gossip as well.
+    /// Milliseconds for which a refusal is reported.
+    ///
+    /// A server whose name is taken cannot renew its refusal, since gossip has excluded it too.
     private static let retentionTime: Int64 = 600_000
-    /// Limit of refusals, since strangers may ask.
+    /// The maximum number of refusals, since any host may ask for admission.
     private static let countMax = 16
 
     private var entries: [StoreID: Entry] = [:]
@@ -32,14 +33,15 @@ package struct RefusedServers: Sendable {
 
     mutating func forgetOldCopy(of server: UInt32) { copies[server] = nil }
 
-    /// The members whose refusals still count, ascending.
+    /// The members that were refused recently, ascending.
     package func oldCopies(at now: Int64) -> [UInt32] {
         copies.filter { now - $0.value < Self.retentionTime }.keys.sorted()
     }
 
-    /// The refusals that still count, by name.
+    /// The recent refusals of new servers, sorted by name.
     ///
-    /// - Parameter members: The stores of the cluster. Another server may have admitted one later.
+    /// - Parameter members: The stores of the cluster, which are left out: another server may have
+    ///   admitted a refused store later.
     package func present(at now: Int64, besides members: [StoreID]) -> [ServerReport.Refusal] {
         entries.filter { now - $0.value.time < Self.retentionTime && !members.contains($0.key) }
             .sorted { ($0.value.refusal.name, $0.key) < ($1.value.refusal.name, $1.key) }

@@ -7,7 +7,7 @@ public import Records
 public struct ServerDescription: Sendable, Equatable {
     /// The server's number: Kafka's broker id.
     public var number: UInt32
-    /// `node.id`, the name for people.
+    /// The server's display name, from `node.id`.
     public var name: String
     /// `node.rack`; empty if it is not set.
     public var rack: String
@@ -17,7 +17,8 @@ public struct ServerDescription: Sendable, Equatable {
     public var kafkaAddress: String
     /// Whether this server can reach it now; a server can always reach itself.
     public var isConnected: Bool
-    /// Whether this server or one that it is connected to can reach it now, so that clients may too.
+    /// Whether the server is reachable from this server or from a connected server, so that clients
+    /// may reach it too.
     public var isReachable: Bool
     /// The named Kafka listeners.
     public var namedListeners: [NamedListener] = []
@@ -37,6 +38,6 @@ public struct PartitionLeadership: Sendable, Equatable {
     public var term: Term
     /// The servers with a replica, the preferred leader first.
     public var replicas: [UInt32]
-    /// Those of them that are connected, vote and have nearly all records.
+    /// The replicas that are connected, vote and have nearly all records.
     public var inSync: [UInt32]
 }

@@ -13,7 +13,7 @@ import Testing
 @testable import ControlCore
 @testable import HostCore
 
-@Suite("The search for files that a recovery cannot compare")
+@Suite("The search for unopened logs before a recovery")
 struct UnopenedLogSearchTests {
     /// A replica of the metadata log of three servers.
     private func replica(_ server: UInt64, term: UInt64, votes: Bool = true) -> RemainingReplica {
@@ -66,7 +66,7 @@ struct UnopenedLogSearchTests {
 
     private let aside = ["/meta.damaged", "/meta.damaged/log", "/meta.damaged/log/file"]
 
-    @Test("finds the directories of a missing replica that have files")
+    @Test("finds the non-empty directories of a replica that is not open")
     func missing() throws {
         let open = [replica(1, term: 5)]
         #expect(try search(besides: open, paths: ["/meta", "/meta/file"]) == ["2 meta"])
@@ -74,7 +74,7 @@ struct UnopenedLogSearchTests {
         #expect(try search(besides: open, paths: ["/meta"]) == [])
     }
 
-    @Test("finds the earlier files of a rebuild unless the newest replica has a later entry")
+    @Test("finds the files that a rebuild set aside, unless the newest replica has a later entry")
     func rebuild() throws {
         let ahead = replica(2, term: 6, votes: false)
         let level = replica(2, term: 5, votes: false)
@@ -84,7 +84,7 @@ struct UnopenedLogSearchTests {
         #expect(try search(besides: [source, ahead], paths: []) == [])
     }
 
-    @Test("takes neither an earlier release nor a failed call for the absence of files")
+    @Test("does not assume that files are absent if the call fails or is unsupported")
     func unknown() throws {
         let open = [replica(1, term: 5)]
         let unknown = Fault(.invalidArgument, "unknown kind")

@@ -10,7 +10,7 @@ import Testing
 
 @testable import ControlCore
 
-@Suite("The offsets that the replicas have")
+@Suite("The offsets on the servers' disks")
 struct ReplicaOffsetsTests {
     private let log = LogID(topic: TopicID(high: 1, low: 2), partition: 0)
     private var state = ClusterState()
@@ -30,12 +30,13 @@ struct ReplicaOffsetsTests {
             state: ArchiveState(manifest: manifest, start: Offset(start), end: end, tailEnd: end))
     }
 
-    @Test("come with a call of fixed bytes") func bytes() {
+    @Test("BucketUseCall and its response keep their wire format") func bytes() {
         #expect(BucketUseCall.kind.rawValue == 36 && BucketUseCall().encoded.isEmpty)
         #expect([false, true].map { BucketUseCall.Response(isInUse: $0).encoded } == [[0], [1]])
     }
 
-    @Test("show what is evicted, and are not guessed for silent replicas") func evicted() throws {
+    @Test("finds the offsets that no disk has, and fails if no replica has responded")
+    func evicted() throws {
         let holdings = ReplicaOffsets([
             holding(start: 1, localStart: 4), holding(start: 2, localStart: 6),
         ])

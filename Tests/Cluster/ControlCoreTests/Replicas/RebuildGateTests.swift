@@ -12,7 +12,7 @@ import Testing
 @testable import ControlCore
 @testable import HostCore
 
-@Suite("The gate for rebuilds")
+@Suite("Stopping and rebuilding damaged replicas")
 struct RebuildGateTests {
     /// One of three servers, whose replica of the metadata log is unsound; server 1 leads.
     private struct Server {
@@ -99,7 +99,7 @@ struct RebuildGateTests {
         }
     }
 
-    @Test("stops the only unsound replica once the other servers have reported")
+    @Test("stops the only damaged replica once the other servers have reported")
     func alone() throws {
         let first = try #require(try Server(2, unsound: [2]).firstOrder(in: 0..<20))
         #expect(first == (.stop, 1))
@@ -117,14 +117,14 @@ struct RebuildGateTests {
         #expect(server.firstOrder(in: 60..<61)?.order == .stop)
     }
 
-    @Test("takes turns by the report of a leader of an earlier release")
+    @Test("relies on the leader's report if its release does not support stop permits")
     func earlierLeader() throws {
         var server = try Server(3, unsound: [2, 3])
         server.permits = .failure(Fault(.invalidArgument, "unknown kind"))
         #expect(try #require(server.firstOrder(in: 0..<20)) == (.stop, 8))
     }
 
-    @Test("lets unsound replicas stop in turns, by the numbers of their servers")
+    @Test("stops several damaged replicas one at a time, in the order of their server numbers")
     func turns() throws {
         let seconds = try (UInt32(1)...3).map {
             try Server($0, unsound: [1, 2, 3]).firstOrder(in: 0..<20)?.second
@@ -132,7 +132,7 @@ struct RebuildGateTests {
         #expect(seconds == [4, 8, 12])
     }
 
-    @Test("keeps a replica running until the one before it is in sync again")
+    @Test("keeps a damaged replica running until the previously stopped replica is in sync again")
     func waitsForRebuild() throws {
         var server = try Server(3, unsound: [2, 3])
         #expect(server.firstOrder(in: 0..<6) == nil)
@@ -153,7 +153,7 @@ struct RebuildGateTests {
     }
 
     @Test(
-        "keeps such a leader while the other voters have no sound majority",
+        "keeps a stalled leader running while the other voters have no healthy majority",
         arguments: [
             ([[1, 2]], [1], []), ([[1], [1, 2, 3]], [1], []),
             ([[1, 2, 3]], [1, 3], []), ([[1, 2, 3]], [1], [3]),

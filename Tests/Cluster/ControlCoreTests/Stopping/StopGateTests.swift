@@ -5,9 +5,9 @@ import Testing
 
 @testable import ControlCore
 
-@Suite("The gate for stops")
+@Suite("Delaying a server's stop")
 struct StopGateTests {
-    @Test("a server says that it is checking before it asks the others")
+    @Test("a server enters the checking phase before it asks other servers for their phases")
     func phases() throws {
         let server = try StoppingServer()
         #expect(server.phase == .serving)
@@ -33,7 +33,7 @@ struct StopGateTests {
             ])
     }
 
-    @Test("a server that may stop without another check counts as absent")
+    @Test("a server that is checking, leaving or not responding counts as absent")
     func otherStops() throws {
         let server = try StoppingServer()
         server.phases[3] = .success(.leaving)
@@ -46,7 +46,7 @@ struct StopGateTests {
         #expect(server.pass() == .safe)
     }
 
-    @Test("a stop is guarded among servers of an earlier release")
+    @Test("a stop also waits for lagging replicas on servers of an earlier release")
     func earlierRelease() throws {
         let server = try StoppingServer()
         for other in UInt32(2)...5 {
@@ -58,7 +58,7 @@ struct StopGateTests {
         #expect(server.pass() == .safe)
     }
 
-    @Test("the metadata log counts, and five voters can do without two")
+    @Test("a stop waits if the metadata log would lose its majority")
     func metadata() throws {
         #expect(try StoppingServer(down: [4]).stop() == .safe)
         let server = try StoppingServer(voters: [2], down: [3, 4])
@@ -69,7 +69,7 @@ struct StopGateTests {
             ])
     }
 
-    @Test("groups with two voters, or without a vote here, do not count")
+    @Test("a stop does not wait for groups with two voters, or without a vote on this server")
     func otherGroups() throws {
         #expect(try StoppingServer(voters: [1, 2]).stop() == .safe)
         #expect(try StoppingServer(voters: [2, 3, 4], down: [3]).stop() == .safe)
@@ -94,7 +94,7 @@ struct StopGateTests {
         #expect(server.pass() == .safe)
     }
 
-    @Test("a lagging replica here is needed, and a failed one is not")
+    @Test("a stop waits while the local replica lags, but not once it has failed")
     func ownReplica() throws {
         let server = try StoppingServer()
         server.lagging = [1, 3]
@@ -103,7 +103,7 @@ struct StopGateTests {
         #expect(server.pass() == .safe)
     }
 
-    @Test("the wait ends when all servers that run are stopping")
+    @Test("the wait ends when all running servers are stopping")
     func allStopping() throws {
         let server = try StoppingServer(down: [3])
         server.phases = [2: .success(.waiting), 4: .success(.checking)]
@@ -127,7 +127,7 @@ struct StopGateTests {
         #expect(server.pass(seconds: 3) == .noController)
     }
 
-    @Test("the wait ends at the limit")
+    @Test("the wait ends at its timeout")
     func limit() throws {
         let server = try StoppingServer(down: [3])
         #expect(server.stop(seconds: 99) == nil)
@@ -135,7 +135,7 @@ struct StopGateTests {
         #expect(server.phase == .leaving)
     }
 
-    @Test("a hand-over ends the wait, and a check that is under way changes nothing")
+    @Test("a leadership hand-over ends the wait, even during a check")
     func handOver() throws {
         let server = try StoppingServer(down: [3])
         #expect(server.stop(seconds: 0) == nil)

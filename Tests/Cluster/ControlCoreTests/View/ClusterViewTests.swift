@@ -39,7 +39,7 @@ struct ClusterViewTests {
     }
 
     @Test(
-        "the leader of a new topic may be known before the topic, that of a deleted one is not kept"
+        "a leader is recorded for a topic that is not known yet, but not for a deleted topic"
     )
     func deletedTopics() {
         #expect(view().leader(of: group)?.server == 2)
@@ -51,7 +51,7 @@ struct ClusterViewTests {
         #expect(view.inSync(of: group) == nil)
     }
 
-    @Test("the word of an earlier term counts no more")
+    @Test("a leader report from an earlier term is ignored")
     func earlierTerm() {
         let view = view(
             after: .note(.leader(note(3, inSync: [3])), from: 3), .note(.leader(note(2)), from: 2))
@@ -59,7 +59,7 @@ struct ClusterViewTests {
         #expect(view.inSync(of: group) == [3])
     }
 
-    @Test("a new replica's leader counts although an earlier replica here had a higher term")
+    @Test("a new replica's leader is accepted although a removed local replica had a higher term")
     func returningReplica() {
         var cluster = state
         let replicas = [ReplicaSet(voters: [2, 1, 3])]
@@ -71,7 +71,7 @@ struct ClusterViewTests {
         #expect(view.leader(of: group) == ClusterView.Leader(server: 2, term: Term(1)))
     }
 
-    @Test("a server is expected back for a while after it was lost")
+    @Test("a disconnected server is expected back for a short time")
     func expected() {
         var view = view()
         #expect((1...3).allSatisfy { view.isExpected($0, at: 50_000) })
@@ -105,7 +105,7 @@ struct ClusterViewTests {
         #expect(view.silence(of: 2, at: 30) == nil)
     }
 
-    @Test("the policy for leaders changes with everything that they look at, and with nothing else")
+    @Test("the leader policy changes exactly when one of its inputs changes")
     func leaderPolicy() {
         #expect(view().leaderPolicy == LeaderPolicy(eligible: [1, 2, 3], isMoving: false))
         #expect(view(after: .disconnected(3)).leaderPolicy.eligible == [1, 2])
@@ -124,7 +124,7 @@ struct ClusterViewTests {
         #expect(view(after: capacity).leaderPolicy == view().leaderPolicy)
     }
 
-    @Test("a leader that only others reach is named, until a later one or a connection replaces it")
+    @Test("a relayed leader is reported until a newer leader or a direct connection replaces it")
     func relayed() {
         var view = view(after: .disconnected(3), .relayed([3: [note(2, inSync: [2, 3])]]))
         #expect(view.leader(of: group)?.server == 3 && view.inSync(of: group) == [2, 3])
@@ -136,7 +136,7 @@ struct ClusterViewTests {
         #expect(!view.isRelayed(3))
     }
 
-    @Test("no new server counts as refused that another member has admitted meanwhile")
+    @Test("a refused server is no longer reported once another member has admitted it")
     func admittedElsewhere() {
         let store = StoreID(rawValue: 7)
         let fault = Fault(.invalidArgument, "the name is taken")

@@ -23,14 +23,14 @@ struct ReplacedServerTests {
         view.state.servers.filter { view.isReplaced($0, at: now) }.map(\.number)
     }
 
-    @Test("only a drained server with a later namesake is replaced")
+    @Test("only a draining server whose name a newer server has taken counts as replaced")
     func modes() {
         #expect(replaced(in: makeView()) == [2])
         #expect(replaced(in: makeView([.setMode(3, .draining)])) == [2])
         #expect(replaced(in: makeView([.setMode(2, .open)])) == [])
     }
 
-    @Test("a server that has come back stays until nobody has reached it for 30 s")
+    @Test("a server that has reconnected counts as replaced only after 30 s of being unreachable")
     func returned() {
         var view = makeView()
         view.apply(.connected(2), at: 0)
