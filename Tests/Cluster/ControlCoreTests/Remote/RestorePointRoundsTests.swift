@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArchiveCore
+import ClusterCore
+import SimulatedDisk
+import Testing
+
+@testable import ControlCore
+
+@Suite("The rounds that make restore points")
+struct RestorePointRoundsTests {
+    private let server: StandaloneServer
+
+    init() throws {
+        server = try StandaloneServer()
+        try server.pass(untilPoint: 1)
+    }
+
+    @Test("the controller makes one restore point in each interval")
+    func interval() throws {
+        server.pass(seconds: 4)
+        #expect(try server.storedPoints == [1, 2, 3])
+    }
+
+    @Test("the cluster state retains only the configured number of points")
+    func retention() throws {
+        try server.pass(untilPoint: 3)
+        #expect(server.remote.points.map(\.name.number) == [2, 3])
+    }
+
+    @Test("a server that is not the controller makes no restore points")
+    func follower() throws {
+        server.setControlling(false)
+        server.pass(seconds: 10)
+        #expect(try server.storedPoints == [1])
+    }
+
+    @Test("rounds resume after an outage of the bucket")
+    func outage() throws {
+        server.bucket.failurePercent = 100
+        server.pass(seconds: 10)
+        #expect(server.remote.points.map(\.name.number) == [1])
+        server.bucket.failurePercent = 0
+        try server.pass(untilPoint: 2)
+    }
+}

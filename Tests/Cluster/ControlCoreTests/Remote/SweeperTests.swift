@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArchiveCore
+import ClusterCore
+import CommitLog
+import HostCore
+import Records
+import SimulatedDisk
+import Testing
+
+@testable import ControlCore
+
+@Suite("Sweeps of the bucket")
+struct SweeperTests {
+    private let server: StandaloneServer
+    /// The key of an object whose topic does not exist.
+    private let orphan = ObjectKeys.key(
+        of: ObjectReference(serial: .init(term: Term(1), sequence: 1), cluster: 1, random: 1),
+        .manifest, in: LogID(topic: TopicID(high: 7, low: 7), partition: 0))
+
+    init() throws {
+        server = try StandaloneServer()
+        try server.pass(untilPoint: 1)
+        server.bucket[orphan] = [1]
+    }
+
+    @Test("expired points are deleted only after the fourth point since startup")
+    func firstSweep() throws {
+        try server.pass(untilPoint: 3)
+        #expect(try server.storedPoints == [1, 2, 3])
+        try server.pass(untilPoint: 4)
+        #expect(try server.storedPoints == [3, 4])
+    }
+
+    @Test("the objects of an unknown topic are deleted by the second sweep that finds them")
+    func orphans() throws {
+        try server.pass(untilPoint: 4)
+        #expect(server.bucket[orphan] != nil)
+        try server.pass(untilPoint: 5)
+        #expect(server.bucket[orphan] == nil)
+    }
+
+    @Test("nothing is deleted while a restored cluster uses the folder")
+    func heir() throws {
+        let heir = StoreID(rawValue: 2)
+        try server.folder.add(heir: heir)
+        try server.pass(untilPoint: 6)
+        #expect(try server.storedPoints == [1, 2, 3, 4, 5, 6])
+        #expect(server.bucket[orphan] != nil)
+        #expect(server.permit.failures.contains { $0.contains(heir.text) })
+
+        try server.folder.remove(heir: heir)
+        try server.pass(untilPoint: 7)
+        #expect(try server.storedPoints == [6, 7])
+        #expect(server.permit.failures.isEmpty)
+    }
+}
