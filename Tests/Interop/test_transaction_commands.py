@@ -267,7 +267,15 @@ def test_any_server_lists_describes_and_aborts(cluster):  # noqa: F811
                     output(server, "transaction", "describe", name), re.S)
     unstable = f'partition_unstable_records{{topic="{topic}",partition="0"}}'
     assert metrics(*servers)[unstable] == 2
-    figures = metrics(coordinator)
+
+    def figures_of_coordinator():
+        # Leader balancing may move the coordinator at any time.
+        described = output(server, "transaction", "describe", name, "-o", "json")
+        number = json.loads(described)["coordinator"]
+        figures = metrics(*(each for each in servers if each.settings["node.id"] == number))
+        return figures.get("transactions_open") and figures
+
+    figures = eventually(figures_of_coordinator, SECONDS, "the coordinator's open transaction")
     assert figures["transactional_ids"] >= figures["transactions_open"] >= 1
     assert figures["transaction_oldest_age_seconds"] > 0
 
