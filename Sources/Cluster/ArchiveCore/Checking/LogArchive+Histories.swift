@@ -12,7 +12,7 @@ extension LogArchive {
     private enum Content: Equatable {
         /// A checksum of the entries.
         case entries(UInt32)
-        /// The object has no entries at these positions.
+        /// The object's entries do not start or end at the given positions.
         case mismatch
         /// The entries cannot be compared, because they were compacted or are damaged.
         case unknown

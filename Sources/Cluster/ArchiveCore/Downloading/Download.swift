@@ -14,7 +14,7 @@ internal import Records
 ///
 /// Each block and each entry is checked against its checksum.
 ///
-/// `@unchecked Sendable`: the owner does not use it while a step runs.
+/// `@unchecked Sendable`: the owner does not use the download while a step runs.
 package final class Download: @unchecked Sendable {
     /// The reason for a failed step.
     package typealias Failure = Upload.Failure
@@ -85,7 +85,7 @@ package final class Download: @unchecked Sendable {
             .missingObject, "the manifest lists no object with entry \(position.index.previous)")
     }
 
-    /// Opens the first object, or finishes the segment after the last one.
+    /// Opens the next object, or finishes the segment if no object is left.
     private func open(_ rows: ArraySlice<Manifest.Row>) throws(Failure) -> Phase {
         guard let row = rows.first else {
             try write { () throws(LogError) in try segment.finish() }

@@ -46,7 +46,7 @@ package struct Manifest: ObjectDescription, Equatable {
 
     /// The ranges of retained entries before the state's end that no row covers.
     ///
-    /// The index of the log start is unknown, so a hole there begins at index 1.
+    /// A hole at the log start begins at index 1, because the state does not store the start's index.
     func segmentHoles(in state: ArchiveState) -> [Range<LogPosition>] {
         let start = LogPosition(index: LogIndex(1), offset: state.start)
         return rows.holes(from: start, to: state.end).filter {

@@ -14,7 +14,7 @@ package struct ObjectPart: Sendable, Hashable {
         try checked(bucket.get(key, range: range))
     }
 
-    /// Reads consecutive blocks of an object with one request, and checks each; blocks.
+    /// Reads and verifies consecutive parts of an object with one blocking request.
     package static func read(_ parts: [ObjectPart], from bucket: any Bucket) -> [Result<
         [UInt8], BucketError
     >] {

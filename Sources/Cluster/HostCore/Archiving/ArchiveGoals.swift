@@ -37,7 +37,7 @@ final class ArchiveGoals {
 
     func remove(_ group: GroupID) { goals[group] = nil }
 
-    /// Removes and returns the groups whose target has just become known.
+    /// Removes and returns the groups whose leadership was just confirmed, which fixes their target.
     func takeConfirmed() -> [GroupID] {
         guard !confirmed.isEmpty else { return [] }
         defer { confirmed = [] }
@@ -70,7 +70,7 @@ final class ArchiveGoals {
         return row
     }
 
-    /// The round for which a replica has to upload all its committed entries, if there is one.
+    /// The restore point round that waits for a replica to upload all its committed entries, if any.
     func round(awaiting replica: Replica) -> UInt64? {
         guard let goal = goals[replica.group], let target = goal.target, !goal.isUploaded,
             goal.term == replica.raft.term, replica.isUploaded,

@@ -113,7 +113,7 @@ package final class ReplicaEvictor {
             oldest.prefix(Self.evictionsMax).map { ($0.group, $0.end) }, uniquingKeysWith: max)
     }
 
-    /// The offset up to which a cause evicts now; `nil` if it evicts nothing.
+    /// The offset up to which segments may be evicted for a cause; `nil` if no segment qualifies.
     private func end(of cause: Cause, in replica: Replica) -> Offset? {
         switch cause {
         // Keep the segments after a loss: its cause, such as a lifecycle rule, may delete more objects.

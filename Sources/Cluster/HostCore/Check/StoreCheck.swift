@@ -136,7 +136,7 @@ package final class StoreCheck {
     /// Whether the journal is damaged or missing.
     var isJournalLost: Bool { unreadable.contains { $0.name == HardStateJournal.name } }
 
-    /// Whether other servers may rely on a vote that is lost, so that the server has to rejoin.
+    /// Whether the server has lost votes that other servers may rely on, so that it must rejoin.
     var hasLostVotes: Bool { isJournalLost && !isAlone }
 
     /// All losses.

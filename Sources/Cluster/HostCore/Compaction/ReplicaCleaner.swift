@@ -72,7 +72,7 @@ package final class ReplicaCleaner {
         self.reconciler = reconciler
     }
 
-    /// Sets the settings, and the secret from which hash keys and the salts of cleaned stores derive.
+    /// Applies the settings, and seeds the hash keys and the salts of compacted stores.
     package func configure(_ settings: CleanerSettings, seed: UInt64) {
         self.settings = settings
         random = SplitMix64(seed: seed)

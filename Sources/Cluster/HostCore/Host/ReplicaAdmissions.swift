@@ -72,7 +72,7 @@ package struct ReplicaAdmissions<Batch: QueuedBatch> {
             }
             for transaction in lastEnded { gate.noteEnd(of: transaction) }
         }
-        // A key path of a generic type would be instantiated for each call.
+        // Use a closure: a key path of a generic type would be instantiated on each call.
         return try node.append(batches.map { $0.buffer }, as: roles, bytes: bytes, to: replica)
     }
 
@@ -98,7 +98,7 @@ package struct ReplicaAdmissions<Batch: QueuedBatch> {
         return true
     }
 
-    /// Removes and returns the calls to coordinators; each needs a reply.
+    /// Removes and returns the pending calls to coordinators; the owner must pass back a reply to each.
     package mutating func takeQuestions() -> [TransactionCall] { gate.takeQuestions() }
 
     /// Handles a coordinator's reply, and returns the batches that the reply refuses.

@@ -20,11 +20,12 @@ package enum ReplicaReport: Sendable {
     /// This server leads the metadata log, with this term and high watermark; `nil` when it stops
     /// leading.
     case controlling((term: Term, end: Offset)?)
-    /// Groups led here have the members of their assignments; repeated until their goals change.
+    /// Groups that are led here have reached their assigned members; repeated until their goals change.
     case settled([SettledGroup])
-    /// Groups led here need other members, if their goals are current; repeated until confirmed.
+    /// Groups that are led here wait for their goals to be confirmed before they change members.
     case unconfirmed([UnconfirmedGoal])
-    /// Records exceed their retention, if the settings are current.
+    /// Records have exceeded their retention, and are deleted once the settings are confirmed as
+    /// current.
     case expired([ExpiredRecords])
     /// A compaction pass may run, if the settings are current.
     case planned(PlannedPass)
@@ -65,7 +66,7 @@ package struct RemainingReplica: Sendable, Equatable {
     /// The sequence number of its latest manifest; 0 if that manifest is from before the log's last
     /// term.
     ///
-    /// It is `nil` without an archive, and from servers that do not report it.
+    /// It is `nil` if the log has no archive, or if the server's release does not report it.
     package var uploadCount: UInt32?
 
     package init(group: GroupID, survivor: Survivor, end: Offset) {

@@ -24,7 +24,7 @@ package final class ShardLoop<Open: ShardReplica> {
         case stopping
         /// The last records are being synced.
         case finishing
-        /// The journal's record of the logs' durable ends is being synced.
+        /// The durable end of each log was written to the journal, which is being synced.
         case vouching
         case closed
     }

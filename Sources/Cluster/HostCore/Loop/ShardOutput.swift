@@ -21,7 +21,7 @@ package enum ShardOutput<Open: ShardReplica> {
     case journalFailed(Open, FileError)
     /// Fail the callers of a partition permanently.
     case ended(Open.Handle, Open?, because: Fault, DiscardPermit?)
-    /// Another replica of the group may be opened, with this record of the journal.
+    /// The group's replica was released, so a new replica may be opened with this journal record.
     case released(GroupID, HardStateRecord?)
     /// Append the queued batches, and refuse new batches.
     case appendLast(Open)

@@ -10,7 +10,7 @@ package enum GroupsTopic {
     package static let id = TopicID.groupLog
     /// The number of partitions; it never changes, because groups are assigned to partitions by hash.
     package static let partitionCount = 8
-    /// Limit of a batch of facts, in bytes; the facts of one request form one batch.
+    /// The largest batch in bytes; all records of one request to a coordinator form one batch.
     package static let batchSizeMax = 64 << 20
     /// The segment size in bytes; small, so that records are deleted soon after a snapshot replaces
     /// them.

@@ -136,7 +136,7 @@ package struct ReplicaSpec: Sendable, Equatable {
 
     /// Prepares another attempt to open the replica; blocks.
     ///
-    /// - Parameter settingAside: Whether to move its files away, so that it opens empty and is rebuilt.
+    /// - Parameter settingAside: Whether to move the replica's files aside for a rebuild.
     package func prepareReopening(in directory: DataDirectory, settingAside: Bool) throws(Fault) {
         try onDisk { () throws(FileError) in
             // The failed attempt may have made the folder without a sync.
@@ -194,7 +194,8 @@ package struct ReplicaSpec: Sendable, Equatable {
             throw Fault(error)
         }
         if isMarked || hasCopies { settings.log.isMended = true }
-        // The other servers derive the first terms of new partitions from that of the metadata log.
+        // Start above the terms of deleted topics: new partitions derive their first term from this
+        // log's term.
         if group == .metadata, hasPeers {
             settings.termMin = Term(DeletionCount(in: directory).termFloor)
         }

@@ -17,7 +17,8 @@ extension DataDirectory {
         }
     }
 
-    /// Throws if a store that is about to found a cluster has a loss, which only shows before that.
+    /// Throws if a standalone store has a loss; call it before founding a cluster, which would hide
+    /// the loss.
     package func checkBeforeFounding() throws(Fault) {
         try StoreCheck(path, on: fileSystem).requireStandaloneStore()
     }

@@ -14,7 +14,7 @@ package import Faults
 ///
 /// Earlier releases ignore the file, so it does not prevent a rollback.
 package struct DefaultsFile {
-    /// `nil` if the directory is new, comes from an earlier release, or has lost the file.
+    /// `nil` if the directory is new, was written by an earlier release, or has lost the file.
     package let defaults: TopicDefaults?
 
     static let fileName = "topic.defaults"

@@ -3,7 +3,7 @@
 package import ClusterCore
 package import RaftCore
 
-/// The numbers that identify a server and its store among replicas.
+/// The ids of a server, its store and its cluster, as used in replication.
 package struct NodeIdentity: Sendable {
     /// The server's number.
     package var server = ClusterState.founder

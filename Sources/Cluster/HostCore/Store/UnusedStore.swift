@@ -64,7 +64,8 @@ package struct UnusedStore {
         return recovery.loss == nil && view.losses.isEmpty ? view : nil
     }
 
-    /// The extent of a small log; `nil` if it is large or damaged, or has removed records.
+    /// The record count and end offset of a small log; `nil` if it is large, damaged or has deleted
+    /// records.
     private func soundLog(in folder: String, on files: any FileSystem) throws -> (
         recordCount: Int, endOffset: Int64
     )? {

@@ -19,7 +19,7 @@ final class ShareContext {
     private var configs = GroupConfigs()
     /// Rises with each change of a group's settings.
     private(set) var configsVersion = 0
-    /// The leaders of each partition, one for each group, oldest first.
+    /// The share leaders of each partition, one per group, oldest first.
     private var leaders: [GroupPartition: [ShareLeader]] = [:]
 
     init(_ host: any ShareHost, footprintMax: Int) {

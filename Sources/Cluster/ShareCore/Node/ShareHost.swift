@@ -8,7 +8,7 @@ package import Faults
 package import GroupCore
 package import Records
 
-/// The server around a ``ShareNode``: its clocks, metadata, logs and calls to other servers.
+/// The interface through which a ``ShareNode`` uses its server's clocks, metadata, logs and peers.
 ///
 /// The host runs each completion once, on the node's thread, after the call has returned. It calls
 /// ``ShareNode/endTurn()`` afterwards.

@@ -26,7 +26,8 @@ package final class ShareNode {
     /// not fetch.
     private var sessionKeysByConnection: [UInt64: [SessionKey]] = [:]
 
-    /// A node without sessions; the host must outlive it, and it must outlive its completions.
+    /// Creates a node; the host must outlive the node, and the node must outlive the host's
+    /// completions.
     ///
     /// - Parameter footprintMax: The limit of ``footprint``.
     package init(_ host: any ShareHost, footprintMax: Int) {
@@ -122,7 +123,7 @@ package final class ShareNode {
 
     // MARK: The server
 
-    /// Responds to all requests; no completion may run afterwards.
+    /// Fails all pending requests; the host must not run any completion afterwards.
     package func stop() {
         for leader in context.allLeaders { leader.end(because: .stopping) }
         for connection in sessionKeysByConnection.keys.sorted() { disconnect(connection) }

@@ -105,7 +105,8 @@ struct SharePartition: Sendable {
         state.deliveries > 0 && state.deliveries >= settings.deliveryLimit - 2
     }
 
-    /// Finishes offsets that have no record to deliver, unless they are acquired or archiving.
+    /// Finishes offsets without a deliverable record, such as gaps; keeps acquired and archiving
+    /// records.
     @discardableResult
     mutating func skip(_ offsets: Range<Int64>) -> Bool {
         let movesEnd = offsets.contains(end)

@@ -7,7 +7,7 @@ internal import Faults
 internal import GroupCore
 internal import Records
 
-/// The partitions that one member consumes at this server; it owns the member's locks.
+/// One member's share session at this server, with its partitions and its locks.
 ///
 /// ```
 /// request ─▶ acknowledge ─▶ durable ─▶ wait for offers ─▶ confirm leadership ─▶ read ─▶ lock ─▶ response
