@@ -52,8 +52,12 @@ struct FolderInspector {
             return dropVanished(besides: listing.points) { completion($0.map { listing.points }) }
         }
         let number = remote.lastNumber
+        let wasDisputed = remote.isDisputed
         Steps(addHeirMarkers)
-            .then { _, next in recordDispute(with: listing.claimant, at: number, then: next) }
+            .then { (_, next: @escaping Completion<Void>) in
+                if wasDisputed, !remote.isDisputed { return yieldToAdoption(then: next) }
+                recordDispute(with: listing.claimant, at: number, then: next)
+            }
             .run { result in completion(.failure(result.failure ?? .disputed)) }
     }
 
@@ -70,6 +74,16 @@ struct FolderInspector {
         .run(then: completion)
     }
 
+    /// Removes the cluster's own heir marker, which a concurrent adoption may have removed before
+    /// this inspection wrote it, and fails the inspection.
+    private func yieldToAdoption(then completion: @escaping Completion<Void>) {
+        let cluster = context.clusterID
+        context.inBucket { bucket throws(BucketError) in
+            try ClusterFolder(of: cluster, in: bucket).remove(heir: cluster)
+        }
+        .run { result in completion(.failure(result.failure ?? .bucketChanged)) }
+    }
+
     private func recordDispute(
         with claimant: StoreID?, at number: UInt64, then completion: @escaping Completion<Void>
     ) {
@@ -77,7 +91,10 @@ struct FolderInspector {
             context.log(
                 .error, "another cluster has claimed the objects of this one; uploads stop",
                 ["cluster": claimant.text])
-            return log.commit(.taken(by: claimant), then: completion)
+            // An adoption that commits first has removed the claim.
+            let wasDisputed = remote.isDisputed
+            return log.commit(
+                .taken(by: claimant), if: { $0.isDisputed || !wasDisputed }, then: completion)
         }
         guard !remote.isDisputed else { return completion(.success(())) }
         context.log(.error, "another cluster uses this one's folder in the bucket; uploads stop")

@@ -29,7 +29,10 @@ final class StandaloneServer {
     private(set) var appendTimes: [Int64] = []
     /// The last upload permit that the replicas were given.
     private(set) var permit = ArchivePermit()
+    /// The number of bucket tasks that run before one is held back; `nil` holds none.
+    var tasksBeforeHold: Int?
 
+    private var heldTask: ControlOutput?
     private let log: Log
     private var inputs: [ControlInput] = []
 
@@ -95,6 +98,15 @@ final class StandaloneServer {
         try #require(remote.points.last?.name.number == number)
     }
 
+    /// Lets time pass until a bucket task is held back, runs `body`, and then runs the task.
+    func whileTaskIsHeld(_ body: () throws -> Void) throws {
+        for _ in 0..<1000 where heldTask == nil { advance() }
+        let task = try #require(exchange(&heldTask, with: nil))
+        try body()
+        perform(task)
+        settle()
+    }
+
     /// Moves the clock to the node's next deadline.
     private func advance() {
         let step = max(1, node.idleMilliseconds)
@@ -126,7 +138,12 @@ final class StandaloneServer {
                 self?.inputs.append(.called(ticket, $0))
             }
         case .ask(_, let ticket): inputs.append(.responded(ticket, .success(HostResponse())))
-        case .bucket(let task, let ticket): inputs.append(.stored(ticket, task(bucket)))
+        case .bucket where tasksBeforeHold == 0:
+            tasksBeforeHold = nil
+            heldTask = output
+        case .bucket(let task, let ticket):
+            tasksBeforeHold? -= 1
+            inputs.append(.stored(ticket, task(bucket)))
         case .replicas(.host(.permitArchiving(let permit))): self.permit = permit
         case .reply(let reply): reply()
         default: break

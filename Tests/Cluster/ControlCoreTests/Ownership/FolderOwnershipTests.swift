@@ -66,6 +66,17 @@ struct FolderOwnershipTests {
         #expect(server.permit.cluster == cluster)
     }
 
+    @Test("an inspection that overlaps an adoption does not undo it", arguments: 0..<6)
+    func overlappingInspection(tasksBeforeHold: Int) throws {
+        try server.folder.add(.init(owner: StoreID(rawValue: 2), lastNumber: 1))
+        server.pass(seconds: 3)
+        try #require(server.remote.isDisputed)
+        server.tasksBeforeHold = tasksBeforeHold
+        try server.whileTaskIsHeld { _ = try adopt(.confirmed) }
+        #expect(!server.remote.isDisputed)
+        #expect(try server.folder.heirs().isEmpty)
+    }
+
     @Test("an emptied bucket gets a new identity")
     func emptiedBucket() throws {
         let token = server.remote.token
