@@ -6,7 +6,6 @@ internal import CommitLog
 internal import Completions
 internal import ControlCore
 internal import Coordinators
-internal import DequeModule
 internal import Faults
 internal import GroupCore
 internal import PartitionRuntime
@@ -19,38 +18,17 @@ internal import Threading
 ///
 /// It never waits for the disk or for another server: results come back in later turns.
 final class BrokerShareHost: ShareHost, NodeHost {
-    /// Work of one kind, of which only a part runs at a time.
-    ///
-    /// A server takes 256 calls of another one, and thousands of partitions must leave it room.
-    private enum Lane: Hashable {
-        case server(UInt32)
-        case reads, lookups
-        case letters(target: String)
-
-        var width: Int {
-            switch self {
-            case .server: 64
-            case .reads: .max
-            case .lookups: 16
-            case .letters: 4
-            }
-        }
-    }
-
-    /// The most reminders that wait for one server; the coordinator repeats the others.
-    private static let remindersMax = 10_000
-
     private(set) lazy var node = ShareNode(self, footprintMax: router.memory.settings.shareBytes)
     private(set) var time = GroupTime(milliseconds: 0, wallTime: .none)
 
     private let service: ShareService
     private let router: ShareRouter
+    private let lanes = CallLanes()
     private let changes = ChangeQueue()
     private var watched: [GroupPartition: (slot: Int, partition: Partition)] = [:]
     /// The partitions by their slots in ``changes``.
     private var slots: [GroupPartition] = []
     private var freeSlots: [Int] = []
-    private var lanes: [Lane: (runningCount: Int, waiting: Deque<() -> Void>)] = [:]
 
     private var thread: NodeThread<BrokerShareHost> { service.thread }
 
@@ -62,13 +40,12 @@ final class BrokerShareHost: ShareHost, NodeHost {
     /// Passes a reminder of a coordinator here to the leader of its partition.
     func remind(of key: ShareKey) {
         // The coordinator repeats it, whatever the fault is.
-        guard let server = try? router.queries.leader(of: router.partition(key.partition)),
-            lanes[.server(server)]?.waiting.count ?? 0 < Self.remindersMax
+        guard let server = try? router.queries.leader(of: router.partition(key.partition))
         else { return }
-        let ignore: Completion<NoContent> = { _ in }
-        start(in: .server(server), then: ignore) { [router] () throws(Fault) in
+        let call = task { [router] () throws(Fault) in
             try await router.queries.peers.call(server, ResumeShareCall(key: key))
         }
+        lanes.remind(server, call)
     }
 
     // MARK: Turns
@@ -92,6 +69,7 @@ final class BrokerShareHost: ShareHost, NodeHost {
 
     func stop() {
         node.stop()
+        lanes.stop()
         changes.close()
     }
 
@@ -146,11 +124,9 @@ final class BrokerShareHost: ShareHost, NodeHost {
         {
             return thread.returning(completion)(results)
         }
-        let finish: Completion<[Result<FetchedBatches, Fault>]> = { all in
-            completion(reads.indices.map { index in all.flatMap { $0[index] } })
-        }
-        start(in: .reads, then: finish) { [router] () throws(Fault) in try await router.read(reads)
-        }
+        // Reads have no lane: they wait for memory and for the reader threads.
+        let read = task { [router] () throws(Fault) in try await router.read(reads) }
+        read { all in completion(reads.indices.map { index in all.flatMap { $0[index] } }) }
     }
 
     func find(
@@ -178,24 +154,28 @@ final class BrokerShareHost: ShareHost, NodeHost {
     }
 
     func write(_ letters: DeadLetters, then completion: @escaping Completion<Int64>) {
-        start(in: .letters(target: letters.target), then: completion) { [router] () throws(Fault) in
+        start(in: .deadLetters(topic: letters.target), then: completion) {
+            [router] () throws(Fault) in
             try await router.write(letters)
         }
     }
 
     // MARK: Other threads
 
+    /// Runs work in a task once its lane has room.
     private func start<Value: Sendable>(
-        in lane: Lane, then completion: @escaping Completion<Value>,
+        in lane: CallLanes.Lane, then completion: @escaping Completion<Value>,
         _ work: @escaping @Sendable () async throws(Fault) -> Value
     ) {
-        let finish = thread.returning { [unowned self] (result: Result<Value, Fault>) in
-            lanes[lane]?.runningCount -= 1
-            advance(lane)
-            if lanes[lane]?.runningCount == 0 { lanes[lane] = nil }
-            completion(result)
-        }
-        lanes[lane, default: (0, [])].waiting.append {
+        lanes.run(in: lane, then: completion, task(work))
+    }
+
+    /// A call that runs work in a task, and completes on this thread.
+    private func task<Value: Sendable>(
+        _ work: @escaping @Sendable () async throws(Fault) -> Value
+    ) -> CallLanes.Call<Value> {
+        { [thread] completion in
+            let finish = thread.returning(completion)
             // Unstructured: this thread never waits.
             Task {
                 do throws(Fault) { finish(.success(try await work())) } catch {
@@ -203,14 +183,5 @@ final class BrokerShareHost: ShareHost, NodeHost {
                 }
             }
         }
-        advance(lane)
-    }
-
-    private func advance(_ lane: Lane) {
-        guard lanes[lane]?.runningCount ?? 0 < lane.width,
-            let begin = lanes[lane]?.waiting.popFirst()
-        else { return }
-        lanes[lane]?.runningCount += 1
-        begin()
     }
 }

@@ -253,7 +253,7 @@ final class CoordinatorHost {
             }
         case .resumeShare(let group, let topicID, let number):
             let key = ShareKey(group: group, GroupPartition(topicID: topicID, partition: number))
-            process.shares?.send(ResumeShareCall(key: key), to: key.partition.log) { _ in }
+            process.shares?.remind(of: key)
         case .allocateProducerID:
             process.control.request("allocate") { node, done throws(Fault) in
                 try node.producerIDs.allocateTransactional(then: done)

@@ -19,6 +19,7 @@ final class SharePort: ShareHost, SimulatedNodeHost {
 
     private unowned let process: ServerProcess
     private lazy var thread = SimulatedNodeThread(of: self, in: process, delaysTimers: true)
+    private let lanes: CallLanes
     private var hasEnded = false
     /// The partitions that this server leads, as their shards have published them.
     private var led: [GroupID: (term: Term, log: WholeLog)] = [:]
@@ -27,7 +28,16 @@ final class SharePort: ShareHost, SimulatedNodeHost {
     private var epochs: [GroupPartition: UInt64] = [:]
     private var sessions: [String: ShareLedger.Session] = [:]
 
-    init(_ process: ServerProcess) { self.process = process }
+    init(_ process: ServerProcess) {
+        self.process = process
+        // The workload has few partitions, so calls wait only under the lowest limits.
+        var limits = CallLanes.Limits()
+        limits.server = process.random.pick([1, limits.server])
+        limits.lookups = process.random.pick([1, limits.lookups])
+        limits.deadLetters = process.random.pick([1, limits.deadLetters])
+        limits.reminderBacklog = process.random.pick([1, limits.reminderBacklog])
+        lanes = CallLanes(limits)
+    }
 
     private var ledger: ShareLedger { process.world.shares }
 
@@ -47,8 +57,24 @@ final class SharePort: ShareHost, SimulatedNodeHost {
     func end() {
         hasEnded = true
         node.stop()
+        lanes.stop()
         thread.stop()
         led = [:]
+    }
+
+    /// Passes a reminder of a coordinator here to the leader of its partition.
+    func remind(of key: ShareKey) {
+        thread.submit { [self] in
+            guard let server = leader(of: key.partition.log) else { return }
+            lanes.remind(server) { [self] in
+                send(ResumeShareCall(key: key), to: key.partition.log, then: thread.returning($0))
+            }
+        }
+    }
+
+    /// The server that leads a log, as far as this server knows.
+    private func leader(of log: GroupID) -> UInt32? {
+        process.hasPeers ? process.control.node?.view.leader(of: log)?.server : process.number
     }
 
     // MARK: Turns
@@ -116,8 +142,10 @@ final class SharePort: ShareHost, SimulatedNodeHost {
     }
 
     func catchUp(then completion: @escaping Completion<Void>) {
-        process.control.request(
-            "catch up", { $0.proposals.catchUp(then: $1) }, reply: thread.returning(completion))
+        lanes.run(in: .lookups, then: completion) { [self] finish in
+            process.control.request(
+                "catch up", { $0.proposals.catchUp(then: $1) }, reply: thread.returning(finish))
+        }
     }
 
     func confirmLeadership(
@@ -144,9 +172,11 @@ final class SharePort: ShareHost, SimulatedNodeHost {
         _ query: @escaping @Sendable (WholeLog, Int) throws(WholeLogError) -> Offset,
         then completion: @escaping Completion<Offset>
     ) {
-        process.after(process.diskTime()) { [self] in
-            thread.returning(completion)(
-                inspect(partition) { log throws(WholeLogError) in try query(log, 1 << 20) })
+        lanes.run(in: .lookups, then: completion) { [self] finish in
+            process.after(process.diskTime()) { [self] in
+                thread.returning(finish)(
+                    inspect(partition) { log throws(WholeLogError) in try query(log, 1 << 20) })
+            }
         }
     }
 
@@ -169,42 +199,57 @@ final class SharePort: ShareHost, SimulatedNodeHost {
                 send(call, to: process.shareLog) { _ in }
             }
         }
-        send(call, to: process.shareLog, then: thread.returning(completion))
+        guard let server = leader(of: process.shareLog), server != process.number else {
+            return send(call, to: process.shareLog, then: thread.returning(completion))
+        }
+        lanes.run(in: .server(server), then: completion) { [self] finish in
+            send(call, to: process.shareLog, then: thread.returning(finish))
+        }
     }
 
     func write(_ letters: DeadLetters, then completion: @escaping Completion<Int64>) {
-        let (source, finish) = (letters.key.partition, thread.returning(completion))
         // After the turn, in which a new leader also begins its first write.
         process.after(0) { [self] in
-            guard let state = process.control.node?.view.state else { return }
-            do throws(Fault) {
-                let found = try DeadLetterTopic.find(
-                    letters.target, in: state, prefix: DeadLetterTopic.defaultPrefix)
-                let topic = GroupTopic(
-                    id: found.id.number, name: found.name, partitionCount: found.partitionCount)
-                let batch = try inspect(source) { log throws(WholeLogError) in
-                    try letters.batch(
-                        for: topic, sizeMax: 1024, from: log, inflatedSizeMax: 1 << 20,
-                        at: process.time.wall)
-                }.get()
-                ledger.noteLetters(batch.call.batch, of: source, epoch: epochs[source] ?? 0)
-                send(batch.call, to: batch.call.target.log) { finish($0.map { _ in batch.end }) }
-            } catch {
-                if error.code == .invalidSetting { process.timeline.mark(.deadLettersBlocked) }
-                finish(.failure(error))
+            guard !hasEnded else { return }
+            let epoch = epochs[letters.key.partition] ?? 0
+            lanes.run(in: .deadLetters(topic: letters.target), then: completion) { [self] finish in
+                append(letters, epoch: epoch, then: thread.returning(finish))
             }
+        }
+    }
+
+    /// - Parameter epoch: The state epoch of the share leader that has asked for the dead letters.
+    private func append(
+        _ letters: DeadLetters, epoch: UInt64, then finish: @escaping Completion<Int64>
+    ) {
+        let source = letters.key.partition
+        guard let state = process.control.node?.view.state else { return }
+        do throws(Fault) {
+            let found = try DeadLetterTopic.find(
+                letters.target, in: state, prefix: DeadLetterTopic.defaultPrefix)
+            let topic = GroupTopic(
+                id: found.id.number, name: found.name, partitionCount: found.partitionCount)
+            let batch = try inspect(source) { log throws(WholeLogError) in
+                try letters.batch(
+                    for: topic, sizeMax: 1024, from: log, inflatedSizeMax: 1 << 20,
+                    at: process.time.wall)
+            }.get()
+            ledger.noteLetters(batch.call.batch, of: source, epoch: epoch)
+            send(batch.call, to: batch.call.target.log) { finish($0.map { _ in batch.end }) }
+        } catch {
+            if error.code == .invalidSetting { process.timeline.mark(.deadLettersBlocked) }
+            finish(.failure(error))
         }
     }
 
     // MARK: Calls between servers
 
     /// Calls the leader of a log.
-    func send<Call: PeerCall>(
+    private func send<Call: PeerCall>(
         _ call: Call, to log: GroupID, then completion: @escaping Completion<Call.Response>
     ) {
         let deliver = { [self] (reply: @escaping Completion<[UInt8]>) in
-            let leader = process.hasPeers ? process.control.node?.view.leader(of: log)?.server : nil
-            guard let leader, leader != process.number else {
+            guard let leader = leader(of: log), leader != process.number else {
                 return answer(Call.kind.rawValue, call.encoded, then: reply)
             }
             process.peers.call(
