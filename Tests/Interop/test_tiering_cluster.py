@@ -215,7 +215,8 @@ def test_a_changed_default_deletes_nothing(cluster):
     command("topic", "defaults", "--set", "remote.storage.enable=false")
     try:
         hand_over(cluster, topic.write(2), 2).check()
-        assert topic.stores() == [12, 18, 24]
+        # An existing topic keeps its value, so it still uploads and evicts.
+        wait_for_eviction(cluster, topic).check()
     finally:
         command("topic", "defaults", "--set", "remote.storage.enable=true")
     wait_for_eviction(cluster, topic).check()
