@@ -105,14 +105,18 @@ def test_no_log_loses_an_object_while_a_kept_point_is_missing(make_site, bucket)
 
 
 def test_a_drill_stops_the_sweeps_of_the_original_until_it_is_released(make_site):
-    site = make_site(settings=FEW_POINTS)
+    site = make_site(settings={**FEW_POINTS, **FREQUENT_SWEEPS})
     site.run("topic", "create", "orders", *TIERED)
     values = site.write_evicted("orders")
     segments = {key for key in site.keys(site.folder("orders")) if key.endswith(".segment")}
     drill = make_site(settings=FEW_POINTS)
-    site.wait_for_sweep()
+    site.save()
+    # Without new points, no sweep deletes the point that the drill restores.
+    site.proxy.hold("PUT", "/points/")
+    assert site.proxy.is_holding.wait(SECONDS)
     drill.restore(site)
     stored = site.keys()
+    site.proxy.resume()
     site.run("topic", "trim", "orders", "--before", "end", "--yes")
     site.save()
     site.wait_for_sweep()
@@ -158,7 +162,7 @@ def test_an_heir_sweeps_the_folder_of_its_ancestor_once_it_has_adopted_it(make_s
     garbage |= old.keys(old.folder("deleted")) | old.keys("points/")
     old.vanish()
 
-    new = make_site(settings=FEW_POINTS).restore(old)
+    new = make_site(settings={**FEW_POINTS, **FREQUENT_SWEEPS}).restore(old)
     stored = old.keys()
     new.run("topic", "delete", "deleted", "--yes")
     new.save()
