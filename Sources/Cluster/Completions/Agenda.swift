@@ -3,11 +3,13 @@
 internal import Bytes
 internal import DequeModule
 
-/// Runs the sessions and leaders of a node that have work or a due timer; the others cost nothing.
+/// A scheduler that runs only the entries that were woken or whose timer is due; idle entries cost
+/// nothing.
 package final class Agenda {
     private struct Entry {
         var run: () -> Void
-        var time = Int64.max
+        /// The time of the earliest timer that has not fired; `nil` without a timer.
+        var dueTime: Int64?
         var isQueued = false
     }
 
@@ -20,7 +22,7 @@ package final class Agenda {
         }
     }
 
-    // Only for lookups: its order differs in each process.
+    // Never iterated, since its order differs in each process.
     private var entries: [UInt64: Entry] = [:]
     private var queue: Deque<UInt64> = []
     /// A timer is obsolete unless its entry has the same time.
@@ -29,6 +31,7 @@ package final class Agenda {
 
     package init() {}
 
+    /// The time of the earliest timer, which may be obsolete; `nil` without timers.
     package var nextDeadline: Int64? { timers.first?.time }
 
     /// Adds an entry, and returns an id that is never used again.
@@ -40,27 +43,31 @@ package final class Agenda {
 
     package func remove(_ id: UInt64) { entries[id] = nil }
 
-    /// Runs an entry in this turn.
+    /// Queues an entry for the current or the next call of ``run(at:)``.
     package func wake(_ id: UInt64) {
         guard entries[id]?.isQueued == false else { return }
         entries[id]?.isQueued = true
         queue.append(id)
     }
 
-    /// Runs an entry at a time or earlier; each run must ask again for the times that it still needs.
+    /// Sets an entry's timer, unless it has an earlier timer.
+    ///
+    /// An entry keeps only its earliest timer, so each run must set the timer that it still needs.
     package func wake(_ id: UInt64, at time: Int64) {
-        guard time < entries[id]?.time ?? .min else { return }
-        entries[id]?.time = time
+        guard let entry = entries[id], time < entry.dueTime ?? .max else { return }
+        entries[id]?.dueTime = time
         timers.insert(Timer(time: time, id: id))
+        // Drop obsolete timers once they outnumber the entries.
         guard timers.count > 2 * entries.count + 64 else { return }
-        timers.removeAll { entries[$0.id]?.time != $0.time }
+        timers.removeAll { entries[$0.id]?.dueTime != $0.time }
     }
 
+    /// Wakes the entries whose timers are due, then runs entries until the queue is empty.
     package func run(at now: Int64) {
         while let timer = timers.first, timer.time <= now {
             _ = timers.popFirst()
-            guard entries[timer.id]?.time == timer.time else { continue }
-            entries[timer.id]?.time = .max
+            guard entries[timer.id]?.dueTime == timer.time else { continue }
+            entries[timer.id]?.dueTime = nil
             wake(timer.id)
         }
         while let id = queue.popFirst() {

@@ -2,29 +2,32 @@
 
 package import Faults
 
-/// Runs an operation for all elements, 64 at a time, and continues with the results in their order.
+/// The most operations that one call of `gather` runs at a time.
+private let concurrencyMax = 64
+
+/// Runs an operation for all elements concurrently; continues with the results in the elements' order.
 package func gather<Element, Value>(
     _ elements: [Element], run operation: @escaping (Element, @escaping Completion<Value>) -> Void,
     then resume: @escaping ([Result<Value, Fault>]) -> Void
 ) {
     guard !elements.isEmpty else { return resume([]) }
     var results = [Result<Value, Fault>?](repeating: nil, count: elements.count)
-    var next = 0
-    var openCount = elements.count
-    func begin() {
-        guard next < elements.count else { return }
-        let index = next
-        next += 1
+    var nextIndex = 0
+    var unfinishedCount = elements.count
+    func startNext() {
+        guard nextIndex < elements.count else { return }
+        let index = nextIndex
+        nextIndex += 1
         operation(elements[index]) { result in
             results[index] = result
-            openCount = openCount - 1
-            if openCount == 0 { resume(results.compactMap(\.self)) } else { begin() }
+            unfinishedCount -= 1
+            if unfinishedCount == 0 { resume(results.compactMap(\.self)) } else { startNext() }
         }
     }
-    for _ in 0..<64 { begin() }
+    for _ in 0..<concurrencyMax { startNext() }
 }
 
-/// The values of results, or the first error.
+/// Returns the values of all results, or the first error.
 package func values<Value>(of results: [Result<Value, Fault>]) -> Result<[Value], Fault> {
     Result { () throws(Fault) in try results.map { result throws(Fault) in try result.get() } }
 }

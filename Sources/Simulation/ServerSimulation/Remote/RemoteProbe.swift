@@ -52,7 +52,7 @@ final class RemoteProbe {
         wait("after the last point") { [self] () throws(Convergence.Difference) in
             for heir in drills.compactMap(\.world.clusterID) {
                 world.request("release", &random) { node, done throws(Fault) in
-                    try node.folders.release(heir, .confirmed, then: finishing(done))
+                    try node.folders.release(heir, .confirmed) { done($0.map { _ in }) }
                 }
             }
             try world.archives?.checkIsSwept()

@@ -235,7 +235,7 @@ final class ClusterOperator {
             isDue("adopt", every: 2000)
         {
             world.request("adopt", &random) { node, done throws(Fault) in
-                try node.folders.adopt(.acceptingLoss, then: finishing(done))
+                try node.folders.adopt(.acceptingLoss) { done($0.map { _ in }) }
             }
         }
         // A damaged store comes back as its successor, without an operator.
