@@ -66,7 +66,7 @@ struct UnopenedLogSearchTests {
 
     private let aside = ["/meta.damaged", "/meta.damaged/log", "/meta.damaged/log/file"]
 
-    @Test("finds the non-empty directories of a replica that is not open")
+    @Test("a majority recovery finds the files of a replica that its server has not opened")
     func missing() throws {
         let open = [replica(1, term: 5)]
         #expect(try search(besides: open, paths: ["/meta", "/meta/file"]) == ["2 meta"])
@@ -74,7 +74,7 @@ struct UnopenedLogSearchTests {
         #expect(try search(besides: open, paths: ["/meta"]) == [])
     }
 
-    @Test("finds the files that a rebuild set aside, unless the newest replica has a later entry")
+    @Test("a recovery reports a rebuilding replica's old files only if they may have newer entries")
     func rebuild() throws {
         let ahead = replica(2, term: 6, votes: false)
         let level = replica(2, term: 5, votes: false)
@@ -84,7 +84,8 @@ struct UnopenedLogSearchTests {
         #expect(try search(besides: [source, ahead], paths: []) == [])
     }
 
-    @Test("does not assume that files are absent if the call fails or is unsupported")
+    @Test(
+        "a recovery does not assume that a server has no log files if that server cannot be asked")
     func unknown() throws {
         let open = [replica(1, term: 5)]
         let unknown = Fault(.invalidArgument, "unknown kind")

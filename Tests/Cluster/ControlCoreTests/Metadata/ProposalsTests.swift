@@ -21,40 +21,40 @@ struct ProposalsTests {
         }.failure?.code
     }
 
-    @Test("an event is applied before its request gets a reply")
+    @Test("a metadata change is applied to the cluster state before its request gets a reply")
     func applied() throws {
         #expect(try create("a") == nil)
         #expect(server.node.view.state.topic("a") != nil)
     }
 
-    @Test("a failed append is retried after pauses that double from 25 ms to 400 ms")
+    @Test("a failed append to the metadata log is retried with a backoff from 25 ms to 400 ms")
     func retries() throws {
         server.appendFailures = Array(repeating: Fault(.notLeader, "an election"), count: 6)
         #expect(try create("a") == nil)
         #expect(server.appendTimes == [0, 25, 75, 175, 375, 775, 1175])
     }
 
-    @Test("a storage error is not retried")
+    @Test("an append to the metadata log is not retried after a storage error")
     func permanentFailure() throws {
         server.appendFailures = [Fault(.storageFailed, "a broken disk")]
         #expect(try create("a") == .storageFailed)
         #expect(server.appendTimes.count == 1)
     }
 
-    @Test("a proposal fails after 10 s without a controller")
+    @Test("a metadata change fails after 10 s without a controller")
     func noController() throws {
         server.setControlling(false)
         #expect(try create("a") == .notLeader)
         #expect(server.node.now.milliseconds == 10_000)
     }
 
-    @Test("a stopped node fails requests with the reason for its stop")
+    @Test("a stopped control plane fails each request with the error that stopped it")
     func stopped() throws {
         server.node.stop(because: Fault(.shuttingDown, "stopping"))
         #expect(try create("a") == .shuttingDown)
     }
 
-    @Test("consecutive producer ids share one event")
+    @Test("allocating several producer ids takes only one append to the metadata log")
     func producerIDs() throws {
         let ids = try (0..<3).map { _ in
             try server.request { $0.producerIDs.allocate(then: $1) }.get()

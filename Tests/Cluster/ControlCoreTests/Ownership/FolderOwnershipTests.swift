@@ -42,7 +42,7 @@ struct FolderOwnershipTests {
         #expect(server.permit.cluster == cluster)
     }
 
-    @Test("a restore point of a copy of the cluster stops uploads and rounds")
+    @Test("a cluster stops writing to the bucket if a copy of it has stored a restore point there")
     func dispute() throws {
         try addForeignPoint()
         server.pass(seconds: 10)
@@ -51,14 +51,14 @@ struct FolderOwnershipTests {
         #expect(try server.storedPoints == [1, 9])
     }
 
-    @Test("the preview of an adoption leaves the dispute open")
+    @Test("a dry run of adopting a disputed bucket folder lists effects, but leaves it disputed")
     func preview() throws {
         try addForeignPoint()
         #expect(try !adopt(.preview).effects.isEmpty)
         #expect(server.remote.isDisputed)
     }
 
-    @Test("a confirmed adoption ends the dispute, and later points follow the copy's newest point")
+    @Test("after a cluster takes its bucket folder back from a copy, it makes restore points again")
     func adoption() throws {
         try addForeignPoint()
         _ = try adopt(.confirmed)
@@ -66,7 +66,9 @@ struct FolderOwnershipTests {
         #expect(server.permit.cluster == cluster)
     }
 
-    @Test("an inspection that overlaps an adoption does not undo it", arguments: 0..<6)
+    @Test(
+        "taking a bucket folder back is not undone by an ownership check that began earlier",
+        arguments: 0..<6)
     func overlappingInspection(tasksBeforeHold: Int) throws {
         try server.folder.add(.init(owner: StoreID(rawValue: 2), lastNumber: 1))
         server.pass(seconds: 3)
@@ -77,7 +79,7 @@ struct FolderOwnershipTests {
         #expect(try server.folder.heirs().isEmpty)
     }
 
-    @Test("an emptied bucket gets a new identity")
+    @Test("a cluster writes a new identity token to its bucket if the bucket has been emptied")
     func emptiedBucket() throws {
         let token = server.remote.token
         for key in server.bucket.keys { server.bucket[key] = nil }
@@ -86,7 +88,7 @@ struct FolderOwnershipTests {
         try server.folder.checkIdentity(token: try #require(server.remote.token))
     }
 
-    @Test("a bucket that is in use cannot be abandoned")
+    @Test("a cluster refuses to abandon its bucket as lost while a server still uses the bucket")
     func abandon() throws {
         let result = try server.request { node, completion throws(Fault) in
             try node.buckets.abandon(.acceptingLoss, then: completion)
@@ -94,7 +96,7 @@ struct FolderOwnershipTests {
         #expect(result.failure?.message == "the cluster's bucket is not lost: server 1 uses it")
     }
 
-    @Test("a cluster cannot release itself")
+    @Test("the command that declares another cluster gone for good rejects the cluster's own id")
     func releaseItself() throws {
         let result = try server.request { node, completion throws(Fault) in
             try node.folders.release(cluster, .acceptingLoss, then: completion)

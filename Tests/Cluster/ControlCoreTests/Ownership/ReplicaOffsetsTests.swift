@@ -30,12 +30,13 @@ struct ReplicaOffsetsTests {
             state: ArchiveState(manifest: manifest, start: Offset(start), end: end, tailEnd: end))
     }
 
-    @Test("BucketUseCall and its response keep their wire format") func bytes() {
+    @Test("the call that asks whether a server reaches the bucket keeps its wire format")
+    func bytes() {
         #expect(BucketUseCall.kind.rawValue == 36 && BucketUseCall().encoded.isEmpty)
         #expect([false, true].map { BucketUseCall.Response(isInUse: $0).encoded } == [[0], [1]])
     }
 
-    @Test("finds the offsets that no disk has, and fails if no replica has responded")
+    @Test("an offset counts as only in the bucket if replicas respond and none has it on disk")
     func evicted() throws {
         let holdings = ReplicaOffsets([
             holding(start: 1, localStart: 4), holding(start: 2, localStart: 6),

@@ -13,7 +13,7 @@ import Testing
 @testable import ControlCore
 
 /// Servers of earlier releases send and read these bytes, so they never change.
-@Suite("The bytes of the control plane's calls and notes")
+@Suite("The wire format of the control plane's calls and notifications")
 struct PeerBytesTests {
     private let group = GroupID(high: 1, low: .max, partition: 7)
     private let narrowGroup = "0000000000000001 ffffffffffffffff 00000007"
@@ -28,7 +28,8 @@ struct PeerBytesTests {
         #expect(faults == [], sourceLocation: sourceLocation)
     }
 
-    @Test func kinds() {
+    @Test("each kind of call between control planes keeps its number on the wire")
+    func kinds() {
         let kinds: [PeerCallKind] = [
             AdmitCall.kind, ChangeCall.kind, ReportCall.kind, TransferCall.kind, FollowCall.kind,
             RemainsCall.kind, RestoreCall.kind, CommittedCall.kind, DefaultsCall.kind,
@@ -38,7 +39,8 @@ struct PeerBytesTests {
         #expect(kinds.map(\.rawValue) == [1, 2, 3, 4, 5, 9, 10, 16, 17, 19, 22, 23, 24, 28])
     }
 
-    @Test func stopPhase() {
+    @Test("the call that asks whether a server is about to stop keeps its wire format")
+    func stopPhase() {
         check(StopPhaseCall(), "")
         check(StopPhase.serving, "00")
         check(StopPhase.waiting, "01")
@@ -47,19 +49,22 @@ struct PeerBytesTests {
         #expect(StopPhase(decoding: [4]) == nil)
     }
 
-    @Test func stopPermit() {
+    @Test("the call that asks a leader to let a damaged replica stop keeps its wire format")
+    func stopPermit() {
         check(StopPermitCall(server: 2, groups: [group]), "00000002 \(narrowGroup)")
         check(
             StopPermitCall.Response(permits: [StopPermit(group: group, term: Term(3))]),
             "\(narrowGroup) 0000000000000003")
     }
 
-    @Test func files() {
+    @Test("the call that asks a server which log directories have files keeps its wire format")
+    func files() {
         let logs = [false, true].map { UnopenedLog(group: group, assignment: 2, isAside: $0) }
         check(FilesCall(logs: logs), "\(narrowGroup) 00000002 00 \(narrowGroup) 00000002 01")
     }
 
-    @Test func archive() {
+    @Test("the call that collects archive states for a restore point keeps its wire format")
+    func archive() {
         let log = LogID(topic: TopicID(high: 1, low: .max), partition: 7)
         check(ArchiveCall(round: 2, logs: [log]), "0000000000000002 \(narrowGroup)")
         check(
@@ -68,7 +73,8 @@ struct PeerBytesTests {
         )
     }
 
-    @Test func archiveStates() {
+    @Test("the call that asks for replicas' local offsets and archive states keeps its wire format")
+    func archiveStates() {
         let log = LogID(topic: TopicID(high: 1, low: .max), partition: 7)
         #expect(
             ArchiveStatesCall.kind.rawValue == 34 && LogID.standaloneGroups.group == .consumerGroups
@@ -82,7 +88,8 @@ struct PeerBytesTests {
         )
     }
 
-    @Test func admit() {
+    @Test("the call that admits a server to the cluster keeps its wire format")
+    func admit() {
         let start = ServerStart(
             incarnation: 2, mark: 3, peersAddress: "p", grpcAddress: "g", kafkaAddress: "k",
             rack: "r", release: "v", featureLevel: 3)
@@ -103,7 +110,8 @@ struct PeerBytesTests {
             """)
     }
 
-    @Test func change() {
+    @Test("the call that asks the controller to commit a metadata event keeps its wire format")
+    func change() {
         check(
             ChangeCall(
                 request: ClusterEvent.RequestID(rawValue: 5),
@@ -115,7 +123,8 @@ struct PeerBytesTests {
             "0000000000000008 02 0000000000000001 0000000000000003")
     }
 
-    @Test func report() {
+    @Test("a server's status report keeps its wire format, and earlier formats still decode")
+    func report() {
         check(ReportCall(), "")
         let report = ServerReport(
             time: 5, freeBytes: 6, totalBytes: 7, oldCopies: [2], ruleFiles: [])
@@ -142,17 +151,20 @@ struct PeerBytesTests {
         }
     }
 
-    @Test func transfer() {
+    @Test("the call that transfers the leadership of a partition keeps its wire format")
+    func transfer() {
         check(TransferCall(group: group, heir: 4), narrowGroup + "00000004")
         check(TransferCall.Response(), "")
     }
 
-    @Test func follow() {
+    @Test("the call that waits for a server to apply the metadata log keeps its wire format")
+    func follow() {
         check(FollowCall(end: 258), "0000000000000102")
         check(FollowCall.Response(), "")
     }
 
-    @Test func remains() {
+    @Test("the call that lists a surviving server's replicas for a recovery keeps its wire format")
+    func remains() {
         check(RemainsCall(lost: [3, 2], isFinal: true), "01 00000002 00000003")
         check(RemainsCall(lost: [], isFinal: false), "00")
         #expect(RemainsCall(decoding: [2]) == nil && RemainsCall(decoding: []) == nil)
@@ -185,7 +197,8 @@ struct PeerBytesTests {
         #expect(RemainsCall.Response(decoding: bytes)?.replicas == archived)
     }
 
-    @Test func restore() {
+    @Test("the call that restores Raft groups from surviving replicas keeps its wire format")
+    func restore() {
         let order = GroupRestoration(
             group: group, lastIndex: LogIndex(9), lastTerm: Term(2), term: Term(1004),
             learners: [ReplicaID(node: 3, life: .max)])
@@ -199,19 +212,22 @@ struct PeerBytesTests {
         check(RestoreCall.Response(), "")
     }
 
-    @Test func committed() {
+    @Test("the call that asks for the metadata log's committed offset keeps its wire format")
+    func committed() {
         check(CommittedCall(), "")
         check(CommittedCall.Response(258), "0000000000000102")
     }
 
-    @Test func defaults() {
+    @Test("the call that changes the topic defaults keeps its wire format")
+    func defaults() {
         check(
             DefaultsCall(set: [TopicOverride(name: "a", value: "1")], reset: ["b"]),
             "0124 0000000000000000 0000000000000000 0001 000161 000131 00000001 000162")
         check(DefaultsCall.Response(258), "0000000000000102")
     }
 
-    @Test func leaders() {
+    @Test("the call that asks which partitions unreachable servers lead keeps its wire format")
+    func leaders() {
         check(LeadersCall(servers: [1, 4]), "00000002 00000001 00000004")
         let note = LeaderNote(group: group, term: Term(5), inSync: [1])
         check(
@@ -222,7 +238,8 @@ struct PeerBytesTests {
             """)
     }
 
-    @Test func notes() {
+    @Test("the one-way notifications between servers keep their wire format")
+    func notes() {
         let capacity = ServerCapacity(totalBytes: 1, freeBytes: 2, replicaBytes: 3, replicasMax: 4)
         let notes: [(PeerNote, kind: UInt16, hex: String)] = [
             (

@@ -7,7 +7,7 @@ import Testing
 
 @testable import ControlCore
 
-@Suite("The rounds that make restore points")
+@Suite("The periodic creation of restore points")
 struct RestorePointRoundsTests {
     private let server: StandaloneServer
 
@@ -16,13 +16,13 @@ struct RestorePointRoundsTests {
         try server.pass(untilPoint: 1)
     }
 
-    @Test("the controller makes one restore point in each interval")
+    @Test("the controller makes one restore point per configured interval")
     func interval() throws {
         server.pass(seconds: 4)
         #expect(try server.storedPoints == [1, 2, 3])
     }
 
-    @Test("the cluster state retains only the configured number of points")
+    @Test("the cluster state retains only the configured number of restore points")
     func retention() throws {
         try server.pass(untilPoint: 3)
         #expect(server.remote.points.map(\.name.number) == [2, 3])
@@ -35,7 +35,7 @@ struct RestorePointRoundsTests {
         #expect(try server.storedPoints == [1])
     }
 
-    @Test("rounds resume after an outage of the bucket")
+    @Test("the controller makes restore points again after an outage of the bucket")
     func outage() throws {
         server.bucket.failurePercent = 100
         server.pass(seconds: 10)

@@ -24,7 +24,7 @@ struct SweeperTests {
         server.bucket[orphan] = [1]
     }
 
-    @Test("expired points are deleted only after the fourth point since startup")
+    @Test("expired restore points are not deleted until the server has made four since it started")
     func firstSweep() throws {
         try server.pass(untilPoint: 3)
         #expect(try server.storedPoints == [1, 2, 3])
@@ -32,7 +32,7 @@ struct SweeperTests {
         #expect(try server.storedPoints == [3, 4])
     }
 
-    @Test("the objects of an unknown topic are deleted by the second sweep that finds them")
+    @Test("an unknown topic's objects are deleted only when a second bucket sweep finds them too")
     func orphans() throws {
         try server.pass(untilPoint: 4)
         #expect(server.bucket[orphan] != nil)
@@ -40,7 +40,7 @@ struct SweeperTests {
         #expect(server.bucket[orphan] == nil)
     }
 
-    @Test("nothing is deleted while a restored cluster uses the folder")
+    @Test("nothing is deleted from the bucket while a cluster restored from this one depends on it")
     func heir() throws {
         let heir = StoreID(rawValue: 2)
         try server.folder.add(heir: heir)

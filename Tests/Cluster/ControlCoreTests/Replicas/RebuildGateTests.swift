@@ -99,13 +99,13 @@ struct RebuildGateTests {
         }
     }
 
-    @Test("stops the only damaged replica once the other servers have reported")
+    @Test("a damaged replica stops as soon as the other servers report that theirs are healthy")
     func alone() throws {
         let first = try #require(try Server(2, unsound: [2]).firstOrder(in: 0..<20))
         #expect(first == (.stop, 1))
     }
 
-    @Test("stops no replica while the leader refuses or does not respond, and asks again")
+    @Test("a damaged replica keeps running until its leader gives it permission to stop")
     func needsPermit() throws {
         var server = try Server(2, unsound: [2])
         let granted = server.permits
@@ -117,14 +117,15 @@ struct RebuildGateTests {
         #expect(server.firstOrder(in: 60..<61)?.order == .stop)
     }
 
-    @Test("relies on the leader's report if its release does not support stop permits")
+    @Test(
+        "a damaged replica stops without its leader's permission if the leader runs an old release")
     func earlierLeader() throws {
         var server = try Server(3, unsound: [2, 3])
         server.permits = .failure(Fault(.invalidArgument, "unknown kind"))
         #expect(try #require(server.firstOrder(in: 0..<20)) == (.stop, 8))
     }
 
-    @Test("stops several damaged replicas one at a time, in the order of their server numbers")
+    @Test("if several replicas are damaged, each delays its stop according to its server number")
     func turns() throws {
         let seconds = try (UInt32(1)...3).map {
             try Server($0, unsound: [1, 2, 3]).firstOrder(in: 0..<20)?.second
@@ -132,7 +133,7 @@ struct RebuildGateTests {
         #expect(seconds == [4, 8, 12])
     }
 
-    @Test("keeps a damaged replica running until the previously stopped replica is in sync again")
+    @Test("a damaged replica keeps running until the previously stopped replica is in sync again")
     func waitsForRebuild() throws {
         var server = try Server(3, unsound: [2, 3])
         #expect(server.firstOrder(in: 0..<6) == nil)
@@ -143,7 +144,7 @@ struct RebuildGateTests {
         #expect(server.firstOrder(in: 20..<21)?.order == .stop)
     }
 
-    @Test("stops a leader that has been unable to commit for ten seconds")
+    @Test("a damaged leader stops after it has been unable to commit for ten seconds")
     func blockingLeader() throws {
         var server = try Server(1, unsound: [1])
         server.inSync = []
@@ -153,7 +154,7 @@ struct RebuildGateTests {
     }
 
     @Test(
-        "keeps a stalled leader running while the other voters have no healthy majority",
+        "a damaged leader that cannot commit keeps running if no healthy majority would remain",
         arguments: [
             ([[1, 2]], [1], []), ([[1], [1, 2, 3]], [1], []),
             ([[1, 2, 3]], [1, 3], []), ([[1, 2, 3]], [1], [3]),
@@ -168,7 +169,8 @@ struct RebuildGateTests {
         #expect(server.firstOrder(in: 5..<60) == nil)
     }
 
-    @Test("rebuilds a stopped replica only after the leader has noticed the stop")
+    @Test(
+        "a damaged replica that has stopped is rebuilt only once its leader sees it as out of sync")
     func rebuild() throws {
         var server = try Server(2, unsound: [2])
         server.isStopped = true

@@ -5,9 +5,10 @@ import Testing
 
 @testable import ControlCore
 
-@Suite("Delaying a server's stop")
+@Suite("Delaying a server's shutdown until it is safe")
 struct StopGateTests {
-    @Test("a server enters the checking phase before it asks other servers for their phases")
+    @Test(
+        "a server marks itself as about to shut down before it asks other servers for their state")
     func phases() throws {
         let server = try StoppingServer()
         #expect(server.phase == .serving)
@@ -17,7 +18,7 @@ struct StopGateTests {
         #expect(server.phase == .leaving)
     }
 
-    @Test("a stop waits until a server is back and in sync, and logs each reason once")
+    @Test("a shutdown waits until an absent replica is back in sync, and logs each reason once")
     func absentVoter() throws {
         let server = try StoppingServer(down: [3])
         #expect(server.stop(seconds: 20) == nil)
@@ -33,7 +34,7 @@ struct StopGateTests {
             ])
     }
 
-    @Test("a server that is checking, leaving or not responding counts as absent")
+    @Test("a shutdown waits while another replica's server is about to stop or does not respond")
     func otherStops() throws {
         let server = try StoppingServer()
         server.phases[3] = .success(.leaving)
@@ -46,7 +47,7 @@ struct StopGateTests {
         #expect(server.pass() == .safe)
     }
 
-    @Test("a stop also waits for lagging replicas on servers of an earlier release")
+    @Test("a shutdown also waits for lagging replicas on servers of an earlier release")
     func earlierRelease() throws {
         let server = try StoppingServer()
         for other in UInt32(2)...5 {
@@ -58,7 +59,7 @@ struct StopGateTests {
         #expect(server.pass() == .safe)
     }
 
-    @Test("a stop waits if the metadata log would lose its majority")
+    @Test("a shutdown waits if the metadata log would lose its majority")
     func metadata() throws {
         #expect(try StoppingServer(down: [4]).stop() == .safe)
         let server = try StoppingServer(voters: [2], down: [3, 4])
@@ -69,13 +70,13 @@ struct StopGateTests {
             ])
     }
 
-    @Test("a stop does not wait for groups with two voters, or without a vote on this server")
+    @Test("a shutdown does not wait for a partition with only two voters, or with no local voter")
     func otherGroups() throws {
         #expect(try StoppingServer(voters: [1, 2]).stop() == .safe)
         #expect(try StoppingServer(voters: [2, 3, 4], down: [3]).stop() == .safe)
     }
 
-    @Test("a stop waits for a planned third voter")
+    @Test("a shutdown waits until a partition that is assigned three voters has its third voter")
     func growingGroup() throws {
         let server = try StoppingServer()
         server.voters = [1, 2]
@@ -84,7 +85,8 @@ struct StopGateTests {
         #expect(server.pass() == .safe)
     }
 
-    @Test("a stop waits for an election, but not for a group without a majority")
+    @Test(
+        "a shutdown waits for a partition's election, unless the partition has no majority anyway")
     func leaderless() throws {
         let server = try StoppingServer(down: [3])
         server.leader = nil
@@ -94,7 +96,8 @@ struct StopGateTests {
         #expect(server.pass() == .safe)
     }
 
-    @Test("a stop waits while the local replica lags, but not once it has failed")
+    @Test(
+        "a shutdown waits for another lagging replica, unless the server's own replica has failed")
     func ownReplica() throws {
         let server = try StoppingServer()
         server.lagging = [1, 3]
@@ -103,7 +106,7 @@ struct StopGateTests {
         #expect(server.pass() == .safe)
     }
 
-    @Test("the wait ends when all running servers are stopping")
+    @Test("a shutdown stops waiting once all other running servers are shutting down too")
     func allStopping() throws {
         let server = try StoppingServer(down: [3])
         server.phases = [2: .success(.waiting), 4: .success(.checking)]
@@ -115,7 +118,7 @@ struct StopGateTests {
         #expect(server.pass() == .allStopping)
     }
 
-    @Test("the wait ends after 10 s in a row without a controller")
+    @Test("a shutdown stops waiting after 10 s in a row without a controller")
     func noController() throws {
         let server = try StoppingServer(down: [3])
         server.controller = nil
@@ -127,7 +130,7 @@ struct StopGateTests {
         #expect(server.pass(seconds: 3) == .noController)
     }
 
-    @Test("the wait ends at its timeout")
+    @Test("a shutdown that never becomes safe stops waiting at its timeout")
     func limit() throws {
         let server = try StoppingServer(down: [3])
         #expect(server.stop(seconds: 99) == nil)
@@ -135,7 +138,7 @@ struct StopGateTests {
         #expect(server.phase == .leaving)
     }
 
-    @Test("a leadership hand-over ends the wait, even during a check")
+    @Test("a shutdown stops waiting as soon as the server is told to hand over its leaderships")
     func handOver() throws {
         let server = try StoppingServer(down: [3])
         #expect(server.stop(seconds: 0) == nil)

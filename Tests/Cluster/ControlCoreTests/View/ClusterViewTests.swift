@@ -39,8 +39,7 @@ struct ClusterViewTests {
     }
 
     @Test(
-        "a leader is recorded for a topic that is not known yet, but not for a deleted topic"
-    )
+        "a server records the leader of a topic that is still unknown, but not of a deleted topic")
     func deletedTopics() {
         #expect(view().leader(of: group)?.server == 2)
         var cluster = state
@@ -51,7 +50,7 @@ struct ClusterViewTests {
         #expect(view.inSync(of: group) == nil)
     }
 
-    @Test("a leader report from an earlier term is ignored")
+    @Test("a server ignores a leader's announcement if it already knows a leader of a later term")
     func earlierTerm() {
         let view = view(
             after: .note(.leader(note(3, inSync: [3])), from: 3), .note(.leader(note(2)), from: 2))
@@ -59,7 +58,7 @@ struct ClusterViewTests {
         #expect(view.inSync(of: group) == [3])
     }
 
-    @Test("a new replica's leader is accepted although a removed local replica had a higher term")
+    @Test("a new local replica's leader is accepted, even if a removed replica saw a later term")
     func returningReplica() {
         var cluster = state
         let replicas = [ReplicaSet(voters: [2, 1, 3])]
@@ -71,7 +70,8 @@ struct ClusterViewTests {
         #expect(view.leader(of: group) == ClusterView.Leader(server: 2, term: Term(1)))
     }
 
-    @Test("a disconnected server is expected back for a short time")
+    @Test(
+        "a server that disconnects without notice is expected to return, but only for a short time")
     func expected() {
         var view = view()
         #expect((1...3).allSatisfy { view.isExpected($0, at: 50_000) })
@@ -82,7 +82,7 @@ struct ClusterViewTests {
         #expect(view.isExpected(3, at: end))
     }
 
-    @Test("a server that has announced its stop is not expected back, until it has connected again")
+    @Test("a server that announces its shutdown and then disconnects is not expected to return")
     func stopped() {
         var view = view(after: .note(.stopping, from: 2))
         #expect(view.isExpected(2, at: 0))
@@ -93,7 +93,8 @@ struct ClusterViewTests {
         #expect(view.isExpected(2, at: 2))
     }
 
-    @Test("a server is silent from the loss of its connection until the next one")
+    @Test(
+        "a server's unreachable time counts from its first disconnect, and ends when it reconnects")
     func silence() {
         var view = view(at: 5)
         #expect(view.silence(of: 1, at: 10) == nil && view.silence(of: 2, at: 10) == nil)
@@ -105,7 +106,7 @@ struct ClusterViewTests {
         #expect(view.silence(of: 2, at: 30) == nil)
     }
 
-    @Test("the leader policy changes exactly when one of its inputs changes")
+    @Test("a server may not lead while it is disconnected, out of disk space or in maintenance")
     func leaderPolicy() {
         #expect(view().leaderPolicy == LeaderPolicy(eligible: [1, 2, 3], isMoving: false))
         #expect(view(after: .disconnected(3)).leaderPolicy.eligible == [1, 2])
@@ -124,7 +125,7 @@ struct ClusterViewTests {
         #expect(view(after: capacity).leaderPolicy == view().leaderPolicy)
     }
 
-    @Test("a relayed leader is reported until a newer leader or a direct connection replaces it")
+    @Test("a leader known only through another server is kept until it connects or is superseded")
     func relayed() {
         var view = view(after: .disconnected(3), .relayed([3: [note(2, inSync: [2, 3])]]))
         #expect(view.leader(of: group)?.server == 3 && view.inSync(of: group) == [2, 3])
@@ -136,7 +137,7 @@ struct ClusterViewTests {
         #expect(!view.isRelayed(3))
     }
 
-    @Test("a refused server is no longer reported once another member has admitted it")
+    @Test("a server that was refused entry is no longer listed as refused once it has joined")
     func admittedElsewhere() {
         let store = StoreID(rawValue: 7)
         let fault = Fault(.invalidArgument, "the name is taken")

@@ -23,14 +23,15 @@ struct ReplacedServerTests {
         view.state.servers.filter { view.isReplaced($0, at: now) }.map(\.number)
     }
 
-    @Test("only a draining server whose name a newer server has taken counts as replaced")
+    @Test(
+        "a server counts as replaced only if it is draining and a newer server has taken its name")
     func modes() {
         #expect(replaced(in: makeView()) == [2])
         #expect(replaced(in: makeView([.setMode(3, .draining)])) == [2])
         #expect(replaced(in: makeView([.setMode(2, .open)])) == [])
     }
 
-    @Test("a server that has reconnected counts as replaced only after 30 s of being unreachable")
+    @Test("a replaced server that returns counts as replaced again only after 30 s without contact")
     func returned() {
         var view = makeView()
         view.apply(.connected(2), at: 0)
