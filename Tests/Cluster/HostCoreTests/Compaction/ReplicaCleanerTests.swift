@@ -40,7 +40,7 @@ struct ReplicaCleanerTests {
         return cluster.take(from: 1) { if case .planned(let pass) = $0 { pass } else { nil } }
     }
 
-    @Test("runs a pass only after its settings are confirmed")
+    @Test("a planned compaction starts only after the topic's settings are confirmed as current")
     func confirmation() throws {
         let planned = clean(seconds: 3)
         #expect(cleanOffset == .zero)
@@ -50,7 +50,7 @@ struct ReplicaCleanerTests {
     }
 
     @Test(
-        "does not advance the tombstone horizon while a removed member can return",
+        "compaction keeps tombstones while a removed replica could still rejoin the partition",
         arguments: [false, true])
     func removedMember(isGoalOutdated: Bool) throws {
         let alone = Configuration(voters: [HostCluster.id(1)], learners: [])
@@ -75,7 +75,7 @@ struct ReplicaCleanerTests {
         #expect(cluster.replica(1).log.horizon == Offset(2))
     }
 
-    @Test("abandons a pass if the cleanup policy changes before the confirmation")
+    @Test("a planned compaction is abandoned if the cleanup policy changes before it starts")
     func changedPolicy() throws {
         let planned = clean(seconds: 3)
         try cluster[1].configure(HostCluster.group, TopicSettings())
@@ -84,7 +84,7 @@ struct ReplicaCleanerTests {
         #expect(cleanOffset == .zero)
     }
 
-    @Test("plans an unconfirmed pass again, and ignores the late confirmation of the first pass")
+    @Test("a compaction is planned anew, not run, if its settings are confirmed too late")
     func lateConfirmation() throws {
         let planned = clean(seconds: 9)
         try #require(planned.count == 2)

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("A replica's change tracker")
 struct ChangeTrackerTests {
-    @Test("requests two checks after each change, and then no more")
+    @Test("a replica is checked twice after each change, and then not until the next change")
     func changes() {
         var changeTracker = ChangeTracker()
         func looks(_ inputCount: UInt64, _ view: UInt64) -> [Bool] {
@@ -18,7 +18,7 @@ struct ChangeTrackerTests {
         #expect(looks(1, 1) == [false, false, false])
     }
 
-    @Test("keeps requesting checks while it is renewed")
+    @Test("an unchanged replica is still checked for as long as further checks are requested")
     func renewal() {
         var changeTracker = ChangeTracker()
         for _ in 0..<5 {

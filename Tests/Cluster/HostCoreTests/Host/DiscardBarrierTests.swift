@@ -14,7 +14,7 @@ struct DiscardBarrierTests {
 
     init() throws { cluster = try HostCluster(group: .metadata, cluster: 7) }
 
-    @Test("waits until the journal records the latest metadata event as committed")
+    @Test("a replica's folder is removed only once the metadata log's commit index is on disk")
     func waits() throws {
         var builder = BatchBuilder()
         builder.append(key: nil, value: [1], timestamp: .init(milliseconds: 1))
@@ -36,7 +36,7 @@ struct DiscardBarrierTests {
         #expect(host.filterRemovable([folder], by: .granted) == [folder])
     }
 
-    @Test("is withheld while the server has no metadata log")
+    @Test("a replica's folder is not removed while the server has no metadata log")
     func withheld() throws {
         let host = cluster[1]
         host.remove(.metadata)

@@ -60,7 +60,7 @@ struct ReplicaAdmissionsTests {
         #expect(admissions.note(.granted(transaction.ticket), to: questions[0]).isEmpty)
     }
 
-    @Test("appends parked batches after their grant, and before a marker of the same step")
+    @Test("transactional batches wait for the coordinator's approval, and precede their end marker")
     mutating func granted() throws {
         try grant(step(records(0), records(1)))
         #expect(leader.log.nextOffset == .zero)
@@ -71,7 +71,7 @@ struct ReplicaAdmissionsTests {
         }
     }
 
-    @Test("parks a header-only retry behind its first attempt, but begins no transaction for it")
+    @Test("a retry without records waits behind its first attempt, but cannot begin a transaction")
     mutating func headerOnly() throws {
         func header(_ sequence: Int32) throws -> Queued {
             var batch = records(sequence)
@@ -88,7 +88,7 @@ struct ReplicaAdmissionsTests {
         #expect(leader.log.nextOffset == Offset(1))
     }
 
-    @Test("ignores a grant that arrives after the transaction's marker")
+    @Test("the coordinator's approval of a batch is ignored if the transaction's marker came first")
     mutating func overtaken() throws {
         let questions = try step(records(0))
         try step(marker)
@@ -98,15 +98,14 @@ struct ReplicaAdmissionsTests {
         #expect(leader.log.nextOffset == .zero && leader.log.openTransactions.isEmpty)
     }
 
-    @Test(
-        "does not admit a batch to the next transaction if it arrived together with its own marker")
+    @Test("a batch that arrives with its transaction's end marker cannot join the next transaction")
     mutating func besideMarker() throws {
         let question = try #require(try step(records(0), marker).first)
         #expect(admissions.note(.granted(TransactionTicket(2)), to: question).count == 1)
         #expect(!admissions.hasGrants)
     }
 
-    @Test("ignores a grant from an earlier term")
+    @Test("the coordinator's approval of a transactional batch is ignored after a leader change")
     mutating func laterTerm() throws {
         try grant(step(records(0)))
         #expect(admissions.takeStale(at: leader).isEmpty)
@@ -120,7 +119,7 @@ struct ReplicaAdmissionsTests {
         #expect(admissions.takeStale(at: leader).count == 1)
     }
 
-    @Test("the leader asks the coordinator about a transaction for as long as it stays open")
+    @Test("a leader asks the coordinator about a long-open transaction until its marker arrives")
     mutating func inquiries() throws {
         try grant(step(records(0)))
         try step()

@@ -26,7 +26,7 @@ struct ReplicaHostTests {
 
     // MARK: Goals
 
-    @Test("changes a group to the wanted members, and reports it as settled until the goal changes")
+    @Test("a leader keeps reporting a reassignment as done once the target voters are in place")
     func reachesMembers() throws {
         let cluster = try HostCluster(voters: [1])
         let wanted = members([1, 2, 3])
@@ -46,7 +46,7 @@ struct ReplicaHostTests {
         #expect(settled(cluster, at: 1) == [])
     }
 
-    @Test("keeps a group's members while no majority of the wanted voters is in sync")
+    @Test("a reassignment waits until a majority of the target voters is in sync")
     func waitsForMajority() throws {
         let cluster = try HostCluster()
         cluster[3].perform(.refuse([1, 2]))
@@ -60,7 +60,8 @@ struct ReplicaHostTests {
         #expect(cluster.replica(1).raft.configuration == members([1, 3]))
     }
 
-    @Test("changes no members for a goal that was not confirmed in the leader's term")
+    @Test(
+        "a leader starts no reassignment that the controller has not confirmed in the current term")
     func outdatedGoal() throws {
         let cluster = try HostCluster()
         cluster.confirmsGoals = false
@@ -81,7 +82,7 @@ struct ReplicaHostTests {
         #expect(cluster.replica(1).raft.configuration == members([1, 2]))
     }
 
-    @Test("reports the in-sync voters once, and again after each change")
+    @Test("a leader reports its in-sync voters once, and again only when they change")
     func inSync() throws {
         let cluster = try HostCluster()
         func reported() -> [[UInt32]] {
@@ -98,7 +99,8 @@ struct ReplicaHostTests {
 
     // MARK: Syncing
 
-    @Test("syncs every append while a log has, or is about to get, other replicas")
+    @Test(
+        "a log that has or is about to get other replicas syncs every append, despite its settings")
     func forcedSyncing() throws {
         var settings = TopicSettings()
         settings.durability = .os
@@ -129,9 +131,7 @@ struct ReplicaHostTests {
 
     // MARK: Transfers
 
-    @Test(
-        "transfers a group to its preferred leader once that server is eligible and no replicas move"
-    )
+    @Test("leadership moves to the preferred leader once it is eligible and no reassignment runs")
     func preferredLeader() throws {
         let cluster = try HostCluster()
         cluster.perform(.setGoal(GroupGoal(leader: 3), of: group))
@@ -147,7 +147,7 @@ struct ReplicaHostTests {
         }
     }
 
-    @Test("waits for the leader pause before it transfers a newly elected group")
+    @Test("a new leader waits for the configured delay before it yields to the preferred leader")
     func leaderPause() throws {
         let cluster = try HostCluster(leaderPause: 20_000)
         cluster.perform(.setGoal(GroupGoal(leader: 2), of: group))
@@ -158,7 +158,7 @@ struct ReplicaHostTests {
         #expect(cluster.leaders == [2])
     }
 
-    @Test("hands over its groups if it may not lead, even while replicas move")
+    @Test("a server that may no longer lead hands over its leaderships, even during a reassignment")
     func leaves() throws {
         let cluster = try HostCluster(leaderPause: 60_000)
         cluster.perform(.setGoal(GroupGoal(leader: 1), of: group))
@@ -167,7 +167,7 @@ struct ReplicaHostTests {
         #expect(cluster.leaders == [2])
     }
 
-    @Test("transfers a group on request only if it leads and the target is a voter")
+    @Test("a requested leadership transfer succeeds only from the leader to a voter")
     func transfers() throws {
         let cluster = try HostCluster(voters: [1, 2])
         func code(at server: UInt32, to heir: UInt32) -> ErrorCode? {
@@ -186,7 +186,7 @@ struct ReplicaHostTests {
     }
 
     @Test(
-        "reports the end of a handover once, even if the target never responds",
+        "the end of a leadership handover is reported once, even if the successor never responds",
         arguments: [true, false])
     func handOver(isAnswered: Bool) throws {
         let cluster = try HostCluster()
@@ -203,7 +203,7 @@ struct ReplicaHostTests {
 
     // MARK: Lost servers
 
-    @Test("exchanges no messages with a server that was declared lost")
+    @Test("a server exchanges no Raft messages with servers that were declared permanently lost")
     func lostServers() throws {
         let cluster = try HostCluster()
         let term = cluster.replica(1).raft.term
@@ -217,7 +217,7 @@ struct ReplicaHostTests {
         #expect(cluster.replica(1).raft.term == term)
     }
 
-    @Test("restores a group from a surviving replica, unless that replica's log has changed")
+    @Test("a Raft group is restored from a surviving replica only if its log ends where expected")
     func restores() throws {
         let cluster = try HostCluster()
         cluster[2].perform(.refuse([1, 3]))
@@ -238,7 +238,8 @@ struct ReplicaHostTests {
     // MARK: The metadata log
 
     @Test(
-        "reports the voters of the metadata log, and when it gains and loses that log's leadership")
+        "a server reports the metadata log's voters, and when it gains or loses the controller role"
+    )
     func controls() throws {
         let cluster = try HostCluster(group: .metadata)
         _ = try cluster[1].respond(to: .transfer(.metadata, to: 2))

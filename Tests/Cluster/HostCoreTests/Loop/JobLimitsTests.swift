@@ -7,7 +7,7 @@ import Testing
 
 @Suite("The job limits of a shard")
 struct JobLimitsTests {
-    @Test("jobs over their kind's limit wait in order, and a group is busy until its jobs end")
+    @Test("a disk job over the concurrency limit waits, and its replica is busy until all jobs end")
     func limits() throws {
         let spec = try HostCluster().stores[0].spec
         let folder = try #require(spec.folder)

@@ -39,7 +39,7 @@ struct LostMembersTests {
         _ = host.endTurn()
     }
 
-    @Test("does not vote")
+    @Test("a replica that has lost its list of voters grants no vote")
     func voting() {
         receive(
             .voteRequest(
@@ -49,14 +49,14 @@ struct LostMembersTests {
         #expect(replica.raft.hardState.vote != HostCluster.id(2))
     }
 
-    @Test("is rebuilt once it hears from a leader")
+    @Test("a replica that has lost its list of voters is rebuilt once it hears from a leader")
     func rebuilding() {
         receive(.heartbeat(Heartbeat(commit: .zero, round: 1)))
         #expect(host.repairs.groupsAwaitingRebuild == [replica.group])
     }
 
     @Test(
-        "is rebuilt if the leader's first message replaces the lost entries",
+        "a replica that has lost its list of voters is rebuilt even if a leader sends it new data",
         arguments: [false, true])
     func replacing(bySnapshot: Bool) {
         let entries = [EntryInfo](
@@ -71,7 +71,7 @@ struct LostMembersTests {
         #expect(replica.raft.hasFailed && host.repairs.groupsAwaitingRebuild == [replica.group])
     }
 
-    @Test("wakes the leader of a quiet group when it stops, so that it no longer counts as in sync")
+    @Test("a failing replica that has lost its list of voters still notifies its idle leader")
     func stopping() {
         receive(.heartbeat(Heartbeat(commit: .zero, round: 1)))
         host.node.fail(replica, FileError(.read, "store", code: 0, reason: .inputOutput))

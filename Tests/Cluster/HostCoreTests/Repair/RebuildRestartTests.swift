@@ -32,14 +32,14 @@ struct RebuildRestartTests {
         return !replica.raft.hasLostEntries
     }
 
-    @Test("votes if it has an entry of its current term, or has voted before")
+    @Test("a replica restarted during a rebuild votes if it has an entry or a vote in its term")
     func caughtUp() throws {
         #expect(try votes { $0.state = HardState(term: Term(1), vote: nil) })
         #expect(try votes { $0.state = HardState(term: Term(2), vote: HostCluster.id(2)) })
     }
 
     @Test(
-        "does not vote if its log is empty, has only older terms, or is shorter than the journal records"
+        "a replica restarted during a rebuild does not vote if its log is empty, stale or too short"
     )
     func incomplete() throws {
         #expect(try !votes { $0.state = HardState(term: Term(2), vote: nil) })
@@ -54,7 +54,7 @@ struct RebuildRestartTests {
             })
     }
 
-    @Test("does not vote after a second loss, even if the next term was not saved")
+    @Test("a rebuilt replica that loses data again does not vote, even if it saved no new term")
     func lostAgain() throws {
         #expect(try !votes(after: { try $0.markIncomplete(in: $1) }, journal: { _ in }))
         func loseParkedRecords(_ spec: ReplicaSpec, _ directory: DataDirectory) throws {

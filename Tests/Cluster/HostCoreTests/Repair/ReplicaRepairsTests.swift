@@ -9,7 +9,7 @@ import Testing
 
 @Suite("The repairs of a host")
 struct ReplicaRepairsTests {
-    @Test("a damaged leader is not reported as stalled while it commits with one follower")
+    @Test("a damaged leader is not reported as stalled while one follower still lets it commit")
     func leaderThatCommits() throws {
         let cluster = try HostCluster()
         cluster[3].node.fail(

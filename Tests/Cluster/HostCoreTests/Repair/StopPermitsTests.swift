@@ -9,7 +9,7 @@ import Testing
 @testable import HostCore
 @testable import Replication
 
-@Suite("The permits for damaged replicas to stop")
+@Suite("A leader's permission for a damaged replica to stop for a rebuild")
 struct StopPermitsTests {
     private let group = HostCluster.group
 
@@ -34,7 +34,7 @@ struct StopPermitsTests {
     }
 
     @Test(
-        "only one of three voters that ask at once gets a permit",
+        "if all three voters are damaged, the leader permits only one to stop for repair",
         arguments: [[1, 2, 3], [2, 3, 1], [3, 1, 2]])
     func one(order: [Int]) throws {
         let servers = order.map { UInt32($0) }
@@ -49,7 +49,9 @@ struct StopPermitsTests {
         }
     }
 
-    @Test("a permit is granted in a group that went quiet as soon as its followers were in sync")
+    @Test(
+        "a leader permits a replica to stop even if the partition went idle right after an election"
+    )
     func quiet() throws {
         let cluster = try cluster(unsound: [])
         cluster.replica(2).raft.settings.quietTicks = 1
@@ -62,7 +64,7 @@ struct StopPermitsTests {
         #expect(try ask(2, for: 3, in: cluster).count == 1)
     }
 
-    @Test("a delayed permit blocks other voters, and a lost permit is granted again")
+    @Test("a voter's unused permission to stop blocks other voters, and is resent if it asks again")
     func delayed() throws {
         let cluster = try cluster()
         let first = try ask(1, for: 2, in: cluster)
@@ -73,7 +75,7 @@ struct StopPermitsTests {
         #expect(stopped(in: cluster) == [2])
     }
 
-    @Test("a new leader voids the old permits and grants new permits")
+    @Test("after a leader change, only the new leader's permission lets a damaged replica stop")
     func nextLeader() throws {
         let cluster = try cluster()
         let late = try ask(1, for: 2, in: cluster)
@@ -88,7 +90,7 @@ struct StopPermitsTests {
         #expect(cluster.leaders.count == 1)
     }
 
-    @Test("a holder that never stops does not block the other voters forever")
+    @Test("a voter that never uses its permission to stop does not block other voters forever")
     func unused() throws {
         let cluster = try cluster()
         let late = try ask(1, for: 2, in: cluster)
@@ -103,7 +105,8 @@ struct StopPermitsTests {
         #expect(stopped(in: cluster) == [3])
     }
 
-    @Test("a holder is reported as out of sync, so that servers of earlier releases wait too")
+    @Test(
+        "a replica that is permitted to stop is reported as out of sync, so old releases wait too")
     func report() throws {
         let cluster = try cluster()
         _ = try ask(1, for: 2, in: cluster)
@@ -112,7 +115,7 @@ struct StopPermitsTests {
         #expect(leadership.followers.filter(\.isInSync).map(\.server) == [3])
     }
 
-    @Test("a reassignment does not make the group's majority depend on a permit holder")
+    @Test("a reassignment never leaves a majority that needs a replica which may stop for repair")
     func move() throws {
         let cluster = try cluster(unsound: [2])
         let late = try ask(1, for: 2, in: cluster)
@@ -125,7 +128,7 @@ struct StopPermitsTests {
         #expect(cluster.leaders == [1])
     }
 
-    @Test("a learner gets a permit even while a voter holds a permit")
+    @Test("the leader permits two learners to stop for repair, but not the only voter")
     func learner() throws {
         let cluster = try HostCluster(voters: [1])
         let members = Configuration(
@@ -139,7 +142,7 @@ struct StopPermitsTests {
         #expect(leadership.followers.map(\.isInSync) == [true, true], "unused permits end")
     }
 
-    @Test("a stalled leader that can commit again ignores the command to stop without a permit")
+    @Test("a damaged leader that can still commit ignores the command to stop as a stalled leader")
     func noLongerStalled() throws {
         let cluster = try cluster(unsound: [1])
         cluster[1].perform(.stopStalled([group]))

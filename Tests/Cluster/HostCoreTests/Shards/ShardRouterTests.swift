@@ -26,7 +26,7 @@ struct ShardRouterTests {
         return NodeMessage(from: node, incarnation: 7, to: 1, cluster: 9, messages: messages)
     }
 
-    @Test("assigns the metadata log to the first shard, and a topic's partitions round-robin")
+    @Test("the metadata log belongs to the first shard, and partitions go to shards round-robin")
     func groups() {
         for count in ShardRouter.counts {
             #expect(ShardRouter(count: count).shard(of: .metadata) == 0)
@@ -34,7 +34,7 @@ struct ShardRouterTests {
         #expect((0..<4).map { router.shard(of: group($0)) } == [1, 2, 0, 1])
     }
 
-    @Test("routes a group's command to its shard, and a server-wide command to all shards")
+    @Test("a command for a partition goes to its shard, and a server-wide command to all shards")
     func commands() {
         let permits = [0, 3].map { StopPermit(group: group($0), term: .zero) }
         #expect(router.split(.stop(permits)).map(\.shard) == [1])
@@ -43,7 +43,7 @@ struct ShardRouterTests {
         #expect(router.split(.peerLost(2)).map(\.shard) == [0, 1, 2])
     }
 
-    @Test("keeps the order of each group's messages")
+    @Test("splitting a peer's messages among shards keeps the order within each Raft group")
     func order() {
         var splitter = MessageSplitter(router)
         let parts = splitter.split(message([0, 1, 0, 3]), at: 0)
@@ -53,8 +53,7 @@ struct ShardRouterTests {
     }
 
     @Test(
-        "passes every heartbeat to all shards, and derives at most one per tick from other messages"
-    )
+        "all shards get each heartbeat of a peer, and at most one per tick for its other messages")
     func signs() {
         var splitter = MessageSplitter(router)
         #expect(splitter.split(message([0]), at: 0).count == 3)
@@ -64,7 +63,8 @@ struct ShardRouterTests {
         #expect(splitter.split(message([]), at: 51).count == 3)
     }
 
-    @Test("merges the shards' responses once all have arrived, and returns the first failure")
+    @Test(
+        "the shards' responses are merged once all have arrived, and any failure fails the result")
     func sum() {
         var response = HostResponse()
         response.transfers = [group(0)]

@@ -7,7 +7,8 @@ import Testing
 
 @Suite("The file that identifies a server's bucket")
 struct BucketMarkTests {
-    @Test("has a fixed format") func lines() {
+    @Test("the file that identifies a server's bucket has a fixed format")
+    func lines() {
         var state = ClusterState()
         state.apply(ClusterEvent(.found(token: 0xab)))
         state.apply(ClusterEvent(.dispute))

@@ -29,7 +29,7 @@ struct DataDirectoryTests {
         disk.contents("/data/store.id").map { String(decoding: $0, as: UTF8.self) }
     }
 
-    @Test("writes store.id in the old format as long as earlier releases support its feature level")
+    @Test("store.id keeps its old format while earlier releases support the feature level")
     func firstForm() throws {
         let first = "cordwood-store-1\n00000000000000000000000000000007\n"
         let directory = try open()
@@ -42,7 +42,7 @@ struct DataDirectoryTests {
     }
 
     @Test(
-        "syncs the folders that a killed server has left unsynced",
+        "opening a data directory syncs the folders that a killed server has left unsynced",
         arguments: 1...8 as ClosedRange<UInt64>)
     func unsyncedFolder(seed: UInt64) throws {
         let disk = SimulatedFileSystem(seed: seed)
@@ -57,7 +57,7 @@ struct DataDirectoryTests {
         #expect(try disk.list("/data/partitions") == ["new"])
     }
 
-    @Test("removes a replica with its subfolders and the files that were set aside")
+    @Test("removing a replica also deletes its subfolders and the files that a rebuild set aside")
     func removal() throws {
         let directory = try open()
         let folder = ReplicaFolder(topic: TopicID(high: 1, low: 2), partition: 0)
@@ -72,7 +72,7 @@ struct DataDirectoryTests {
     }
 
     @Test(
-        "refuses to open a cluster member's truncated journal",
+        "a cluster member refuses to open its Raft state file if the file is truncated",
         arguments: [128, 4089, 4096, 65_535])
     func cutJournal(size: Int) throws {
         let directory = try open()
@@ -88,7 +88,7 @@ struct DataDirectoryTests {
         #expect(DamagedStore(directory).explains(fault))
     }
 
-    @Test("makes a cluster member rejoin if its store id is lost, even without committed events")
+    @Test("a cluster member that has lost store.id treats its data directory as damaged")
     func lostID() throws {
         let directory = try open()
         let life = NodeIdentity(store: directory.storeID).replica.life
@@ -103,7 +103,8 @@ struct DataDirectoryTests {
         #expect(DamagedStore(other).explains(fault))
     }
 
-    @Test("never starts without its votes after a crash at any step of a store replacement")
+    @Test(
+        "a crash while a damaged data directory is replaced never lets it open without Raft votes")
     func replacement() throws {
         for calls in 1... {
             let disk = SimulatedFileSystem(seed: UInt64(calls))
@@ -131,7 +132,7 @@ struct DataDirectoryTests {
         }
     }
 
-    @Test("records a higher feature level durably in the new store.id format, and keeps the id")
+    @Test("a higher feature level is written durably in store.id's new format, with the same id")
     func secondForm() throws {
         try write("cordwood-store-1\n\(Self.id)\n", to: "store.id")
         try open().write(featureLevel: 4)
@@ -141,7 +142,7 @@ struct DataDirectoryTests {
         #expect(try open().readFeatureLevel() == 4)
     }
 
-    @Test("is refused and left unchanged if its feature level is unknown to this release")
+    @Test("a data directory with an unknown feature level is refused and left unchanged")
     func higherLevel() throws {
         let level = ClusterState.knownLevel + 1
         try write("cordwood-store-2\n\(Self.id)\n\(level)\n", to: "store.id")
@@ -155,7 +156,7 @@ struct DataDirectoryTests {
     }
 
     @Test(
-        "does not replace a damaged store id with a new id",
+        "a data directory with a damaged store.id is refused, and the file is not overwritten",
         arguments: [
             "", "cordwood-store-1\n", "cordwood-store-1\nxyz\n", "cordwood-store-1\n\(id)\n4\n",
             "cordwood-store-2\n\(id)\n", "cordwood-store-2\n\(id)\n70000\n",
@@ -168,7 +169,7 @@ struct DataDirectoryTests {
         #expect(mark == text)
     }
 
-    @Test("keeps cluster.lost and cluster.promise across a crash")
+    @Test("the files cluster.lost and cluster.promise survive a crash")
     func clusterFiles() throws {
         let directory = try open()
         #expect(try directory.readLostServers() == [] && directory.readPromise() == nil)
@@ -179,7 +180,7 @@ struct DataDirectoryTests {
         #expect(try open().readPromise() == StoreID(rawValue: 9))
     }
 
-    @Test("distinguishes replica folders from stray files, and removes replica folders")
+    @Test("a data directory tells replica folders from stray files, and removes a folder durably")
     func folders() throws {
         let directory = try open()
         let folders = [1, 4].map {
@@ -196,7 +197,7 @@ struct DataDirectoryTests {
     }
 
     @Test(
-        "writes nothing if its path now leads to no store or to another store",
+        "a server writes nothing to its data directory once store.id is missing or has another id",
         arguments: [false, true])
     func replaced(byStore: Bool) throws {
         let disk = SimulatedFileSystem()
@@ -210,7 +211,7 @@ struct DataDirectoryTests {
         #expect(try disk.list("/own") == names)
     }
 
-    @Test("restores the incarnation from the lineage if damage has lowered it")
+    @Test("an incarnation number that damage has lowered is restored from the history of starts")
     func lowerIncarnation() throws {
         let directory = try open()
         var membership = StoreMembership(cluster: StoreID(rawValue: 1), server: 2)

@@ -11,7 +11,7 @@ struct DefaultsFileTests {
         "cordwood-topic-defaults-1", "cleanup.policy=", "partitions=3", "2487661354",
     ]
 
-    @Test("the golden lines decode, and defaults survive a round trip")
+    @Test("the file of topic defaults has a fixed format, and its values survive a round trip")
     func stored() throws {
         let defaults = try #require(DefaultsFile(lines: golden)?.defaults)
         #expect(defaults.settings.cleanupPolicy == .neither && defaults.partitionCount == 3)
@@ -20,7 +20,9 @@ struct DefaultsFileTests {
         #expect(DefaultsFile(nil).lines == ["cordwood-topic-defaults-1", "2799223555"])
     }
 
-    @Test("a missing or changed line is detected as damage", arguments: 0..<4)
+    @Test(
+        "a missing or changed line in the file of topic defaults is detected as damage",
+        arguments: 0..<4)
     func damaged(line: Int) {
         var (shorter, changed) = (golden, golden)
         shorter.remove(at: line)
