@@ -34,7 +34,8 @@ struct ArchiveGoldenTests {
         try? ObjectPart(key: "", range: bytes.indices, checksum: 0).decode(bytes)
     }
 
-    @Test("a manifest matches its golden bytes") func manifest() throws {
+    @Test("an archive's manifest is encoded exactly as in its golden file")
+    func manifest() throws {
         let rows = (0..<4).map(Manifest.Row.sample)
         var manifest = Manifest(rows: [.init(page: rows[0].object, of: Array(rows[..<2])), rows[2]])
         manifest.tail = [rows[3]]
@@ -42,7 +43,8 @@ struct ArchiveGoldenTests {
         try check("manifest", manifest.encoded) { decode(Manifest.self, $0)?.encoded }
     }
 
-    @Test("a footer matches its golden bytes") func footer() throws {
+    @Test("the footer of a segment object is encoded exactly as in its golden file")
+    func footer() throws {
         let harness = try ArchiveHarness(segmentSize: 12_000)
         try harness.lead()
         try harness.appendInTransaction(sequence: 0)
@@ -53,7 +55,8 @@ struct ArchiveGoldenTests {
         try check("footer", footer.encoded) { decode(SliceFooter.self, $0)?.encoded }
     }
 
-    @Test("a restore point matches its golden bytes") func point() throws {
+    @Test("a restore point is encoded exactly as in its golden file")
+    func point() throws {
         let (cluster, name) = (ArchiveHarness.cluster, PointName(number: 2, random: 3))
         var point = RestorePoint(of: cluster, name: name, time: Timestamp(milliseconds: 900))
         let sample = Manifest.Row.sample(4)

@@ -61,7 +61,8 @@ struct ArchiveInspectionTests {
         #expect(try mend(harness) == 0)
     }
 
-    @Test("any missing object is detected and uploaded again") func eachObject() throws {
+    @Test("an inspection detects any missing archive object, and the leader uploads it again")
+    func eachObject() throws {
         var needed: [String] = []
         try uploaded().archive().forEachObject {
             needed.append(ObjectKeys.key(of: $0, $1, in: ArchiveHarness.id))
@@ -78,7 +79,7 @@ struct ArchiveInspectionTests {
         }
     }
 
-    @Test("a replica with different segment boundaries refills an emptied bucket")
+    @Test("a new leader refills an emptied bucket, even if its segment boundaries are different")
     func emptied() throws {
         let leader = try uploaded()
         let follower = try ArchiveHarness(leader.bucket, segmentSize: 700)
@@ -92,8 +93,7 @@ struct ArchiveInspectionTests {
         #expect(try follower.records() == follower.retained)
     }
 
-    @Test(
-        "a follower's rescue upload replaces lost objects, even with different segment boundaries")
+    @Test("a follower re-uploads lost records that the leader has evicted from its own disk")
     func rescued() throws {
         let leader = try uploaded()
         let follower = try ArchiveHarness(leader.bucket, segmentSize: 700)
@@ -110,9 +110,8 @@ struct ArchiveInspectionTests {
         #expect(try leader.records() == leader.retained)
     }
 
-    @Test("lost manifests and pages are rebuilt without uploading any segment") func manifests()
-        throws
-    {
+    @Test("a lost manifest and its pages are rebuilt without uploading any segment again")
+    func manifests() throws {
         let harness = try ArchiveHarness.evicted()
         let rows = try harness.segments()
         remove(".manifest", ".page", from: harness)
@@ -123,7 +122,7 @@ struct ArchiveInspectionTests {
     }
 
     @Test(
-        "a lost object that no replica can replace stays in the manifest, so that it can be put back",
+        "an irreplaceable lost object stays in the manifest, so that an operator can put it back",
         arguments: [false, true])
     func putBack(withoutManifest: Bool) throws {
         let harness = try ArchiveHarness.evicted()
@@ -138,7 +137,7 @@ struct ArchiveInspectionTests {
         #expect(try harness.records() == harness.retained)
     }
 
-    @Test("rebuilding a manifest with a slow clock does not make its objects expire early")
+    @Test("a server with a slow clock rebuilds a manifest without making its objects expire early")
     func clockBehind() throws {
         let harness = try ArchiveHarness.evicted()
         remove(".manifest", ".page", from: harness)
@@ -149,8 +148,8 @@ struct ArchiveInspectionTests {
         #expect(rows.count > 2 && rows.allSatisfy { $0.newestTime >= $0.maxTimestamp })
     }
 
-    @Test("a lost object without records is removed from the manifest") func withoutRecords() throws
-    {
+    @Test("repairing an archive drops a lost object from the manifest if it held no records")
+    func withoutRecords() throws {
         let harness = try ArchiveHarness.evicted()
         // A leader whose segment ends one control entry after its predecessor's uploads such an object.
         var rows = try harness.segments()
@@ -171,7 +170,8 @@ struct ArchiveInspectionTests {
         #expect(try harness.records() == harness.retained)
     }
 
-    @Test("objects before the log start are not reported as lost") func deleted() throws {
+    @Test("a missing object is not reported as lost if its records are below the log start offset")
+    func deleted() throws {
         let harness = try ArchiveHarness.evicted()
         let row = try harness.segments()[2]
         harness.bucket[key(row)] = nil
@@ -179,7 +179,7 @@ struct ArchiveInspectionTests {
         #expect(try inventory(of: harness).flaw == nil)
     }
 
-    @Test("a full read detects a flipped bit, and later inspections check that object again")
+    @Test("an inspection that reads all data finds a flipped bit, and a repair replaces the object")
     func flipped() throws {
         let harness = try uploaded()
         let row = try harness.segments()[2]
@@ -199,7 +199,9 @@ struct ArchiveInspectionTests {
         #expect(try harness.records() == harness.retained)
     }
 
-    @Test("empty objects can replace lost objects, and readers skip them", arguments: [0, 3])
+    @Test(
+        "after lost objects are replaced with empty objects, consumers skip the lost offsets",
+        arguments: [0, 3])
     func skipped(index: Int) throws {
         let harness = try ArchiveHarness.evicted()
         let row = try harness.segments()[index]
@@ -216,7 +218,7 @@ struct ArchiveInspectionTests {
     }
 
     @Test(
-        "the check before an eviction fails if a segment, page or manifest is missing",
+        "the check before a local segment is evicted fails if the bucket lacks a needed object",
         arguments: [".segment", ".page", ".manifest"])
     func confirmation(suffix: String) throws {
         let harness = try uploaded()
@@ -229,7 +231,7 @@ struct ArchiveInspectionTests {
     }
 
     @Test(
-        "objects of a history abandoned by a rollback do not replace lost objects",
+        "an archive is not repaired with objects whose records a rollback has discarded",
         arguments: [".manifest", ".segment"])
     func rolledBack(suffix: String) throws {
         let left = try uploaded()
@@ -251,10 +253,8 @@ struct ArchiveInspectionTests {
         #expect(found.segmentGaps.allSatisfy { $0.offsets.upperBound > Offset(60) })
     }
 
-    @Test("objects of a history abandoned by a restore do not replace lost objects")
-    func otherHistory()
-        throws
-    {
+    @Test("a restored cluster repairs no archive with later uploads of the original cluster")
+    func otherHistory() throws {
         let (source, bucket) = (try uploaded(), SimulatedBucket())
         for key in source.bucket.keys { bucket[key] = source.bucket[key] }
         let restored = try ArchiveHarness(bucket)

@@ -27,7 +27,7 @@ struct DownloadTests {
     }
 
     @Test(
-        "restores all retained records to a replica with different segment boundaries",
+        "a replica downloads all retained records, even if its segment boundaries are different",
         arguments: [300, 1024, 1500], [0, 17] as [Int64])
     func boundaries(segmentSize: Int, start: Int64) throws {
         let leader = try ArchiveHarness()
@@ -53,7 +53,8 @@ struct DownloadTests {
         }
     }
 
-    @Test("copies a large object in several steps") func steps() throws {
+    @Test("a large segment object is downloaded in several steps")
+    func steps() throws {
         let harness = try ArchiveHarness(segmentSize: 10 << 20)
         try harness.lead()
         for _ in 0..<12 { try harness.append(times: [0], size: 900_000) }
@@ -64,7 +65,9 @@ struct DownloadTests {
         #expect(isSame)
     }
 
-    @Test("fails at a lost object, and succeeds once the object is back", arguments: [false, true])
+    @Test(
+        "a download fails at a missing or damaged object, and succeeds once the object is back",
+        arguments: [false, true])
     func loss(isDamaged: Bool) throws {
         let harness = try ArchiveHarness.evicted()
         let row = try harness.segments()[2]

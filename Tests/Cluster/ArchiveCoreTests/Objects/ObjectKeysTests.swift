@@ -12,7 +12,9 @@ struct ObjectKeysTests {
     private let log = ArchiveHarness.id
     private let name = "0000000012-00000000000000000034-00000000000000ab"
 
-    @Test("the key of a log's object can be parsed back", arguments: ObjectKeys.Kind.allCases)
+    @Test(
+        "the bucket key of a log's object has a fixed format, and can be parsed back",
+        arguments: ObjectKeys.Kind.allCases)
     func objects(kind: ObjectKeys.Kind) {
         let object = ObjectReference(
             serial: .init(term: Term(12), sequence: 34), cluster: 7, random: 0xab)
@@ -24,13 +26,15 @@ struct ObjectKeysTests {
         #expect(LogID(text: log.text[...]) == log)
     }
 
-    @Test("the key of a restore point can be parsed back") func points() {
+    @Test("the bucket key of a restore point has a fixed format, and can be parsed back")
+    func points() {
         let point = PointName(number: 34, random: .max)
         #expect(keys.point(point) == keys.points + "00000000000000000034-ffffffffffffffff")
         #expect(keys.pointName(in: keys.point(point)) == point)
     }
 
-    @Test("keys of other programs are ignored") func foreign() {
+    @Test("bucket keys that other programs wrote are not parsed as objects or restore points")
+    func foreign() {
         for other in [
             "", name, name + ".index", name + ".page.bak", name.uppercased() + ".page",
             "12-34-ab.page", "+" + name.dropFirst() + ".page", "old/" + name + ".page", "34-ab",

@@ -7,7 +7,7 @@ import Records
 import SimulatedDisk
 import Testing
 
-@Suite("A cluster's folder that another cluster has claimed")
+@Suite("A cluster's bucket folder that another cluster has claimed")
 struct ClusterFolderTests {
     private let cluster = ArchiveHarness.cluster
     private let owner = StoreID(rawValue: 0xaa)
@@ -27,7 +27,8 @@ struct ClusterFolderTests {
         try RestorePoint(of: cluster, name: name, time: ArchiveHarness.now).write(to: bucket)
     }
 
-    @Test("stores its label and claims in a fixed format") func bytes() throws {
+    @Test("a cluster's label and another cluster's claim to its bucket folder have fixed formats")
+    func bytes() throws {
         try folder.add(.init(owner: owner, lastNumber: 4))
         let claim = "\(cluster.text)/claims/\(owner.text)-00000000000000000004"
         #expect(bucket[claim] == Array("cordwood-claim-1\n".utf8))
@@ -38,7 +39,7 @@ struct ClusterFolderTests {
         }
     }
 
-    @Test("yields to the claim until its own cluster writes a restore point or an heir marker")
+    @Test("a claim to a cluster's bucket folder holds until that cluster shows that it still runs")
     func yielding() throws {
         #expect(try !folder.yields(to: owner))
         try folder.add(.init(owner: owner, lastNumber: 4))
@@ -51,7 +52,7 @@ struct ClusterFolderTests {
         #expect(try !folder.yields(to: owner))
     }
 
-    @Test("is removed only if it has no heirs, and keeps the objects of other programs")
+    @Test("a bucket folder is removed only if no cluster needs it, and other programs' keys remain")
     func removal() throws {
         let foreign = ["notes", "identity-", "claims/notes", "logs/notes"].map {
             "\(cluster.text)/\($0)"

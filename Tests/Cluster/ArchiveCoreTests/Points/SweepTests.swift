@@ -8,7 +8,7 @@ import Records
 import SimulatedDisk
 import Testing
 
-@Suite("A sweep")
+@Suite("A sweep, which deletes unneeded objects from the bucket")
 struct SweepTests {
     private let id = ArchiveHarness.id
     private let cluster = ArchiveHarness.cluster
@@ -66,9 +66,7 @@ struct SweepTests {
         return keys
     }
 
-    @Test(
-        "deletes nothing while the manifest of any kept restore point has a hole in its retained records"
-    )
+    @Test("a bucket sweep skips a log while a retained restore point lacks some of its records")
     mutating func hole() throws {
         try harness.fill(30)
         try harness.tier()
@@ -86,7 +84,7 @@ struct SweepTests {
         }
     }
 
-    @Test("keeps only the lowest manifest's objects, newer objects, and the keys of other programs")
+    @Test("a bucket sweep deletes expired restore points and objects, but not other programs' keys")
     func kept() throws {
         let logs = folder.keys.folder(of: id)
         let foreign = [logs + "notes.txt", logs + "1-1-1.segment", folder.keys.points + "0-0"]
@@ -104,8 +102,7 @@ struct SweepTests {
     }
 
     @Test(
-        "keeps the objects of the highest manifest, even if a recovery based it on an older manifest"
-    )
+        "a bucket sweep keeps the newest manifest's objects, even old ones that a recovery reused")
     mutating func recovered() throws {
         var survivor = archives[0]
         let bytes = bucket[ObjectKeys.key(of: survivor.manifest, .manifest, in: id)]
@@ -118,7 +115,8 @@ struct SweepTests {
         #expect(needed.isSubset(of: bucket.keys))
     }
 
-    @Test("deletes no object of a log after a failed read") func failedRead() throws {
+    @Test("a bucket sweep deletes no log data if a restore point or a manifest cannot be read")
+    func failedRead() throws {
         let needed = try keys(of: archives[2]).union(keys(of: archives[3]))
         let read = needed.filter { $0.hasSuffix(".page") || $0.hasSuffix(".manifest") }
         #expect(read.count > 2)
@@ -130,7 +128,7 @@ struct SweepTests {
         }
     }
 
-    @Test("deletes no object of a log that lacks a segment, or whose manifest has a hole")
+    @Test("a bucket sweep skips a log if a segment object is missing or the manifest has a gap")
     mutating func lostSegment() throws {
         let key = try #require(keys(of: archives[3]).sorted().last { $0.hasSuffix(".segment") })
         for twin in bucket.keys
@@ -152,7 +150,7 @@ struct SweepTests {
     }
 
     @Test(
-        "stops if the folder has the heir marker of a restored cluster or of its own cluster",
+        "a bucket sweep deletes nothing if any cluster, even this one, marks the folder as needed",
         arguments: [7, 8] as [UInt128])
     func heirs(heir: UInt128) throws {
         try folder.add(heir: StoreID(rawValue: heir))

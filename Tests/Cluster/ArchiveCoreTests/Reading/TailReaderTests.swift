@@ -7,7 +7,7 @@ import Records
 import SimulatedDisk
 import Testing
 
-@Suite("The tail of an archive")
+@Suite("The tail of an archive: the records after its last segment object")
 struct TailReaderTests {
     /// A log that is built from the bucket alone.
     private func restored(from harness: ArchiveHarness) throws -> ArchiveHarness {
@@ -34,8 +34,7 @@ struct TailReaderTests {
         return copy
     }
 
-    @Test(
-        "contains the records after the segment objects, even if several replicas have uploaded it")
+    @Test("an archive's tail has all records after the last segment, even across leader changes")
     func continued() throws {
         let bucket = SimulatedBucket()
         var (leader, follower) = (
@@ -53,7 +52,9 @@ struct TailReaderTests {
         }
     }
 
-    @Test("contains the latest value of each key after compaction", arguments: [1, 4, 15])
+    @Test(
+        "a compacted log that is restored from the bucket has the latest value of each key",
+        arguments: [1, 4, 15])
     func compacted(batchesPerUpload: Int) throws {
         let harness = try ArchiveHarness {
             $0.compaction = CompactionSettings()
@@ -86,7 +87,7 @@ struct TailReaderTests {
     }
 
     @Test(
-        "cannot be read if one of its objects is missing or damaged",
+        "restoring a log fails if an object with its newest records is missing or damaged",
         arguments: WholeLogTests.Harm.allCases)
     func damage(harm: WholeLogTests.Harm) throws {
         let harness = try ArchiveHarness.evicted()

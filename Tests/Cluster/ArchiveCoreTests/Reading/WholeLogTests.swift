@@ -33,7 +33,9 @@ struct WholeLogTests {
         }
     }
 
-    @Test("returns the same results before and after eviction", arguments: 0..<12 as Range<UInt64>)
+    @Test(
+        "reads and offset lookups give the same results before and after segments are evicted",
+        arguments: 0..<12 as Range<UInt64>)
     func sameAnswers(run: UInt64) throws {
         var random = TestSeed.generator(run)
         func draw(_ range: ClosedRange<Int64>) -> Int64 { .random(in: range, using: &random) }
@@ -62,7 +64,8 @@ struct WholeLogTests {
         }
     }
 
-    @Test("reads batches that span blocks") func blocks() throws {
+    @Test("an archived batch is read correctly even if it spans several blocks of its object")
+    func blocks() throws {
         let harness = try ArchiveHarness(segmentSize: 3 << 20)
         try harness.lead()
         for time in 0..<9 as Range<Int64> { try harness.append(times: [time], size: 700_000) }
@@ -73,7 +76,7 @@ struct WholeLogTests {
         #expect(try harness.records(bytesMax: 2 << 20).elementsEqual(harness.retained))
     }
 
-    @Test("returns each offset once after uploads by leaders with different segment boundaries")
+    @Test("each offset is read once, even if leaders with different segment boundaries uploaded it")
     func boundaries() throws {
         let bucket = SimulatedBucket()
         var (leader, follower) = (
@@ -96,9 +99,8 @@ struct WholeLogTests {
         #expect(rows.dropFirst().map(\.first) == rows.dropLast().map(\.end))
     }
 
-    @Test("hides an aborted transaction that spans archived and local segments") func aborted()
-        throws
-    {
+    @Test("a read_committed read hides an aborted transaction that spans the bucket and the disk")
+    func aborted() throws {
         let harness = try ArchiveHarness()
         try harness.lead()
         try harness.fill(10)
@@ -140,7 +142,7 @@ struct WholeLogTests {
     }
 
     @Test(
-        "reports a missing or damaged object with its offsets, and skips no records",
+        "reading a missing or damaged object fails with the lost offsets, and skips no records",
         arguments: [ObjectKeys.Kind.segment, .page, .manifest], Harm.allCases)
     func damage(kind: ObjectKeys.Kind, harm: Harm) throws {
         let harness = try ArchiveHarness.evicted()
@@ -171,8 +173,8 @@ struct WholeLogTests {
         #expect(try harness.records() == harness.retained)
     }
 
-    @Test("does not report an unavailable or unconfigured bucket as data loss") func outage() throws
-    {
+    @Test("a read does not report an unavailable or unconfigured bucket as data loss")
+    func outage() throws {
         let harness = try ArchiveHarness.evicted()
         let detached = WholeLog(harness.log.snapshot, of: ArchiveHarness.id, from: nil)
         // A failure hits the manifest, a page, a footer or a block.

@@ -43,7 +43,8 @@ struct UploadTests {
         #expect(try harness.records() == harness.retained)
     }
 
-    @Test("a failed upload leaves the archive unchanged") func failures() throws {
+    @Test("failed uploads, even if their writes arrive late, do not damage the archive")
+    func failures() throws {
         let harness = try ArchiveHarness.evicted()
         try harness.fill(20)
         harness.bucket.failurePercent = 10
@@ -75,7 +76,7 @@ struct UploadTests {
         func prefetch<Value: ObjectDescription>(description part: ObjectPart) -> Value? { nil }
     }
 
-    @Test("uploads and reads load only a few rows of a manifest with 100,000 objects")
+    @Test("an upload or a read touches only a small part of a manifest with 100,000 objects")
     func manyObjects() throws {
         let harness = try ArchiveHarness()
         harness.pageCount = Upload.pageCount
