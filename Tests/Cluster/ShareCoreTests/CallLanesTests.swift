@@ -5,7 +5,7 @@ import Faults
 import ShareCore
 import Testing
 
-@Suite("The lanes of a share host's calls")
+@Suite("The limits on concurrent calls for share groups, with one queue (lane) per target")
 struct CallLanesTests {
     /// Lanes with small limits, and calls that finish when the test says so.
     private final class Fixture {
@@ -44,14 +44,14 @@ struct CallLanesTests {
     private let fixture = Fixture()
 
     @Test(
-        "runs no more calls at a time than the limit of their lane",
+        "no more calls to one destination run at a time than its limit allows",
         arguments: [(CallLanes.Lane.lookups, 1), (.server(1), 2), (.deadLetters(topic: "dlq"), 3)])
     func limit(lane: CallLanes.Lane, count: Int) {
         fixture.run("a", "b", "c", "d", in: lane)
         #expect(fixture.begun.count == count)
     }
 
-    @Test("begins one waiting call for each finished call, in order of arrival")
+    @Test("when a call to a server finishes, the oldest waiting call to that server begins")
     func order() {
         fixture.run("a", "b", "c", "d", in: .server(1))
         fixture.finish("b")
@@ -61,7 +61,7 @@ struct CallLanesTests {
         #expect(fixture.results == [.success("b"), .success("c")])
     }
 
-    @Test("a failed call passes on its fault, and makes room")
+    @Test("a failed call returns its error to the caller, and lets the next waiting call begin")
     func failure() {
         fixture.run("a", "b", in: .lookups)
         fixture.finish("a", failing: .stopping)
@@ -69,7 +69,7 @@ struct CallLanesTests {
         #expect(fixture.begun == ["a", "b"])
     }
 
-    @Test("a call that finishes while none waits makes room for exactly one later call")
+    @Test("if a call finishes while no call is waiting, exactly one later call can take its slot")
     func room() {
         fixture.run("a", "b", in: .server(1))
         fixture.finish("a")
@@ -77,14 +77,14 @@ struct CallLanesTests {
         #expect(fixture.begun == ["a", "b", "c"])
     }
 
-    @Test("a full lane delays no call to another server")
+    @Test("calls that wait for one server do not delay a call to another server")
     func independence() {
         fixture.run("a", "b", "c", in: .server(1))
         fixture.run("d", in: .server(2))
         #expect(fixture.begun == ["a", "b", "d"])
     }
 
-    @Test("drops a reminder while too many calls wait for its server")
+    @Test("a call that only reminds a server of a share partition is dropped if the queue is long")
     func reminders() {
         fixture.run("a", "b", in: .server(1))
         fixture.lanes.remind(1, fixture.call("queued"))
@@ -93,7 +93,7 @@ struct CallLanesTests {
         #expect(fixture.begun == ["a", "b", "queued"])
     }
 
-    @Test("begins no waiting call after the stop")
+    @Test("waiting calls never begin once the call queues have been stopped")
     func stop() {
         fixture.run("a", "b", in: .lookups)
         fixture.lanes.stop()

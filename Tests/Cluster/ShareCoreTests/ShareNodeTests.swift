@@ -14,9 +14,7 @@ struct ShareNodeTests {
         .deadLetterTopic: "dlq.t", .deadLetterCopies: "true",
     ]
 
-    @Test(
-        "acknowledgements are confirmed once durable, and concurrent acknowledgements share one write"
-    )
+    @Test("acknowledgements succeed only once durable, and concurrent ones share a state write")
     func groupCommit() throws {
         let server = try ShareServer(records: 3)
         for member: UInt64 in 0...2 {
@@ -32,7 +30,7 @@ struct ShareNodeTests {
         #expect(server.coordinator.state?.sequence == before + 2)
     }
 
-    @Test("an acknowledgement fails if its state write times out")
+    @Test("an acknowledgement fails if the write to the share coordinator times out")
     func timeout() throws {
         let server = try ShareServer(records: 1)
         server.fetch()
@@ -58,7 +56,7 @@ struct ShareNodeTests {
         #expect(old.coordinator.state?.start == 2)
     }
 
-    @Test("an expired lock cannot be acknowledged, but a renewed lock can")
+    @Test("a record cannot be acknowledged after its lock expires, unless the lock was renewed")
     func locks() throws {
         let server = try ShareServer(records: 2)
         server.fetch()
@@ -71,7 +69,7 @@ struct ShareNodeTests {
         #expect(server.end(0...0, .accept).isConfirmed)
     }
 
-    @Test("an idle leader detects an offset reset when a new session opens")
+    @Test("an idle leader notices that the group's offset was reset when a new share session opens")
     func reset() throws {
         let server = try ShareServer(records: 2)
         server.fetch()
@@ -82,7 +80,7 @@ struct ShareNodeTests {
     }
 
     @Test(
-        "offsets that are reused after a truncation are delivered, even if a leader crashed while loading",
+        "new records at truncated offsets are delivered, even if a leader crashed loading state",
         arguments: 0...6)
     func shortened(steps: Int) throws {
         let old = try ShareServer(records: 5)
@@ -115,7 +113,7 @@ struct ShareNodeTests {
         #expect(server.coordinator.state?.counts.exhausted == 1)
     }
 
-    @Test("a delivery is not counted if the server closes the connection")
+    @Test("a record's delivery count does not rise if the server itself closes the connection")
     func dismissal() throws {
         let server = try ShareServer(records: 1, settings: [.deliveryLimit: "1"])
         server.fetch()
@@ -123,7 +121,7 @@ struct ShareNodeTests {
         #expect(server.fetch(as: 2).row?.acquired.first?.deliveryCount == 1)
     }
 
-    @Test("the redelivery backoff doubles, and does not block other records")
+    @Test("a released record's redelivery backoff doubles each time, and blocks no other records")
     func backoff() throws {
         let server = try ShareServer(
             records: 20, settings: [.backoff: "1000", .inFlightLimit: "2"])
@@ -144,7 +142,7 @@ struct ShareNodeTests {
         #expect(server.coordinator.state?.start == 20)
     }
 
-    @Test("lowering the backoff setting shortens running backoffs")
+    @Test("lowering the redelivery backoff setting also shortens backoffs that have already begun")
     func lowerBackoff() throws {
         let server = try ShareServer(records: 1, settings: [.backoff: "50000"])
         server.fetch()
@@ -158,9 +156,7 @@ struct ShareNodeTests {
         #expect(reply.offsets == [0])
     }
 
-    @Test(
-        "a throttled fetch stores its acknowledgements at once, and leaves the records to other members"
-    )
+    @Test("a throttled fetch stores its acknowledgements at once, and locks no records as it waits")
     func delay() throws {
         let server = try ShareServer(records: 3)
         server.fetch(1)
@@ -179,7 +175,7 @@ struct ShareNodeTests {
         #expect(delayed.offsets == [2])
     }
 
-    @Test("a hanging write of dead letters is reported until it completes")
+    @Test("a hanging write to the dead-letter topic is reported as a failure until it completes")
     func slowLetters() throws {
         let server = try ShareServer(records: 1, settings: withLetters)
         server.fetch()
@@ -194,7 +190,7 @@ struct ShareNodeTests {
         #expect(server.letters.count == 1)
     }
 
-    @Test("a leader without members frees its memory and timers after its last backoff")
+    @Test("a share partition without consumers frees its memory and timers once its backoffs end")
     func idle() throws {
         let server = try ShareServer(records: 1, settings: [.backoff: "1000"])
         server.fetch()
@@ -226,8 +222,7 @@ struct ShareNodeTests {
     }
 
     @Test(
-        "records whose dead letters cannot be written stay in flight until the dead-letter topic is unset"
-    )
+        "rejected records stay in flight while the dead-letter topic is set but cannot be written")
     func blocked() throws {
         let server = try ShareServer(
             records: 3, settings: [.deadLetterTopic: "dlq.t", .inFlightLimit: "2"])
@@ -245,7 +240,7 @@ struct ShareNodeTests {
         #expect(server.node.deadLetterFailures == [])
     }
 
-    @Test("dead letters fit the topic's batch limit, and omit the content of oversized records")
+    @Test("dead-letter batches fit the topic's size limit, and omit oversized keys and values")
     func sizes() throws {
         let server = try ShareServer(records: 30, settings: withLetters)
         server.produce(1, size: 2000)
@@ -258,7 +253,7 @@ struct ShareNodeTests {
         #expect(server.coordinator.state?.counts.deadLetters == 31)
     }
 
-    @Test("sessions and records in flight stay within the node's memory limit")
+    @Test("share sessions and in-flight records stay within the server's memory limit")
     func memory() throws {
         let server = try ShareServer(records: 2000)
         server.footprintMax = 40_000
@@ -274,7 +269,7 @@ struct ShareNodeTests {
     }
 
     @Test(
-        "another user cannot close a session, and another connection can acknowledge but not fetch")
+        "only its own user can close a share session, and only its own connection can fetch in it")
     func ownership() throws {
         let server = try ShareServer(records: 1)
         server.fetch()
@@ -293,9 +288,7 @@ struct ShareNodeTests {
         #expect(accepted.isConfirmed)
     }
 
-    @Test(
-        "a fetch waits for its minimum size, and takes whole batches unless its record limit is strict"
-    )
+    @Test("a share fetch waits for its minimum bytes, and by default acquires whole batches")
     func limits() throws {
         let server = try ShareServer(records: 3)
         #expect(server.fetch(1, isExact: false).offsets == [0, 1, 2])

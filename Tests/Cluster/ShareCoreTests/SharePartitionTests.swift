@@ -13,7 +13,8 @@ import Testing
 @Suite("The records in flight of a share partition")
 struct SharePartitionTests {
     @Test(
-        "a span list matches a model with one state per offset", arguments: 0..<20 as Range<UInt64>)
+        "a list of offset ranges behaves like an array with one state per offset",
+        arguments: 0..<20 as Range<UInt64>)
     func model(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         var list = SpanList()
@@ -40,7 +41,7 @@ struct SharePartitionTests {
         }
     }
 
-    @Test("skipped offsets are not in flight, and locked records outlive the log start")
+    @Test("records below the log start offset stay in flight only while a consumer has them locked")
     func skipping() {
         var records = SharePartition(
             ShareState(start: 0), cutAt: 0, ShareSettings(of: "g", in: GroupConfigs()), at: 0)
@@ -54,7 +55,7 @@ struct SharePartitionTests {
         #expect(records.spans.recordCount == 0)
     }
 
-    @Test("acknowledgements may arrive in any order")
+    @Test("the acknowledgement batches of a request are accepted in any order of offsets")
     func order() throws {
         let all = [
             Acknowledgement(first: 2, last: 3, kinds: [1, 1]),
@@ -64,7 +65,7 @@ struct SharePartitionTests {
             try Acknowledgement.runs(of: all, mayRenew: false).map(\.offsets) == [0..<2, 2..<4])
     }
 
-    @Test("malformed acknowledgements are rejected")
+    @Test("acknowledgements with invalid or overlapping offsets, or invalid types, are rejected")
     func malformed() {
         let cases: [[(Int64, Int64, [Int8])]] = [
             [(-1, 0, [1])], [(.min, .max, [1])], [(0, .max, [1])], [(2, 1, [1])], [(0, 0, [])],
@@ -78,7 +79,7 @@ struct SharePartitionTests {
         }
     }
 
-    @Test("the calls between servers match their golden bytes")
+    @Test("the calls between servers about share groups keep their wire format")
     func bytes() {
         func check<Payload: PeerPayload>(_ value: Payload, _ hex: String...) {
             let faults = GoldenPayload(hex.joined()).mismatches(of: value.encoded) {
