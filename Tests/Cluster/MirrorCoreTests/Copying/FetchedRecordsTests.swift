@@ -16,7 +16,8 @@ struct FetchedRecordsTests {
         }
     }
 
-    @Test("new batches keep their bytes and epochs, and batches below the log's end are skipped")
+    @Test(
+        "fetched batches keep their bytes and leader epochs, and those already copied are skipped")
     func whole() {
         let found = read(TestBatch(base: 8).bytes + first + TestBatch(base: 20, epoch: -7).bytes)
         #expect(found.batches.map(\.offsets.lowerBound.rawValue) == [10, 20])
@@ -25,7 +26,8 @@ struct FetchedRecordsTests {
         #expect(found.end == Offset(22) && found.flaw == nil)
     }
 
-    @Test("a partial batch at the end of a response is ignored") func cut() {
+    @Test("a partial batch at the end of a fetch response is ignored")
+    func cut() {
         let second = TestBatch(base: 12).bytes
         for count in second.indices {
             let found = read(first + second[..<count])
@@ -33,11 +35,13 @@ struct FetchedRecordsTests {
         }
     }
 
-    @Test("a batch that straddles the log's end is a flaw") func straddling() {
+    @Test("a fetched batch is rejected if it begins before the local log's end and ends after it")
+    func straddling() {
         #expect(read(TestBatch(base: 9).bytes).flaw == .straddles(Offset(9)..<Offset(11)))
     }
 
-    @Test("empty batches and unknown control batches become gaps") func gaps() {
+    @Test("a mirror copies empty batches and unknown control batches as gaps in the offsets")
+    func gaps() {
         let batches = [
             TestBatch(base: 9, count: 0),
             TestBatch(base: 11, lastDelta: 0, count: 0, attributes: 0x30, producer: 1),
@@ -51,7 +55,8 @@ struct FetchedRecordsTests {
         #expect(found.end == Offset(14))
     }
 
-    @Test("a stale partition rejects compacted batches and gaps") func compacted() {
+    @Test("a mirror that may have missed tombstones rejects compacted batches and offset gaps")
+    func compacted() {
         for batch in [TestBatch(base: 13), TestBatch(base: 12, count: 1)] {
             #expect(
                 read(first + batch.bytes, allowsCompaction: false).flaw == .compacted(Offset(12)))
@@ -59,7 +64,9 @@ struct FetchedRecordsTests {
         }
     }
 
-    @Test("an old format, a wrong checksum or an invalid header is rejected with its offset")
+    @Test(
+        "a fetched batch with an old format, bad checksum or bad header is rejected with its offset"
+    )
     func invalid() {
         let batches = [
             TestBatch(base: 12, magic: 0), TestBatch(base: 12, magic: 1), TestBatch(base: -1),

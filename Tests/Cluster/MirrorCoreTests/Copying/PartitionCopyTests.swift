@@ -24,136 +24,136 @@ struct PartitionCopyTests {
 
     // MARK: States
 
-    @Test("a resumed copy reads the position of its log")
+    @Test("when mirroring resumes, it first reads the local log's position")
     func resume() {
         #expect(after([.resume]).state == "readingPosition")
     }
 
-    @Test("a copy with a position looks for the source's leader")
+    @Test("once the local log's position is known, mirroring looks for the source's leader")
     func position() {
         #expect(after(located).state == "findingLeader")
     }
 
-    @Test("a log that refuses appends begins no run")
+    @Test("mirroring does not begin while the local log cannot accept mirrored records")
     func obstacle() {
         #expect(after([.resume, .step(end: 10, obstacle: "sealed")]).state == "readingPosition")
     }
 
-    @Test("a passed history check fetches from the log's end")
+    @Test("if the local log matches the source's history, fetching begins at the local log's end")
     func checked() {
         #expect(after(fetchable).state == "fetchable at 10")
     }
 
-    @Test("a failed history check stops at the log's end")
+    @Test("if the local log differs from the source's history, mirroring stops at the log's end")
     func diverged() {
         #expect(after(checking, .diverge).state == "stopping at 10, diverged")
     }
 
-    @Test("a fetch begins at the source's log start offset if that is higher")
+    @Test("fetching begins at the source's log start offset if the local log ends before it")
     func sourceStart() {
         #expect(after(checking, .endCheck(sourceStart: 20), .beginFetch).state == "fetching at 20")
     }
 
-    @Test("a fetch without a result can be repeated")
+    @Test("after a fetch that returns nothing, the mirror can fetch from the same offset again")
     func emptyFetch() {
         #expect(after(fetchable, .beginFetch, .endFetch).state == "fetchable at 10")
     }
 
-    @Test("fetched batches advance the fetch offset")
+    @Test("the fetch offset advances past fetched batches before they are appended")
     func fetched() {
         #expect(after(queued).state == "fetchable at 14")
     }
 
-    @Test("an invalid batch ends the run")
+    @Test("an invalid fetched batch restarts mirroring from the local log's position")
     func invalid() {
         #expect(
             after(fetchable, .fetch([TestBatch(base: 10, magic: 1)])).state == "readingPosition")
     }
 
-    @Test("a batch that straddles the log's end stops the partition as diverged")
+    @Test("mirroring stops as diverged if the local log ends in the middle of a fetched batch")
     func straddling() {
         #expect(after(fetchable, .fetch([TestBatch(base: 9)])).state == "stopping at 10, diverged")
     }
 
-    @Test("deleted offsets stop a compacted partition as overtaken")
+    @Test("mirroring of a compacted topic stops if the source has deleted records not yet copied")
     func overtaken() {
         #expect(
             after(checking, .endCheck(sourceStart: 20), .fetch([TestBatch(base: 20)])).state
                 == "stopping at 10, overtaken")
     }
 
-    @Test("a compaction gap is copied within the tombstone retention")
+    @Test("mirroring passes a compaction gap if it lags by no more than the tombstone retention")
     func freshGap() {
         #expect(
             after(fetchable, .wait(milliseconds: 60_000), .fetch([TestBatch(base: 12)])).state
                 == "fetchable at 14")
     }
 
-    @Test("a compaction gap stops the partition as stale after the tombstone retention")
+    @Test("mirroring stops at a compaction gap if it lags by more than the tombstone retention")
     func staleGap() {
         #expect(
             after(fetchable, .wait(milliseconds: 60_001), .fetch([TestBatch(base: 12)])).state
                 == "stopping at 10, stale")
     }
 
-    @Test("without leader epochs, an offset out of range stops the next run as diverged")
+    @Test("without leader epochs to compare, an out-of-range fetch stops mirroring as diverged")
     func outOfRange() {
         #expect(
             after(fetchable, .outOfRange, .step(end: 10), .beginCheck, .endCheck(sourceStart: 0))
                 .state == "stopping at 10, diverged")
     }
 
-    @Test("a dropped append ends the run")
+    @Test("if the local log drops an append, mirroring restarts from the log's position")
     func dropped() {
         #expect(after(queued, .step(end: 10, taken: nil)).state == "readingPosition")
     }
 
-    @Test("a loss of leadership ends the run")
+    @Test("if the local replica loses leadership during an append, mirroring restarts")
     func deposed() {
         #expect(after(queued, .loseLeadership).state == "readingPosition")
     }
 
-    @Test("a log may refuse appends for one second")
+    @Test("mirroring continues if the local log refuses appends for at most one second")
     func blocked() {
         #expect(
             after(queued, refused, .wait(milliseconds: 1000), refused).state == "fetchable at 14")
     }
 
-    @Test("a log that refuses appends for longer ends the run")
+    @Test("mirroring restarts if the local log refuses appends for more than one second")
     func blockedTooLong() {
         #expect(
             after(queued, refused, .wait(milliseconds: 1001), refused).state == "readingPosition")
     }
 
-    @Test("a failure does not activate a paused copy")
+    @Test("a failure does not restart the mirroring of a paused partition")
     func pausedFailure() {
         #expect(after(fetchable, .pause, .fail).state == "inactive")
     }
 
     // MARK: Writes
 
-    @Test("an inactive copy reads its position only once")
+    @Test("a partition that is not being mirrored reads its local log's position only once")
     func inactiveRead() {
         #expect(after([]).nextWrite() == "read position")
         #expect(after([.step(end: 10)]).nextWrite() == "none")
     }
 
-    @Test("queued batches are appended together")
+    @Test("all fetched batches in the queue are written to the local log in one append")
     func append() {
         #expect(after(queued).nextWrite() == "append 10..<12 12..<14")
     }
 
-    @Test("batches that the log has not taken are appended again")
+    @Test("if the local log accepts only some fetched batches, the rest are appended again")
     func partialAppend() {
         #expect(after(queued, .step(end: 12, taken: 1)).nextWrite() == "append 12..<14")
     }
 
-    @Test("a complete append needs no further write")
+    @Test("once the local log has accepted all fetched batches, nothing more is written")
     func completeAppend() {
         #expect(after(queued, .step(end: 14, taken: 2)).nextWrite() == "none")
     }
 
-    @Test("an empty log is padded to the source's log start offset")
+    @Test("an empty local log is padded up to the source's log start offset before its first batch")
     func padding() {
         #expect(
             after(
@@ -162,32 +162,32 @@ struct PartitionCopyTests {
             ).nextWrite() == "append padding to 20 20..<22")
     }
 
-    @Test("a higher log start offset of the source is appended without batches")
+    @Test("a rise of the source's log start offset causes a local write even without new batches")
     func newStart() {
         #expect(after(fetchable, .fetch([], sourceStart: 4)).nextWrite() == "append")
     }
 
-    @Test("a failure drops the queued batches")
+    @Test("a mirroring failure discards the fetched batches that were not yet appended")
     func failureDropsQueue() {
         #expect(
             after(queued, .fail, .step(end: 10), .beginCheck, .endCheck(sourceStart: 0)).nextWrite()
                 == "none")
     }
 
-    @Test("a stop waits until the log is committed")
+    @Test("a diverged partition is not recorded as stopped while copied records are uncommitted")
     func uncommittedStop() {
         #expect(
             after([.resume, .step(end: 10, committed: 8), .diverge]).nextWrite() == "read position")
     }
 
-    @Test("a stop is proposed once the log is committed")
+    @Test("a diverged partition is recorded as stopped once all its copied records are committed")
     func committedStop() {
         #expect(
             after([.resume, .step(end: 10, committed: 8), .diverge, .step(end: 10)]).nextWrite()
                 == "propose diverged at 10")
     }
 
-    @Test("an append that completes after its run has ended begins no new run")
+    @Test("after a failure, mirroring rereads the log's position even if a late append succeeds")
     func lateAppend() {
         let fixture = after(queued)
         _ = fixture.nextWrite()
@@ -198,7 +198,7 @@ struct PartitionCopyTests {
 
     // MARK: Failures
 
-    @Test("the backoff doubles from 50 ms to 5 s")
+    @Test("the backoff after repeated mirroring failures doubles from 50 ms up to 5 s")
     func backoff() {
         let pauses = (1...9).map {
             after([.resume] + Array(repeating: .fail, count: $0)).copy.nextWriteTime
@@ -206,18 +206,19 @@ struct PartitionCopyTests {
         #expect(pauses == [50, 100, 200, 400, 800, 1600, 3200, 5000, 5000])
     }
 
-    @Test("a failure is reported until an append succeeds")
+    @Test("a mirroring failure is reported until an append to the local log succeeds")
     func recovery() {
         #expect(after([.resume, .fail] + queued).copy.failure?.reason == "failed")
         #expect(after([.resume, .fail] + queued, .step(end: 14, taken: 2)).copy.failure == nil)
     }
 
-    @Test("a pause clears the failure")
+    @Test("pausing a mirror clears a partition's reported failure")
     func pauseClearsFailure() {
         #expect(after([.resume, .fail, .pause]).copy.failure == nil)
     }
 
-    @Test("a run stays current until a failure or a pause")
+    @Test(
+        "a failure or a pause ends the current attempt to mirror a partition, but a fetch does not")
     func runs() {
         for (input, isCurrent) in [(Input.beginFetch, true), (.fail, false), (.pause, false)] {
             let fixture = after(fetchable)

@@ -6,7 +6,7 @@ import Testing
 
 @testable import MirrorCore
 
-@Suite("The rounds of a periodic task")
+@Suite("The scheduling of a mirror's periodic tasks")
 final class RoundsTests {
     private let rounds = Rounds()
     /// The completion of each round that has begun.
@@ -19,21 +19,23 @@ final class RoundsTests {
         return begun.count > count
     }
 
-    @Test("a periodic round begins one interval after the start of the previous round")
+    @Test("a periodic task runs again one interval after its previous start")
     func interval() {
         #expect(begins(at: 0))
         begun.removeFirst()(.success(()))
         #expect([29_999, 30_000].map(begins) == [false, true])
     }
 
-    @Test("a failed periodic round is repeated after five seconds") func retry() {
+    @Test("a periodic task that fails is retried after five seconds")
+    func retry() {
         #expect(begins(at: 0))
         begun.removeFirst()(.failure(Fault(.unreachable, "failed")))
         #expect(rounds.failure?.code == .unreachable)
         #expect([4999, 5000].map(begins) == [false, true])
     }
 
-    @Test("a round that is made due waits for the running round") func due() {
+    @Test("a periodic task that is triggered while it runs starts again only after it has finished")
+    func due() {
         #expect(begins(at: 0))
         rounds.makeDue()
         #expect(!begins(at: 1))
@@ -41,7 +43,8 @@ final class RoundsTests {
         #expect(begins(at: 2))
     }
 
-    @Test("requested rounds run one at a time, and a full queue rejects a request") func queue() {
+    @Test("requests to run a task are served one at a time, and rejected if the queue is full")
+    func queue() {
         var codes: [ErrorCode?] = []
         for _ in 0..<65 {
             rounds.enqueue(

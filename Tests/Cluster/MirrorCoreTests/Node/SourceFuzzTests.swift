@@ -9,7 +9,7 @@ import Testing
 
 @testable import MirrorCore
 
-@Suite("A node with an untrusted source")
+@Suite("Mirroring from an untrusted source cluster")
 struct SourceFuzzTests {
     /// Copies a source that grows for two seconds, then runs all commands; returns their faults.
     private func run(_ server: FakeServer) -> [Fault?] {
@@ -38,7 +38,8 @@ struct SourceFuzzTests {
         return faults
     }
 
-    @Test("the node copies all records and committed offsets of a correct source") func sound() {
+    @Test("a mirror copies all records of a well-behaved source, and imports committed offsets")
+    func sound() {
         let server = FakeServer(FuzzedSource(random: TestSeed.generator(), oddPercent: 0))
         // The fake server commits nothing, so a promotion that has passed its checks never ends.
         #expect(run(server).compactMap(\.?.code) == [.deadlineExceeded])
@@ -48,14 +49,14 @@ struct SourceFuzzTests {
     }
 
     @Test(
-        "with corrupt responses the node appends only valid batches, and completes every command",
+        "despite corrupt responses, a mirror appends only valid batches and answers every command",
         arguments: 0..<40 as Range<UInt64>)
     func mutated(number: UInt64) {
         let percent = [1, 2, 4, 10][Int(number % 4)]
         _ = run(FakeServer(FuzzedSource(random: TestSeed.generator(number), oddPercent: percent)))
     }
 
-    @Test("a batch below the source's log start offset causes no second padding")
+    @Test("a fetched batch below the source's log start offset does not pad the local log twice")
     func batchBeforeStart() {
         let server = FakeServer(FuzzedSource(random: TestSeed.generator(), oddPercent: 0))
         server.source.nextBatches = [TestBatch(base: 1, lastDelta: 0, count: 1)]

@@ -13,7 +13,7 @@ import Testing
 @testable import MirrorCore
 
 /// Servers of other releases send and read these bytes, so they never change.
-@Suite("The bytes of the calls about mirrors")
+@Suite("The wire format of the calls between servers about mirrors")
 struct MirrorCallsTests {
     private let id = TopicID(high: 1, low: 2)
     private let idHex = "0000000000000001 0000000000000002"
@@ -27,7 +27,8 @@ struct MirrorCallsTests {
         #expect(faults == [], sourceLocation: sourceLocation)
     }
 
-    @Test func kinds() {
+    @Test("each kind of call about mirrors keeps its number on the wire")
+    func kinds() {
         let kinds = [
             ProbeCall.kind, MirrorReportCall.kind, RefreshCall.kind, ImportCall.kind,
             EndImportsCall.kind,
@@ -35,7 +36,9 @@ struct MirrorCallsTests {
         #expect(kinds.map(\.rawValue) == [29, 30, 31, 32, 33] && kinds == MirrorNode.callKinds)
     }
 
-    @Test func calls() {
+    @Test(
+        "the calls that probe a source, refresh a mirror and import offsets keep their wire format")
+    func calls() {
         check(ProbeCall(source: "m"), "0001 6d")
         check(ProbeCall.Response(clusterID: "c"), "0001 63")
         check(
@@ -52,7 +55,8 @@ struct MirrorCallsTests {
         check(EndImportsCall.Response(offsets: [7]), "00000001 0000000000000007")
     }
 
-    @Test func report() {
+    @Test("a server's report on its mirrored partitions keeps its wire format")
+    func report() {
         check(MirrorReportCall(topics: [id]), "00000001 \(idHex)")
         let row = MirrorReport.Row(
             group: GroupID(topic: id, partition: 3), term: Term(4), start: 5, lastStableOffset: 6,
@@ -68,7 +72,7 @@ struct MirrorCallsTests {
     }
 
     @Test(
-        "every kind of note has a topic, a reason and a number",
+        "every kind of finding in a mirror report is encoded with a topic, a reason and a number",
         arguments: [
             (MirrorReport.Finding.failure(reason: "r"), "00 0001 6d 0000 0001 72 0000000000000000"),
             (.skipped(topic: "t", reason: "r"), "01 0001 6d 0001 74 0001 72 0000000000000000"),
@@ -84,7 +88,8 @@ struct MirrorCallsTests {
             MirrorReport(notes: [.init(mirror: "m", finding: finding)]), "00000000 00000001 \(hex)")
     }
 
-    @Test("a note of an unknown kind is skipped") func unknownNote() {
+    @Test("decoding a mirror report skips a finding of an unknown kind")
+    func unknownNote() {
         var bytes = MirrorReport(notes: [.init(mirror: "m", finding: .groupCount(8))]).encoded
         bytes[8] = 6
         #expect(MirrorReport(decoding: bytes)?.notes == [])

@@ -20,7 +20,9 @@ struct CopiedSettingsTests {
         return CopiedSettings(configs, messageBytesLimit: 1 << 20)
     }
 
-    @Test("Kafka's defaults are copied only if they have an effect in Cordwood") func inherited() {
+    @Test(
+        "a mirror copies a source topic's default settings only if they have an effect in Cordwood")
+    func inherited() {
         let copied = copy(
             [
                 "retention.ms": "604800000", "cleanup.policy": "delete", "preallocate": "false",
@@ -30,7 +32,8 @@ struct CopiedSettingsTests {
         #expect(copied.values.map(\.value) == ["delete", "604800000"] && copied.refused.isEmpty)
     }
 
-    @Test("settings of replication, durability and tiering are silently left out") func local() {
+    @Test("a mirror silently omits a source topic's replication, durability and tiering settings")
+    func local() {
         let copied = copy(
             [
                 "min.insync.replicas": "2", "unclean.leader.election.enable": "true",
@@ -40,7 +43,8 @@ struct CopiedSettingsTests {
         #expect(copied.values.isEmpty && copied.refused.isEmpty)
     }
 
-    @Test("invalid and unknown settings are listed as refused") func refused() {
+    @Test("a mirror reports a source topic's invalid or unknown settings as refused")
+    func refused() {
         let copied = copy(
             ["segment.bytes": "14", "max.message.bytes": "2000000", "unknown": "1"], source: 1)
         #expect(copied.values.isEmpty && copied.refused.count == 3)
