@@ -160,7 +160,7 @@ struct BucketRecovery {
                 source: source.point.cluster, point: source.point.name, importsState: false,
                 seeds: seeds)
             // Skip the losses that the recovery has reported. Damage that only a build finds halts
-            // the first attempt, and the second skips it.
+            // one attempt, and the next attempt skips it.
             restoration.skipsMissing =
                 state.featureLevel >= ClusterState.lastCopyLevel
                 && (state.remote.restoration?.obstacle != nil

@@ -28,7 +28,7 @@ package struct PointListing: Sendable, Equatable {
 package struct PointCatalog {
     let context: ControlContext
 
-    /// Lists the cluster with an id, those with a name, or all for `nil`.
+    /// Lists the clusters whose id or name is `wanted`, or all clusters for `nil`.
     ///
     /// - Parameter limit: The most points of each cluster to read.
     package func list(
