@@ -9,11 +9,13 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// The state that all parts of a control plane share: time, randomness, the view and the outputs.
+/// The state that all parts of a control plane share: the time, the random number generator, the
+/// view of the cluster and the pending outputs.
 ///
-/// An operation of several steps continues in callbacks. Callbacks run synchronously, on an input
-/// or at the end of a turn, in an order that depends only on the inputs.
+/// An operation of several steps is a chain of callbacks. Callbacks run synchronously, when an
+/// input arrives or at the end of an event-loop turn, in an order that depends only on the inputs.
 final class ControlContext {
+    /// A callback that waits for a condition, at most until a deadline.
     private struct Wait {
         var deadline: Int64
         var condition: () -> Bool
@@ -24,22 +26,34 @@ final class ControlContext {
     let directory: DataDirectory
     var now: NodeTime
     var random: SplitMix64
+    /// This server's current knowledge of its cluster.
     private(set) var view: ClusterView
+    /// The actions that the runtime has yet to perform, in order.
     var outputs: [ControlOutput] = []
-    /// The error with which all changes fail until the server restarts.
+    /// The error that has made this server fail; all metadata changes fail with it until a restart.
     var failure: Fault?
-    /// The term of the last event at startup; the view has no term before the first election.
+    /// The term of the last committed metadata record at startup.
+    ///
+    /// It stands in for the metadata log's current term until the first election.
     var termAtStart = Term.zero
-    /// The previous topic defaults, which stay in effect until existing topics have overrides with
-    /// their old values.
+    /// The topic defaults from before a configuration change; `nil` if no change is pending.
+    ///
+    /// They stay in effect until the existing topics have overrides that keep the old values.
     var heldDefaults: TopicDefaults?
+    /// Tracks the terms of deleted topics, so that a recreated topic gets a higher leader epoch.
     lazy var deletedTerms = DeletedTerms(in: directory, isStandalone: !settings.layout.hasPeers)
 
+    /// The callbacks that wait for a condition or a deadline.
     private var waits: [Wait] = []
+    /// The number of correlation ids issued so far.
     private var ticketCount: UInt64 = 0
+    /// The callbacks of the pending calls to servers.
     private var calls: [CorrelationID: Completion<[UInt8]>] = [:]
+    /// The callbacks of the pending requests to the local replicas.
     private var requests: [CorrelationID: Completion<HostResponse>] = [:]
+    /// The callbacks of the pending commands to the local replica of the metadata log.
     private var commits: [CorrelationID: Completion<Offset>] = [:]
+    /// The callbacks of the pending background tasks on the bucket.
     private var tasks: [CorrelationID: Completion<any Sendable>] = [:]
 
     init(_ settings: ControlSettings, directory: DataDirectory, now: NodeTime, seed: UInt64) {
@@ -60,20 +74,22 @@ final class ControlContext {
         TopicDefaults(of: state, configured: heldDefaults ?? settings.topicDefaults)
     }
 
-    /// The id of the cluster, or the id that a standalone server's cluster would get.
+    /// The id of the cluster; on a standalone server, the id of the cluster that it would found.
     var clusterID: StoreID { state.clusterID ?? settings.identity.store }
 
+    /// The latest known Raft term of the metadata log.
     var metadataTerm: Term { view.leader(of: .metadata)?.term ?? termAtStart }
 
-    /// Applies a change that the owner has observed.
+    /// Updates the view with a change that the runtime has observed, such as a lost connection.
     func observe(_ change: ViewChange) { view.apply(change, at: now.milliseconds) }
 
-    /// Applies a change to the view, and tells the owner to apply it to its copy.
+    /// Updates the view, and tells the runtime to update the copy that other threads read.
     func publish(_ change: ViewChange) {
         observe(change)
         outputs.append(.view(change))
     }
 
+    /// Sends a command to the local replicas, without waiting for a response.
     func command(_ command: HostCommand) { outputs.append(.replicas(.host(command))) }
 
     func log(
@@ -89,9 +105,9 @@ final class ControlContext {
 
     // MARK: Waiting
 
-    /// Continues as soon as a condition holds, or after a timeout.
+    /// Calls `resume` as soon as a condition holds, or after a timeout.
     ///
-    /// - Parameter resume: Gets whether the condition holds.
+    /// - Parameter resume: Receives `true` if the condition holds, and `false` after the timeout.
     func wait(
         atMost milliseconds: Int64, until condition: @escaping () -> Bool,
         then resume: @escaping (Bool) -> Void
@@ -101,7 +117,7 @@ final class ControlContext {
             Wait(deadline: now.milliseconds + milliseconds, condition: condition, resume: resume))
     }
 
-    /// Continues once a condition holds, or fails with `fault` after a timeout.
+    /// Calls `completion` once a condition holds, or fails with `fault` after a timeout.
     func wait(
         atMost milliseconds: Int64, until condition: @escaping () -> Bool, orFail fault: Fault,
         then completion: @escaping Completion<Void>
@@ -111,7 +127,7 @@ final class ControlContext {
         }
     }
 
-    /// Continues after a delay.
+    /// Calls `resume` after a delay.
     func after(milliseconds: Int64, then resume: @escaping () -> Void) {
         wait(atMost: milliseconds, until: { false }, then: { _ in resume() })
     }
@@ -119,8 +135,9 @@ final class ControlContext {
     /// The earliest deadline of all waits.
     var nextDeadline: Int64? { waits.lazy.map(\.deadline).min() }
 
-    /// Resumes each wait whose condition holds or whose deadline has passed; returns whether any
-    /// did.
+    /// Runs the callback of each wait whose condition holds or whose deadline has passed.
+    ///
+    /// - Returns: Whether any callback ran.
     func resumeWaits() -> Bool {
         let present = waits
         waits = []
@@ -137,7 +154,7 @@ final class ControlContext {
         return kept.count < present.count
     }
 
-    /// Drops all callbacks.
+    /// Drops all pending callbacks without running them, when the control plane stops.
     func abandon() {
         waits = []
         calls = [:]
@@ -146,14 +163,15 @@ final class ControlContext {
         tasks = [:]
     }
 
-    // MARK: Tickets
+    // MARK: Requests and their responses
 
+    /// Returns a new id that pairs a request with its response.
     func newTicket() -> CorrelationID {
         ticketCount += 1
         return CorrelationID(number: ticketCount)
     }
 
-    /// Calls a server, possibly this server itself.
+    /// Sends a peer call to a server, which may be this server itself.
     func call<Call: PeerCall>(
         _ server: UInt32, _ call: Call, timeout: Duration = Call.timeout,
         then completion: @escaping Completion<Call.Response>
@@ -165,7 +183,7 @@ final class ControlContext {
         outputs.append(.call(server, Call.kind, call.encoded, timeout: timeout, ticket))
     }
 
-    /// Calls several servers, and continues with the responses that arrive before the timeout.
+    /// Calls several servers, and passes `resume` the responses that arrive before the timeout.
     func gather<Call: PeerCall>(
         _ call: Call, from servers: [UInt32], atMost milliseconds: Int64,
         then resume: @escaping ([UInt32: Call.Response]) -> Void
@@ -176,7 +194,8 @@ final class ControlContext {
         }
     }
 
-    /// Like ``gather(_:from:atMost:then:)``, with the errors of the calls that have failed.
+    /// Calls several servers like ``gather(_:from:atMost:then:)``, but also passes on the errors of
+    /// failed calls.
     func gatherResults<Call: PeerCall>(
         _ call: Call, from servers: [UInt32], atMost milliseconds: Int64,
         then resume: @escaping ([UInt32: Result<Call.Response, Fault>]) -> Void
@@ -203,7 +222,8 @@ final class ControlContext {
         outputs.append(.ask(request, ticket))
     }
 
-    /// Sends a command to the local metadata replica, and continues with the resulting offset.
+    /// Sends a command to the local replica of the metadata log, and passes the resulting offset to
+    /// `completion`.
     func commit(
         _ command: (CorrelationID) -> MetadataCommand, then completion: @escaping Completion<Offset>
     ) {
@@ -238,7 +258,7 @@ final class ControlContext {
         }
     }
 
-    /// Runs the callback of a ticket.
+    /// Runs the callback that waits for this response, found by its correlation id.
     func complete(_ input: ControlInput) {
         switch input {
         case .called(let ticket, let result): calls.removeValue(forKey: ticket)?(result)
@@ -256,6 +276,7 @@ func onBucket<Value>(_ body: () throws(BucketError) -> Value) throws(Fault) -> V
 }
 
 extension Fault {
+    /// The error for an operation that needs a bucket, on a server without one.
     package static let noBucket = Fault(
         .invalidSetting, "this server has no bucket", hint: "Set remote.bucket on all servers.")
 }

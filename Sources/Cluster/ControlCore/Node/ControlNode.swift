@@ -18,34 +18,54 @@ package import Replication
 ///                        └───────────────────────────────┘
 /// ```
 ///
-/// The node makes decisions, and its owner does all I/O except for the small files of the data
-/// directory. In each turn the owner sets ``now`` and calls ``follow(_:)``, passes in inputs and
-/// requests, and performs the outputs of ``endTurn()`` in order. The owner never blocks on another
-/// server.
+/// The node makes decisions. The runtime that drives the node does all I/O, except for the small
+/// files of the data directory. In each turn of its event loop, the runtime sets ``now`` and calls
+/// ``follow(_:)``, passes in inputs and requests, and performs the outputs of ``endTurn()`` in
+/// order. The runtime never blocks on another server.
 package final class ControlNode {
-    /// A request that another thread submits, and whose reply has no value.
+    /// An operation that another thread submits to the node, and that reports only success or
+    /// failure.
     package typealias Operation =
         @Sendable (ControlNode, @escaping Completion<Void>) throws(Fault) -> Void
 
+    /// Creates, grows, configures and deletes topics.
     package let topics: TopicChanges
+    /// Changes the cluster's topic defaults.
     package let defaults: DefaultsChanges
+    /// Drains and removes servers, and rebalances partitions.
     package let servers: ServerChanges
+    /// Reassigns single partitions.
     package let moves: PartitionMoves
+    /// Sets replication throttles.
     package let throttles: ThrottleChanges
+    /// Changes the settings of consumer groups and share groups.
     package let groups: GroupChanges
+    /// Commits changes of the schema registry.
     package let schemas: SchemaChanges
+    /// Changes access rules, users and quotas.
     package let access: AccessChanges
+    /// Transfers the leadership of partitions.
     package let leaders: LeaderChanges
+    /// Delays this server's shutdown until no Raft majority depends on the server.
     package let stopping: StopGate
+    /// Joins this server to its cluster after each start.
     package let entry: ClusterEntry
+    /// Recovers a cluster that has permanently lost a majority.
     package let recovery: MajorityRecovery
     package let producerIDs: ProducerIDs
+    /// Commits events to the metadata log.
     package let proposals: Proposals
+    /// Handles an operator's requests to restore data from the bucket.
     package let remote: RemoteChanges
+    /// Verifies the archives in the bucket for an operator.
     package let verifier: ArchiveVerifier
+    /// Lists the clusters in the bucket and their restore points.
     package let points: PointCatalog
+    /// Handles an operator's requests that concern the folders of other clusters in the bucket.
     package let folders: FolderChanges
+    /// Replaces or abandons a lost bucket.
     package let buckets: BucketChanges
+    /// Adds, changes and removes mirrors of other clusters.
     package let mirrors: MirrorChanges
 
     private let context: ControlContext
@@ -55,31 +75,39 @@ package final class ControlNode {
     private let configuredDefaults: ConfiguredDefaults
     private let reconciler: ReplicaReconciler
     private let controller: Controller
+    /// Delays retention and compaction until the topic settings are confirmed as current.
     private let retention: RetentionGate
+    /// Decides when a damaged replica may be stopped and rebuilt.
     private let rebuilds: RebuildGate
     private let announcer: Announcer
+    /// Learns through other servers which partitions an unreachable server leads.
     private let relay: LeaderRelay
+    /// Decides whether this server may write to its bucket.
     private let bucket: BucketMonitor
+    /// Creates restore points periodically.
     private let rounds: RestorePointRounds
     private let audit: ArchiveAudit
     private let restorer: Restorer
+    /// The handlers of calls from servers, by kind of call.
     private var handlers = PeerHandlers()
 
-    /// For each request without a reply, by ticket number, the callback that fails it.
+    /// For each unanswered request, by request number, a callback that fails the request.
     private var pendingRequests: [UInt64: (Fault) -> Void] = [:]
+    /// The error with which the node was stopped; `nil` while it runs.
     private var stopFault: Fault?
+    /// When the periodic work is next due, in milliseconds of the monotonic clock.
     private var nextTick: Int64
 
-    /// The maximum number of requests without a reply.
+    /// The maximum number of unanswered requests; further requests fail as overloaded.
     private static let requestsMax = 10_000
     /// Milliseconds between two ticks, which run the periodic work of all parts.
     private static let tickInterval: Int64 = 1000
 
-    /// Applies the metadata log as far as it is known to be committed.
+    /// Creates the node, and applies the metadata log as far as the log is known to be committed.
     ///
-    /// The outputs of the first turn open the server's replicas.
+    /// The first outputs of the new node open the server's replicas.
     ///
-    /// - Throws: The errors of the data directory, and of an event that cannot be applied.
+    /// - Throws: If the data directory cannot be accessed, or an event cannot be applied.
     package init(
         _ settings: ControlSettings, directory: DataDirectory, metadata snapshot: LogSnapshot,
         now: NodeTime, seed: UInt64
@@ -155,7 +183,7 @@ package final class ControlNode {
         throttles.follow()
     }
 
-    /// The time of the current turn.
+    /// The current time, which the runtime sets at the start of each event-loop turn.
     package var now: NodeTime {
         get { context.now }
         set { context.now = newValue }
@@ -170,14 +198,15 @@ package final class ControlNode {
     /// The timestamp of the last applied record of the metadata log.
     package var lastEventTime: Timestamp? { metadata.lastTime }
 
-    /// Whether this server's metadata log lacks earlier events, so that the state waits for the
-    /// next snapshot.
+    /// Whether earlier events are missing from this server's metadata log, so that the cluster
+    /// state is incomplete until the next snapshot.
     package var lacksEvents: Bool { metadata.lacksEvents }
 
     /// Whether this is the only server, so that no peer can know of newer data.
     package var isAlone: Bool { context.state.servers.count < 2 && !metadata.lacksEvents }
 
-    /// The milliseconds after ``now`` until the next turn is due, if nothing happens before.
+    /// Milliseconds from ``now`` until the next timer is due, for which the runtime may sleep
+    /// unless an input arrives.
     package var idleMilliseconds: Int64 {
         max(0, min(nextTick, context.nextDeadline ?? .max) - now.milliseconds)
     }
@@ -201,6 +230,7 @@ package final class ControlNode {
         restorer.tick()
     }
 
+    /// Handles a response to an earlier output, or a change that the runtime has observed.
     package func receive(_ input: ControlInput) {
         guard stopFault == nil else { return }
         guard case .observed(let change) = input else { return context.complete(input) }
@@ -222,7 +252,7 @@ package final class ControlNode {
         }
     }
 
-    /// Begins an operation of one of the node's parts.
+    /// Runs an operation for a client or another server, and tracks it until it completes.
     ///
     /// - Parameter reply: Called once, through a ``ControlOutput/reply(_:)``.
     package func request<Value>(
@@ -248,8 +278,9 @@ package final class ControlNode {
         }
     }
 
-    /// Handles a call from a server; refuses an unknown kind with
-    /// ``Faults/ErrorCode/invalidArgument``.
+    /// Handles a peer call from a server.
+    ///
+    /// A call of an unknown kind fails with ``Faults/ErrorCode/invalidArgument``.
     package func answer(
         kind: UInt16, payload: [UInt8], from caller: PeerCaller,
         reply: @escaping Completion<[UInt8]>
@@ -257,8 +288,9 @@ package final class ControlNode {
         request({ $0.handlers.answer(kind, payload, from: caller, then: $1) }, reply: reply)
     }
 
-    /// Allows the group log to be replicated, once a former standalone server has copied its
-    /// consumer groups into it.
+    /// Allows the internal log of the consumer groups to be replicated to other servers.
+    ///
+    /// A former standalone server calls this once it has copied its consumer groups into that log.
     package func releaseGroupLog() { reconciler.releaseGroupLog() }
 
     /// Fails all requests, and ignores further inputs.
@@ -271,25 +303,25 @@ package final class ControlNode {
 
     // MARK: Turns
 
-    /// Begins a turn with the events that were committed since the last one.
+    /// Begins an event-loop turn by applying the events committed since the previous turn.
     ///
-    /// The owner performs these outputs before it passes in the turn's inputs, so that the network
-    /// checks callers against the latest list of servers. Performing them can be slow, so the owner
-    /// also passes in the inputs that arrive meanwhile; otherwise a wait could time out although
-    /// its response has arrived.
+    /// The runtime performs the returned outputs before it passes in the turn's inputs, so that the
+    /// network checks callers against the latest list of servers. Performing the outputs can be
+    /// slow, so the runtime also passes in the inputs that arrive meanwhile; otherwise a wait could
+    /// time out although its response has arrived.
     package func beginTurn(following snapshot: LogSnapshot) -> [ControlOutput] {
         follow(snapshot)
         return takeOutputs()
     }
 
-    /// Runs due timers and ends the turn.
+    /// Runs the timers that are due, and ends the event-loop turn.
     ///
-    /// - Returns: The actions for the owner, to be performed in this order.
+    /// - Returns: The actions that the runtime must perform, in order.
     package func endTurn() -> [ControlOutput] {
         if stopFault == nil {
             if now.milliseconds >= nextTick { tick() }
             // The loop terminates: each iteration ends a wait or starts a proposal, and only inputs
-            // add more.
+            // add more waits and proposals.
             while context.resumeWaits() || proposals.beginNext() {}
             announcer.updatePolicy()
             announcer.announceClockStep()
@@ -302,7 +334,7 @@ package final class ControlNode {
         return context.outputs
     }
 
-    /// Checks the invariants that hold after each turn.
+    /// Checks the invariants that hold after each event-loop turn.
     package func checkInvariants() {
         guard stopFault == nil else { return }
         reconciler.checkInvariants()

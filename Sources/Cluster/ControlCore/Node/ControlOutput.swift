@@ -7,42 +7,49 @@ package import Faults
 package import HostCore
 package import Records
 
-/// An action that the owner of a ``ControlNode`` performs, in the given order.
+/// An action that a ``ControlNode`` asks its runtime to perform; the order of actions matters.
 package enum ControlOutput {
     /// Apply a change to the copy of the view that other threads read.
     case view(ViewChange)
     /// Remove topics from the catalog, and their offsets from the consumer groups.
     case topicsDeleted([ClusterState.Topic])
+    /// Send a command to the local replicas.
     case replicas(ReplicaCommand)
     /// Add or update topics in the catalog; their local replicas are open.
     case topicsChanged([AppliedTopic])
-    /// Ask the replicas, then pass ``ControlInput/responded(_:_:)``.
+    /// Send a request to the local replicas, and return the result as
+    /// ``ControlInput/responded(_:_:)``.
     case ask(HostRequest, CorrelationID)
+    /// Send a command to the local replica of the metadata log.
     case metadata(MetadataCommand)
-    /// Call a server, possibly this server itself, then pass ``ControlInput/called(_:_:)``.
+    /// Call a server, possibly this server itself, and return the result as
+    /// ``ControlInput/called(_:_:)``.
     case call(UInt32, PeerCallKind, [UInt8], timeout: Duration, CorrelationID)
-    /// Run a task on a thread that may wait for the bucket, then pass ``ControlInput/stored(_:_:)``.
+    /// Run a task on a thread that may block on the bucket, and return the result as
+    /// ``ControlInput/stored(_:_:)``.
     case bucket(BucketTask, CorrelationID)
-    /// Send a one-way message.
+    /// Send a one-way message to the listed servers.
     case tell([UInt32], PeerNote)
-    /// Connect to these servers and refuse the lost servers; all other numbers up to `lastServer`
-    /// belong to removed servers.
+    /// Connect to the listed servers, and refuse the `lost` servers.
+    ///
+    /// Every other server number up to `lastServer` belongs to a removed server.
     case peers([PeerServer], lost: Set<UInt32>, lastServer: UInt32)
     /// The membership file of the data directory was rewritten.
     case membership(StoreMembership)
     case log(ControlNotice)
-    /// Run the callback of a request, whose effects on this server are complete.
+    /// Run the callback that answers a request; the request has taken full effect on this server.
     case reply(() -> Void)
 }
 
 /// A command to this server's replica of the metadata log.
 package enum MetadataCommand {
-    /// Append a batch as the leader, then pass ``ControlInput/committed(_:_:)`` with the offset after
-    /// it.
+    /// Append a batch as the leader, and return the offset after the batch as
+    /// ``ControlInput/committed(_:_:)``.
     ///
-    /// - Parameter term: The only term in which it may be appended; `nil` for any.
+    /// - Parameter term: The only term in which the batch may be appended; `nil` for any term.
     case append(BatchBuffer, inTerm: Term?, CorrelationID)
-    /// Confirm the leadership, then pass ``ControlInput/committed(_:_:)`` with the high watermark.
+    /// Confirm that the replica is still the leader, and return the high watermark as
+    /// ``ControlInput/committed(_:_:)``.
     case confirm(CorrelationID)
     /// Raise the log start offset; a failure is ignored.
     case deleteRecords(before: Offset)
@@ -51,10 +58,12 @@ package enum MetadataCommand {
 
 /// An input of a ``ControlNode``.
 ///
-/// The owner answers each ticket once.
+/// The runtime answers each output that has a correlation id exactly once.
 package enum ControlInput: Sendable {
-    /// A change of a connection, a note from another server, or a report from the replicas. The
-    /// owner has already applied it to its own copy of the view.
+    /// A change of a connection, a message from another server, or a report from the local
+    /// replicas.
+    ///
+    /// The runtime has already applied the change to its own copy of the cluster view.
     case observed(ViewChange)
     case called(CorrelationID, Result<[UInt8], Fault>)
     case responded(CorrelationID, Result<HostResponse, Fault>)
@@ -62,10 +71,11 @@ package enum ControlInput: Sendable {
     case stored(CorrelationID, Result<any Sendable, Fault>)
 }
 
-/// Blocking work on the bucket; it must share no state with the node.
+/// Blocking work on the bucket, which runs on another thread and so must share no state with the
+/// control node.
 package typealias BucketTask = @Sendable (any Bucket) -> Result<any Sendable, Fault>
 
-/// Pairs an output with the input that answers it.
+/// An id that pairs an output of the control node with the input that answers it.
 package struct CorrelationID: Hashable, Sendable {
     let number: UInt64
 }
@@ -80,7 +90,7 @@ package struct AppliedTopic: Sendable {
 package struct ControlNotice: Sendable {
     package enum Level: Sendable { case debug, notice, warning, error }
 
-    /// An occurrence that the owner can recognize without reading the message.
+    /// A logged occurrence that the runtime can recognize without parsing the message.
     package enum Event: Sendable {
         /// A standalone server could not store the terms of a topic that it deletes.
         case unrecordedDeletion

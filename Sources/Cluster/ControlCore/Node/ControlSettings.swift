@@ -13,7 +13,7 @@ package struct ControlSettings: Sendable {
     package var topicDefaults = TopicDefaults()
     /// Upper limit of a topic's `max.message.bytes`.
     package var messageBytesLimit = 64 << 20
-    /// Milliseconds after which the replicas of a silent server are replaced.
+    /// Milliseconds for which a server must be unreachable before its replicas are replaced.
     package var replaceAfterMilliseconds: Int64 = 600_000
     /// The initial throttle for copying replicas, in bytes a second.
     package var copyBytesPerSecond = 100 << 20
@@ -23,7 +23,8 @@ package struct ControlSettings: Sendable {
     package var featureLevelMax = UInt16.max
     /// Whether a new data directory begins with enforced access rules.
     package var enforcesAccessIfNew = false
-    /// Whether the group log's replicas stay unchanged until ``ControlNode/releaseGroupLog()``.
+    /// Whether the replicas of the consumer groups' internal log stay as they are until
+    /// ``ControlNode/releaseGroupLog()`` is called.
     package var holdsGroupLog = false
     /// The settings of restore points; `nil` for a server without a bucket.
     package var remote: PointSettings?
@@ -41,13 +42,15 @@ package struct PointSettings: Sendable, Equatable {
     package var interval: Int64 = 300_000
     /// The number of restore points to retain, from `remote.points`.
     package var count = 288
-    /// The number of points from one sweep to the next.
+    /// The number of restore points between two sweeps, which delete unneeded objects from the
+    /// bucket.
     package var sweepCount: UInt64 = 12
-    /// The minimum time for which a round waits for uploads, in milliseconds.
+    /// The minimum time for which the creation of a restore point waits for uploads, in
+    /// milliseconds.
     package var patienceMin: Int64 = 10_000
     /// The cluster's name, from `cluster.name`.
     package var clusterName = "cordwood"
-    /// The endpoint, the bucket and the prefix, in one line.
+    /// A one-line description of the bucket's location: its endpoint, name and key prefix.
     package var location = "bucket"
 
     package init() {}

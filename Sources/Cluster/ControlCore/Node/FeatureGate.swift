@@ -4,27 +4,29 @@ internal import ClusterCore
 internal import Faults
 internal import HostCore
 
-/// Decides whether this server may be the first to write the formats of a feature level.
+/// Decides whether this server may start writing the data formats of a feature level.
 ///
-/// Invariant: `store.id` records a level before the server writes a format of that level, so that
-/// an older release refuses the directory. Decoders are never gated, since a follower may learn the
-/// level late.
+/// Invariant: the `store.id` file records a feature level before the server writes a format of that
+/// level, so that an older release refuses the data directory. Decoding is never restricted, since
+/// a follower may receive the data before it learns of the level.
 final class FeatureGate {
     private let context: ControlContext
-    /// The level in `store.id`.
+    /// The feature level that is recorded in the `store.id` file.
     private(set) var markedLevel: UInt16
     private var hasReportedFailure = false
 
     init(_ context: ControlContext) throws(Fault) {
         self.context = context
         markedLevel = try context.directory.readFeatureLevel()
-        // A standalone server's configured defaults take effect without an event, so mark their
-        // level now.
+        // A standalone server's configured topic defaults take effect without a metadata event, so
+        // record their feature level now.
         guard !context.settings.layout.hasPeers else { return }
         try mark(TopicDefaults.featureLevel(of: context.settings.topicDefaults.entries))
     }
 
-    /// The highest usable level: the cluster's level, or on a standalone server any level up to the
+    /// The highest feature level that this server may use.
+    ///
+    /// In a cluster it is the cluster's level. A standalone server may use any level up to the
     /// configured limit.
     var level: UInt16 {
         context.settings.layout.hasPeers
@@ -32,7 +34,7 @@ final class FeatureGate {
             : min(ClusterState.knownLevel, max(markedLevel, context.settings.featureLevelMax))
     }
 
-    /// Records the cluster's level in `store.id`; after a failure, the next call retries.
+    /// Records the cluster's feature level in `store.id`; after a failure, the next call retries.
     func follow() {
         do throws(Fault) {
             try mark(context.state.featureLevel)
@@ -46,7 +48,7 @@ final class FeatureGate {
         }
     }
 
-    /// Throws if the current level is below `needed`; the error message names `feature`.
+    /// Throws if the usable feature level is below `needed`; the error message names `feature`.
     func require(_ needed: UInt16, for feature: String, else code: ErrorCode) throws(Fault) {
         guard level < needed else { return }
         throw Fault(
@@ -54,12 +56,12 @@ final class FeatureGate {
             hint: "Upgrade all servers, and raise cluster.feature_level_max where it is set.")
     }
 
-    /// Throws if a setting needs a higher level.
+    /// Throws if a topic setting needs a higher feature level than this server may use.
     func check(_ settings: [TopicOverride]) throws(Fault) {
         try TopicSettingDefinition.check(settings, featureLevel: level)
     }
 
-    /// Records in `store.id` the level that the settings need.
+    /// Records in `store.id` the feature level that the topic settings need.
     func mark(for settings: [TopicOverride]) throws(Fault) {
         let levels = settings.compactMap {
             TopicSettingDefinition.named($0.name)?.featureLevel(of: $0.value)
@@ -67,7 +69,7 @@ final class FeatureGate {
         try mark(levels.max() ?? 0)
     }
 
-    /// Records a level in `store.id` before its formats are used.
+    /// Records a feature level in `store.id`, before the formats of that level are written.
     ///
     /// A standalone server records a level only on first use.
     func mark(_ level: UInt16) throws(Fault) {

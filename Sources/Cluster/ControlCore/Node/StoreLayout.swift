@@ -5,8 +5,8 @@ internal import Faults
 
 /// Whether a server stores its metadata in the standalone format or in the cluster format.
 ///
-/// Both layouts lead to the same decisions. A standalone server writes the events of format version
-/// 1, which name no servers.
+/// The control plane makes the same decisions with both layouts. A standalone server writes the
+/// events of format version 1, which contain no server numbers.
 package enum StoreLayout: Sendable {
     case standalone
     case clustered
@@ -35,7 +35,7 @@ package enum StoreLayout: Sendable {
         }
     }
 
-    /// Converts the outcome of a stored form back to the outcome of the original event.
+    /// Converts the outcome of a stored event to the outcome of the event that was proposed.
     func outcome(
         of event: ClusterEvent, stored: ClusterEvent, _ outcome: ClusterOutcome
     ) -> ClusterOutcome {
@@ -45,7 +45,7 @@ package enum StoreLayout: Sendable {
         return .producerIDs((end - Int64(count))..<end)
     }
 
-    /// Throws unless the server has a cluster.
+    /// Throws if the server is standalone.
     func requireCluster() throws(Fault) {
         guard self == .standalone else { return }
         throw Fault(
