@@ -9,12 +9,16 @@ package import Replication
 /// Periodic cluster maintenance: replica placement, the metadata quorum and metadata snapshots.
 ///
 /// ```
-/// every server       begins and ends the moves of the groups that it leads, confirms that deleted files are gone
-/// the controller     chooses moves and its own voters, raises the feature level, writes snapshots
+/// every server       begins and ends the reassignments of the partitions that it leads,
+///                    and confirms that the files of deleted topics are gone
+/// the controller     chooses reassignments and the voters of the metadata log,
+///                    raises the feature level, and writes snapshots
 /// ```
 final class Controller {
-    /// The state that the controller keeps between ticks, and discards when it loses its role.
+    /// The state that the controller keeps between ticks, and discards when it stops being the
+    /// controller.
     private struct TermState {
+        /// Measures how long each server has been unreachable.
         var silence = SilenceClock()
         var planner = PlacementPlanner()
         /// When the servers' topic defaults were last compared; `nil` before the first comparison.
@@ -30,10 +34,15 @@ final class Controller {
     private let peers: PeerDirectory
     private let defaults: DefaultsChanges
     private let deletions: DeletionConfirmer
+    /// The members that the metadata log's Raft group should have; `nil` unless this server is the
+    /// controller.
     private var termState = TermState()
     private var goal: GroupGoal?
+    /// Whether a proposal of maintenance events is in progress.
     private var isTicking = false
+    /// Whether a proposal that records completed reassignments is in progress.
     private var isSettling = false
+    /// Whether this server is catching up with the controller, to confirm membership changes.
     private var isConfirming = false
 
     init(
@@ -48,8 +57,9 @@ final class Controller {
         deletions = DeletionConfirmer(context, metadata)
     }
 
-    /// Commits that Raft groups have reached their assigned members; their leaders repeat the
-    /// report until then.
+    /// Records in the metadata log that Raft groups have reached their assigned members.
+    ///
+    /// The leaders of the groups repeat their report until the event is committed.
     func settle(_ groups: [SettledGroup]) {
         guard !isSettling else { return }
         isSettling = true
@@ -71,8 +81,8 @@ final class Controller {
     /// Lets local leaders change the members of their Raft groups, once this server has caught up
     /// with the controller.
     func confirm(_ goals: [UnconfirmedGoal]) {
-        // A confirmation that is already running began too early for these leaders; they will
-        // report again.
+        // A running catch-up may predate these leaders' reports and cannot confirm them. The
+        // leaders will report again.
         guard !isConfirming else { return }
         isConfirming = true
         proposals.catchUp { [self] result in
@@ -84,8 +94,8 @@ final class Controller {
     /// Proposes the maintenance events that are due, unless the previous proposal is still running.
     func tick() {
         if !metadata.isControlling {
-            // Only the controller measures how long servers are silent; a new controller starts
-            // afresh.
+            // Only the controller measures how long servers are unreachable; a new controller
+            // starts again from zero.
             termState = TermState()
             setGoal(nil)
         }
@@ -104,6 +114,8 @@ final class Controller {
 
     // MARK: As the controller
 
+    /// Updates the metadata quorum, and returns the events that raise the feature level, move
+    /// replicas and remove replaced servers.
     private func controllerEvents(_ state: ClusterState) -> [ClusterEvent] {
         guard context.settings.layout.hasPeers, state.clusterID != nil else { return [] }
         let view = context.view
@@ -111,8 +123,8 @@ final class Controller {
         let silent = view.silent
         termState.silence.advance(to: now, silent: silent, of: state.servers.count)
         let lost = termState.silence.silent(for: context.settings.replaceAfterMilliseconds)
-        // Keep the voters while a removed server is still connected, so that it receives the entry
-        // of its removal.
+        // Keep the voters unchanged while a removed server is still connected, so that the server
+        // receives the log entry that removes it.
         if !peers.isParting { chooseVoters(state, silent: silent, lost: lost) }
         let isCheckDue =
             termState.lastDefaultsCheck.map { now >= $0 + Self.defaultsInterval } ?? true
@@ -120,7 +132,7 @@ final class Controller {
             termState.lastDefaultsCheck = now
             defaults.adoptIfAgreed()
         }
-        // Older releases cannot open a replica that joins its group later.
+        // Older releases cannot open a replica that is added to an existing Raft group.
         guard state.featureLevel >= ClusterState.movingLevel else { return state.levelRaise }
         let changes = termState.planner.changes(
             of: state, silent: silent, lost: lost, capacities: view.capacities)
@@ -130,9 +142,11 @@ final class Controller {
         return state.levelRaise + changes.map { .topic($0) } + removeReplaced(in: state)
     }
 
-    /// Drains replaced servers, and removes them once they have no replicas and no vote.
+    /// Returns the events that drain replaced servers, and remove them once they have no replicas
+    /// and no vote in the metadata quorum.
     ///
-    /// Their keys stay accepted: the new server usually has the same certificate.
+    /// The keys of a replaced server stay accepted: its replacement usually has the same
+    /// certificate.
     private func removeReplaced(in state: ClusterState) -> [ClusterEvent] {
         state.servers.compactMap { server -> ClusterEvent? in
             guard context.view.isReplaced(server, at: context.now.milliseconds) else { return nil }
@@ -146,6 +160,7 @@ final class Controller {
         }
     }
 
+    /// Chooses the voters and learners of the metadata log's Raft group.
     private func chooseVoters(_ state: ClusterState, silent: Set<UInt32>, lost: Set<UInt32>) {
         let members = ControllerMembers.choose(
             from: state.loads(silent: silent, capacities: [:]), voters: context.view.controllers,
@@ -161,6 +176,8 @@ final class Controller {
             ))
     }
 
+    /// Tells the local metadata replica which members its Raft group should have, if they have
+    /// changed.
     private func setGoal(_ wanted: GroupGoal?) {
         guard wanted != goal else { return }
         goal = wanted
@@ -185,9 +202,10 @@ extension ClusterView {
     func isReplaced(_ server: ClusterState.Server, at now: Int64) -> Bool {
         guard let silence = silence(of: server.number, at: now) else { return false }
         let namesakes = state.servers.filter { $0.name == server.name }
-        // A server that has set its files aside cannot come back.
+        // A server that has replaced its damaged data directory never returns with the old one.
         if namesakes.contains(where: { $0.store == server.store.successor }) { return true }
-        // Any other server may have returned, and be restarting under a new name.
+        // Otherwise be cautious: the old server may have returned, and be restarting under a new
+        // name.
         return server.mode == .draining && namesakes.contains { $0.number > server.number }
             && silence >= Admission.takeoverSilence && !isRelayed(server.number)
     }
@@ -195,7 +213,7 @@ extension ClusterView {
 
 extension ClusterState {
     /// The event that raises the feature level to the highest level that all servers support; empty
-    /// if it is there already.
+    /// if the cluster already has that level.
     var levelRaise: [ClusterEvent] {
         let level = min(servers.map { $0.start?.featureLevel ?? 0 }.min() ?? 0, Self.knownLevel)
         return level > featureLevel ? [.server(.raiseFeatureLevel(to: level))] : []
@@ -205,7 +223,7 @@ extension ClusterState {
         topics.contains { $0.placements.contains { $0.replicas.contains { $0.server == server } } }
     }
 
-    /// The placement of a partition's group; `nil` if there is no such partition.
+    /// The replica placement of a Raft group's partition; `nil` if there is no such partition.
     package func placement(of group: GroupID) -> Placement? {
         guard let placements = topic(id: group.topic)?.placements,
             placements.indices.contains(Int(group.partition))

@@ -10,17 +10,18 @@ internal import Records
 /// forget those topics.
 ///
 /// Invariant: a deletion is confirmed only once its event is durable on this server. Otherwise a
-/// restart with an older state would recreate the topic's folders, and no later event would remove
-/// them.
+/// restart with an older state would recreate the topic's directories, and no later event would
+/// remove them.
 final class DeletionConfirmer {
-    /// The most topics in one confirmation.
+    /// The maximum number of deleted topics that one event confirms.
     private static let topicsMax = 10_000
 
     private let context: ControlContext
     private let metadata: MetadataLog
-    /// For each deletion that this server has yet to confirm, the end of the applied events when it
-    /// first saw the deletion.
+    /// For each deleted topic that this server has yet to confirm, the offset up to which the
+    /// metadata log was applied when the server first saw the deletion.
     private var firstSeenAt: [TopicID: Offset] = [:]
+    /// The offset before which the metadata events are known to be durable on this server.
     private var durableEnd = Offset.zero
 
     init(_ context: ControlContext, _ metadata: MetadataLog) {
@@ -40,7 +41,8 @@ final class DeletionConfirmer {
         let removed = durable.filter { !present.contains($0) }.prefix(Self.topicsMax)
         guard !removed.isEmpty else { return [] }
         do throws(FileError) {
-            // Without the sync, a power cut could bring back the folders of forgotten topics.
+            // Without the sync, a power cut could bring back the directories of topics that the
+            // cluster state has forgotten.
             try context.directory.syncPartitions()
         } catch {
             throw Fault(error)
@@ -48,8 +50,9 @@ final class DeletionConfirmer {
         return [.server(.filesAreGone(context.own, of: Array(removed)))]
     }
 
-    /// Returns the deletions known to be durable, and refreshes the durable offset for the next
-    /// call.
+    /// Returns the topics whose deletion event is known to be durable on this server.
+    ///
+    /// If any topic is left out, also refreshes `durableEnd` for the next call.
     private func filterDurable(_ waiting: [TopicID]) -> [TopicID] {
         // A standalone server replays its whole log at startup, so every applied deletion is
         // durable.

@@ -11,14 +11,16 @@ internal import Replication
 /// This server's replica of the metadata log, and the cluster state that results from its events.
 final class MetadataLog {
     private let context: ControlContext
+    /// Builds the cluster state by applying the log's records in order.
     private var replay: ClusterReplay
-    /// The term in which the local replica leads, and the end of the records committed in earlier
-    /// terms.
+    /// The term in which the local replica leads, and the end offset of the records committed in
+    /// earlier terms; `nil` while the replica does not lead.
     var leadership: (term: Term, end: Offset)?
     private var logStartOffset = Offset.zero
     /// The number of appends that are uncommitted, or committed but not applied yet.
     private var pendingAppendCount = 0
-    /// The reason why the last turn could not apply all committed records.
+    /// The error that stopped the last attempt to apply the committed records; `nil` if it
+    /// succeeded.
     private var readFailure: Fault?
     /// The timestamp of the last applied record.
     private(set) var lastTime: Timestamp?
@@ -37,11 +39,11 @@ final class MetadataLog {
     /// The offset of the next record to apply.
     var next: Offset { Offset(replay.next) }
 
-    /// Whether records were missing, so that the state waits for a snapshot.
+    /// Whether records are missing from the log, so that the cluster state is incomplete until the
+    /// next snapshot.
     var lacksEvents: Bool { replay.lacksEvents }
 
-    /// The highest schema id that a standalone server may have assigned in records that it has
-    /// lost.
+    /// The highest schema id that a standalone server may have assigned in lost metadata records.
     var schemaIDsLost: Int32 { replay.schemaIDsLost }
 
     /// Whether this server is the controller, and has applied the events of all earlier
@@ -51,23 +53,27 @@ final class MetadataLog {
     /// Whether this server is the controller, and has applied all events that it has appended.
     var isDrained: Bool { isControlling && pendingAppendCount == 0 }
 
-    /// Whether this server appends changes itself, instead of forwarding them.
+    /// Whether this server appends changes itself, instead of forwarding them to another server.
     ///
-    /// A sole voter need not wait for its election: its replica queues appends, or fails them with
-    /// a reason.
+    /// The only voter of the metadata log need not wait for its election: its replica queues
+    /// appends, or fails them with a reason.
     var appendsHere: Bool {
         isControlling || leadership == nil && context.view.controllers == [context.own]
     }
 
-    /// The error with which this server refuses changes; a controller that cannot read its log must
-    /// not commit.
+    /// The error with which this server refuses metadata changes; `nil` if it accepts them.
+    ///
+    /// A server refuses changes if it has failed, or if it is the controller and cannot read its
+    /// log.
     var refusal: Fault? { context.failure ?? (leadership == nil ? nil : readFailure) }
 
     // MARK: Following
 
-    /// Applies new records until one fails, and publishes the resulting state.
+    /// Applies the newly committed records, stopping at the first failure, and publishes the
+    /// resulting state.
     ///
-    /// - Returns: The accepted events; a retried request contributes its event again.
+    /// - Returns: The accepted events, and the failure if any. The event of a retried request is
+    ///   returned again.
     func apply(_ snapshot: LogSnapshot) -> (events: [ClusterEvent], failure: Fault?) {
         logStartOffset = snapshot.logStartOffset
         guard snapshot.highWatermark > next else { return ([], nil) }
@@ -95,7 +101,7 @@ final class MetadataLog {
         return (events, failure)
     }
 
-    /// Applies new records like ``apply(_:)``, and logs when that fails or works again.
+    /// Applies new records like ``apply(_:)``, and logs when reading starts to fail or recovers.
     func follow(_ snapshot: LogSnapshot) -> [ClusterEvent] {
         let (events, failure) = apply(snapshot)
         if let failure, readFailure == nil {
@@ -110,7 +116,8 @@ final class MetadataLog {
         return events
     }
 
-    /// Continues once all events before an offset are applied.
+    /// Calls `completion` once all events before the offset `end` are applied, or fails after a
+    /// timeout.
     func awaitApplied(
         _ end: Offset, within milliseconds: Int64, then completion: @escaping Completion<Void>
     ) {
@@ -123,7 +130,8 @@ final class MetadataLog {
 
     // MARK: Appending, as the controller
 
-    /// Appends records in one batch, and continues with the offset after them once they are applied.
+    /// Appends records in one batch; once they are applied, passes the offset after the batch to
+    /// `completion`.
     func append(
         _ records: [(key: [UInt8]?, value: [UInt8])], then completion: @escaping Completion<Offset>
     ) {
@@ -142,11 +150,12 @@ final class MetadataLog {
             }
     }
 
-    /// Continues with `end` once the committed records before that offset are applied.
+    /// Passes `end` to `completion` once the committed records before that offset are applied.
     private func finishAppend(_ end: Offset, then completion: @escaping Completion<Offset>)
         throws(Fault)
     {
-        // The turn that reports the commit has already tried to read the records.
+        // The control node tries to read committed records before it learns of their commit, so a
+        // read failure is already known here.
         if let readFailure, next < end { throw readFailure }
         awaitApplied(end, within: Self.applyTimeout) { completion($0.map { end }) }
     }
@@ -156,10 +165,10 @@ final class MetadataLog {
     /// Whether the log has grown enough for a snapshot.
     var wantsSnapshot: Bool { replay.wantsSnapshot }
 
-    /// Moves the log start to the last snapshot, on all replicas.
+    /// Advances the log start offset to the latest snapshot, on all replicas.
     ///
-    /// If the controller crashes after appending a snapshot, the next controller finds it in the
-    /// log and moves the start.
+    /// If the controller crashes after appending a snapshot, the next controller finds the snapshot
+    /// in the log and advances the log start offset.
     func deleteBeforeSnapshot() {
         guard let start = replay.snapshot.map({ Offset($0) }), logStartOffset < start else {
             return

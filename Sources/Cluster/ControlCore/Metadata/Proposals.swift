@@ -9,8 +9,8 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// Commits events: directly if this server is the controller, and otherwise by forwarding them to
-/// the controller.
+/// Commits events to the metadata log: directly if this server is the controller, and otherwise by
+/// forwarding them to the controller.
 ///
 /// ```
 /// wait for a controller ─▶ queue ─▶ decide on the state ─▶ append or forward ─▶ applied here
@@ -18,20 +18,24 @@ internal import Replication
 ///                                                             └retry─┘ with the same request id
 /// ```
 ///
-/// A server decides one proposal at a time, so each proposal sees the outcome of all earlier
-/// proposals. Events from other servers may be committed in between. An *exclusive* proposal rules
-/// that out: the controller decides it only after applying its whole log, and appends its events
-/// next.
+/// A proposal computes its events from the cluster state; this is called deciding. A server decides
+/// one proposal at a time, so each proposal sees the outcome of the server's earlier proposals.
+/// Events from other servers may be committed between the decision and the commit. An *exclusive*
+/// proposal rules that out: the controller decides it only after applying its whole log, and
+/// appends its events before any other event.
 package final class Proposals {
-    /// Returns the events to commit in the current state, or throws to refuse the request.
+    /// A function that returns the events to commit for the current cluster state, or throws to
+    /// refuse the request.
     typealias Decision = (ClusterState) throws(Fault) -> [ClusterEvent]
 
+    /// A requested metadata change that waits for its turn.
     private struct Proposal {
         var decide: Decision
         /// The time until which the proposal waits for a controller.
         var deadline: Int64
         /// Milliseconds for which the commit is retried after the decision.
         var timeout: Int64
+        /// Whether no other event may be committed between the decision and its events.
         var isExclusive: Bool
         var completion: Completion<[ClusterOutcome]>
     }
@@ -39,19 +43,23 @@ package final class Proposals {
     /// An event in its stored form, with the request id that makes retries idempotent.
     private typealias Change = (event: ClusterEvent, request: ClusterEvent.RequestID)
 
-    /// Milliseconds that a proposal waits for a controller; its retries may take as long again.
+    /// Milliseconds that a proposal waits for a controller; also the time limit for retrying its
+    /// commit.
     static let timeout: Int64 = 10_000
-    /// Milliseconds after its deadline at which a queued proposal is dropped.
+    /// Milliseconds by which a queued proposal may exceed its deadline before it is dropped.
     ///
-    /// Its caller has given up by then, and a topic name may refer to another topic.
+    /// The caller has given up by then, and a topic name in the proposal may refer to a new topic.
     private static let queueTimeout: Int64 = 20_000
-    /// Milliseconds that a controller with a full disk needs to hand its role over.
+    /// Milliseconds that a controller with a full disk needs to transfer its role to another
+    /// server.
     private static let handOverTimeout: Int64 = 3000
     /// Milliseconds for which the controller waits until the events in its log are applied.
     private static let drainTimeout: Int64 = 3000
-    /// The pauses between attempts, in milliseconds; a change of controller ends a pause early.
+    /// The backoff between commit attempts, in milliseconds; a change of controller ends a delay
+    /// early.
     private static let retryBackoff = Backoff<Int64>(first: 25, limit: 400)
-    /// The maximum total size, in bytes, of the events of one proposal that share a batch.
+    /// The maximum total size, in bytes, up to which the events of a proposal are appended in one
+    /// batch.
     private static let batchSizeMax = 1 << 20
     package static let noController: Fault = Fault(
         .notLeader, "the cluster currently has no controller")
@@ -62,6 +70,7 @@ package final class Proposals {
     private let metadata: MetadataLog
     private let peers: PeerDirectory
     private var queue: Deque<Proposal> = []
+    /// Whether a proposal is being committed; the next proposal waits in the queue.
     private var isBusy = false
 
     init(_ context: ControlContext, _ metadata: MetadataLog, _ peers: PeerDirectory) {
@@ -73,15 +82,18 @@ package final class Proposals {
     /// Whether a proposal can be appended here or forwarded.
     var hasController: Bool { metadata.appendsHere || otherController != nil }
 
+    /// The number of the controller, if it is known and is another server.
     private var otherController: UInt32? {
         context.view.controller.flatMap { $0 == context.own ? nil : $0 }
     }
 
     // MARK: Proposing
 
-    /// Commits the events of a decision, and continues once this server has applied them.
+    /// Commits the events that `decide` returns, and calls `completion` once this server has
+    /// applied them.
     ///
-    /// Fails with the first refusal, or with the reason why the outcome is unknown.
+    /// Fails with the error of the first refused event, or with the reason why the outcome is
+    /// unknown.
     package func submit(
         isExclusive: Bool = false,
         _ decide: @escaping (ClusterState) throws(Fault) -> [ClusterEvent],
@@ -108,7 +120,10 @@ package final class Proposals {
         return outcomes
     }
 
-    /// Waits for a controller before queueing, so that the waits of several proposals overlap.
+    /// Queues a proposal once there is a controller.
+    ///
+    /// The wait comes before the queue, so that several proposals wait for a controller at the same
+    /// time.
     private func enqueue(_ proposal: Proposal) {
         awaitController(atMost: proposal.deadline - context.now.milliseconds) { [self] result in
             switch result {
@@ -118,7 +133,10 @@ package final class Proposals {
         }
     }
 
-    /// Like ``submit(isExclusive:_:then:)``, with one attempt and no wait for a controller; a refusal is no error.
+    /// Commits events like ``submit(isExclusive:_:then:)``, but makes only one attempt and does not
+    /// wait for a controller.
+    ///
+    /// A refused event is returned as an outcome, not as an error.
     func offer(
         isExclusive: Bool = false, _ decide: @escaping Decision,
         then completion: @escaping Completion<[ClusterOutcome]>
@@ -129,6 +147,8 @@ package final class Proposals {
                 isExclusive: isExclusive, completion: completion))
     }
 
+    /// Calls `completion` once there is a controller or this server refuses changes; fails after a
+    /// timeout.
     func awaitController(
         atMost milliseconds: Int64 = Proposals.timeout, then completion: @escaping Completion<Void>
     ) {
@@ -137,7 +157,9 @@ package final class Proposals {
             orFail: Self.noController, then: completion)
     }
 
-    /// Decides the next proposal, if none is under way; returns whether there was one.
+    /// Starts the next queued proposal, unless another proposal is in progress.
+    ///
+    /// - Returns: Whether a proposal was taken from the queue.
     func beginNext() -> Bool {
         guard !isBusy, let proposal = queue.first else { return false }
         let mustWait = proposal.isExclusive && hasUnappliedEvents
@@ -164,8 +186,8 @@ package final class Proposals {
         return true
     }
 
-    /// Whether this server's log may have events that its state lacks, and that would precede a new
-    /// event.
+    /// Whether this server's metadata log may have events that are not applied yet, and that would
+    /// precede a newly appended event.
     private var hasUnappliedEvents: Bool {
         metadata.appendsHere && metadata.refusal == nil && !metadata.isDrained
     }
@@ -232,7 +254,10 @@ package final class Proposals {
         }
     }
 
-    /// Commits at least the first change, and continues with the outcomes of the committed changes.
+    /// Makes one attempt to commit the changes, or only the first change if they cannot share a
+    /// batch.
+    ///
+    /// - Parameter completion: Receives the outcomes of the committed changes.
     private func attempt(
         _ changes: ArraySlice<Change>, then completion: @escaping Completion<[ClusterOutcome]>
     ) {
@@ -251,6 +276,7 @@ package final class Proposals {
         }
     }
 
+    /// Sends a change to the controller, and waits until this server has applied the change.
     private func forward(
         _ change: Change, to controller: UInt32,
         then completion: @escaping Completion<ClusterOutcome>
@@ -258,8 +284,8 @@ package final class Proposals {
         var response: Result<ChangeCall.Response, Fault>?
         context.call(controller, ChangeCall(request: change.request, event: change.event)) {
             response = $0.mapError { fault in
-                // The controller's own failure says nothing about this server; retry, since the
-                // controller will hand over.
+                // A failure or shutdown of the controller is no fault of this server. Make the
+                // error retryable, since another server will become the controller.
                 guard [.storageFailed, .shuttingDown].contains(fault.code) else {
                     return fault
                 }
@@ -290,7 +316,7 @@ package final class Proposals {
     ) throws(Fault) {
         for change in changes {
             try Admission.checkTakeover(change.event, in: context)
-            // A repeated request gets its first outcome.
+            // Do not validate a retried request again: it gets the outcome of its first attempt.
             guard TopicChecks.needsReview(change.event),
                 context.state.outcome(of: change.request) == nil
             else { continue }
@@ -314,7 +340,8 @@ package final class Proposals {
 
     // MARK: Reading
 
-    /// Continues once this server has applied every change that was acknowledged before the call.
+    /// Calls `completion` once this server has applied every change that was acknowledged before
+    /// the call.
     ///
     /// Writes nothing, so it works on a full disk.
     package func catchUp(then completion: @escaping (Result<Void, Fault>) -> Void) {
@@ -323,25 +350,26 @@ package final class Proposals {
             case .success(let end):
                 metadata.awaitApplied(end, within: Self.timeout / 2, then: completion)
             case .failure(let fault) where fault.code == .invalidArgument:
-                // The controller runs an earlier release without this call. Committing a no-op
-                // event has the same effect.
+                // The controller runs an earlier release that lacks `CommittedCall`. Committing a
+                // no-op event has the same effect.
                 propose(then: completion) { _ in [.producerIDsReserved(upTo: 0)] }
             case .failure(let fault): completion(.failure(fault))
             }
         }
     }
 
-    /// Like ``catchUp(then:)``, after waiting for a controller.
+    /// Waits for a controller, and then catches up with it like ``catchUp(then:)``.
     func awaitLatestState(then completion: @escaping Completion<Void>) {
         Steps { [self] next in awaitController(then: next) }
             .then { [self] _, next in catchUp(then: next) }
             .run(then: completion)
     }
 
-    /// Continues once all changes so far have taken effect on the local replicas, and on the
-    /// replicas of other servers; waits at most a second for other servers.
+    /// Calls `completion` once all changes so far have taken effect on the replicas of this server
+    /// and of the other servers.
     ///
-    /// A client may create a topic on one server and immediately use it on another.
+    /// A client may create a topic on one server and immediately use it on another. The wait for
+    /// the other servers is limited to one second.
     package func awaitEffect(then completion: @escaping Completion<Void>) {
         let call = FollowCall(end: metadata.next)
         Steps { [context] next in context.ask(.flush, then: next) }
@@ -368,7 +396,7 @@ package final class Proposals {
         handlers.add(CommittedCall.self) { [context] _, _, completion in
             var outcome: Result<Offset, Fault>?
             context.commit(MetadataCommand.confirm) { outcome = $0 }
-            // A call of this server to itself has no other timeout.
+            // Limit the wait here, because a server's call to itself has no network timeout.
             context.wait(atMost: Self.timeout) {
                 outcome != nil
             } then: { _ in
@@ -383,8 +411,10 @@ package final class Proposals {
         }
     }
 
-    /// Whether a forwarded event may be appended now: it must neither delay an exclusive proposal,
-    /// nor be validated against an outdated state.
+    /// Whether an event that another server has forwarded may be appended now.
+    ///
+    /// The event must neither delay an exclusive proposal, nor be validated against an outdated
+    /// state.
     private func mayAppend(forwarded event: ClusterEvent) -> Bool {
         let isExclusiveNext = !isBusy && queue.first?.isExclusive == true
         guard !isExclusiveNext || !metadata.isControlling else { return false }
@@ -396,8 +426,8 @@ package final class Proposals {
         then completion: @escaping Completion<ChangeCall.Response>
     ) throws(Fault) {
         // Only the controller commits changes for other servers, so no two servers wait for each
-        // other. The controller also knows the caller's latest start, and so can detect an old copy
-        // of its data directory.
+        // other. The controller also knows the caller's latest recorded start, and so can detect a
+        // caller that runs on an old copy of its data directory.
         guard metadata.isControlling || metadata.refusal != nil && metadata.appendsHere else {
             throw Fault(.notLeader, "server \(context.own) is not the controller")
         }
