@@ -5,22 +5,29 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// Tells other servers of this server's leaderships, disk space and clock, and tells the local
-/// replicas which servers may lead.
+/// Tells other servers of this server's leaderships, disk space and clock.
+///
+/// It also tells the local replicas which servers are eligible to lead partitions.
 ///
 /// A leader notifies all servers, since a server without a replica cannot learn the leader from
 /// Raft.
 final class Announcer {
     private let context: ControlContext
+    /// The leader policy that was last sent to the local replicas.
     private var policy: LeaderPolicy?
-    /// When this server next sends its clock to the other servers.
+    /// When this server next sends its wall-clock time to the other servers.
     private var nextClockNote: Int64
-    /// The ``Replication/NodeTime/machineOrigin`` of each server's clock, this one's included.
+    /// For each server, including this one, its wall-clock time at the zero of the local monotonic
+    /// clock.
+    ///
+    /// A change of this ``Replication/NodeTime/machineOrigin`` shows that the server's clock has
+    /// jumped.
     private var clockOrigins: [UInt32: Timestamp] = [:]
 
-    /// Milliseconds between two clock notes.
+    /// Milliseconds between two messages that send this server's time to the other servers.
     ///
-    /// Without them, a server with a wrong clock would timestamp and expire records wrongly.
+    /// Without these messages, a server with a wrong clock would timestamp and expire records
+    /// wrongly.
     private static let clockInterval: Int64 = 10_000
 
     init(_ context: ControlContext) {
@@ -28,13 +35,15 @@ final class Announcer {
         nextClockNote = context.now.milliseconds
     }
 
-    /// Announces a change; must be called before the view applies it.
+    /// Tells other servers of a change that concerns them; must be called before the view applies
+    /// the change.
     func announce(_ change: ViewChange) {
         switch change {
         case .connected(let server): greet(server)
         case .report(let report): announce(report)
         case .note(.clock(let wall), let server):
-            // A server whose clock has jumped needs fresh readings from its peers to validate it.
+            // A server whose clock has jumped needs the current time of its peers to check its
+            // clock.
             let origin = wall.advanced(by: -context.now.milliseconds)
             if noteClock(of: server, origin: origin) { tellTime(to: [server]) }
         default: break
@@ -59,6 +68,7 @@ final class Announcer {
         }
     }
 
+    /// Sends a newly connected server this server's disk state, capacity, time and leaderships.
     private func greet(_ server: UInt32) {
         let view = context.view
         tell(.room(isFull: view.isFull(view.own)), to: [server])
@@ -68,6 +78,7 @@ final class Announcer {
         }
     }
 
+    /// Periodically sends this server's capacity and time to the other servers.
     func tick() {
         guard context.now.milliseconds >= nextClockNote else { return }
         nextClockNote = context.now.milliseconds + Self.clockInterval
@@ -82,7 +93,7 @@ final class Announcer {
         tellTime(to: servers)
     }
 
-    /// Sends the time at once if the machine's clock has jumped since the last turn.
+    /// Sends this server's time to the connected servers at once if the machine's clock has jumped.
     func announceClockStep() {
         guard noteClock(of: context.own, origin: context.now.machineOrigin) else { return }
         tellTime(to: context.view.connections)
@@ -94,23 +105,26 @@ final class Announcer {
             ?? false
     }
 
-    /// Sends the machine's own time.
+    /// Sends the machine's uncorrected wall-clock time to the given servers.
     ///
-    /// Sending the corrected cluster time would let a wrong majority perpetuate itself.
+    /// If servers sent the time as corrected by their peers, a majority with a wrong time would
+    /// keep confirming that time.
     private func tellTime(to servers: [UInt32]) {
         tell(.clock(context.now.machineWall), to: servers)
     }
 
-    /// Sends a note; by default to every server that is connected, even if the state lacks it yet.
+    /// Sends a one-way message; by default to every connected server, even one that the cluster
+    /// state does not list yet.
     private func tell(_ note: PeerNote, to servers: [UInt32]? = nil) {
         let servers = servers ?? context.view.connections
         if !servers.isEmpty { context.outputs.append(.tell(servers, note)) }
     }
 
-    /// Tells the replicas which servers may lead, if that has changed.
+    /// Tells the local replicas which servers are eligible to lead partitions, if that has changed.
     func updatePolicy() {
         let present = context.view.leaderPolicy
-        // A server that does not know its cluster yet has no reason to give its groups away.
+        // A server that is not in its own cluster state yet has no reason to transfer its
+        // leaderships.
         guard present != policy, context.state.server(context.own) != nil || policy != nil else {
             return
         }

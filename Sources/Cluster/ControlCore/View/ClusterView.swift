@@ -8,23 +8,27 @@ package import Replication
 
 /// A change of a ``ClusterView``.
 package enum ViewChange: Sendable {
-    // The owner of a ``ControlNode`` observes the following changes.
+    // The runtime observes the following changes, and passes them to the ``ControlNode``.
 
     case connected(UInt32)
     case disconnected(UInt32)
+    /// Another server has sent a one-way message.
     case note(PeerNote, from: UInt32)
+    /// The local replicas have reported a change.
     case report(ReplicaReport)
     /// A server was refused because it runs on an old copy of its data directory.
     case oldCopy(UInt32)
 
-    // The node itself publishes the following changes.
+    // The control node itself publishes the following changes.
 
     case state(ClusterState)
-    /// The groups were deleted.
+    /// These Raft groups were deleted.
     case forget([GroupID])
-    /// The servers that only other servers can reach, and the groups that they lead.
+    /// The servers that this server cannot reach but another server can, each with the Raft groups
+    /// that it leads.
     case relayed([UInt32: [LeaderNote]])
-    /// A new server has asked for admission; `refusal` is the error if it was refused permanently.
+    /// A new server has asked to join the cluster; `refusal` is the error if it was refused
+    /// permanently.
     case admission(StoreID, name: String, refusal: Fault?)
     /// This server has applied all changes that were made before it started.
     case joined
@@ -33,8 +37,9 @@ package enum ViewChange: Sendable {
 }
 
 extension ViewChange {
-    /// The command that the owner sends the replicas immediately: an election must not wait while
-    /// the control thread opens other replicas.
+    /// The command to send to the local replicas at once, bypassing the control thread.
+    ///
+    /// An election must not wait while the control thread opens other replicas.
     package var hostCommand: HostCommand? {
         switch self {
         case .connected(let server): .peerFound(server)
@@ -44,7 +49,8 @@ extension ViewChange {
     }
 }
 
-/// A server's knowledge of its cluster: the committed state, its connections, the leaders of groups.
+/// A server's knowledge of its cluster: the committed state, the connections to other servers, and
+/// the leaders of Raft groups.
 package struct ClusterView: Sendable {
     /// The last known leader of a Raft group.
     package struct Leader: Sendable, Equatable {
@@ -60,32 +66,38 @@ package struct ClusterView: Sendable {
     package private(set) var state = ClusterState()
     /// Whether any partition is being reassigned.
     package private(set) var isMoving = false
-    /// The voters of the metadata log's group, as this server's replica knows them.
+    /// The voters of the metadata log's Raft group, as the local replica knows them.
     package private(set) var controllers: [UInt32] = []
     /// The capacity for replicas that each server has reported, including this server.
     package private(set) var capacities: [UInt32: ServerCapacity] = [:]
+    /// The servers that were recently refused as members or as new servers.
     package private(set) var refusals = RefusedServers()
+    /// Whether this server has applied all changes that were made before it started.
     package private(set) var hasJoined = false
     /// The servers that were declared permanently lost; their numbers are never reused.
     package private(set) var lost: Set<UInt32> = []
-    /// When a leader or a server was last lost, in milliseconds of the monotonic clock.
+    /// When a Raft group last lost its leader or a server last disconnected, in milliseconds of the
+    /// monotonic clock.
     package private(set) var lastLoss: Int64?
 
+    /// When this view was created, in milliseconds of the monotonic clock.
     private let start: Int64
     private var connected: Set<UInt32> = []
-    /// The times at which connections were lost.
+    /// The time at which the connection to each server was last lost.
     private var disconnectTimes: [UInt32: Int64] = [:]
-    /// Servers that have announced their stop, and have not connected again.
+    /// The servers that have announced their shutdown, and have not connected again.
     private var stopped: Set<UInt32> = []
     /// Servers that refuse records because their disks are full.
     private var full: Set<UInt32> = []
     private var leaders: [GroupID: Leader] = [:]
-    /// The last known remote leader of each group whose local replica currently knows no leader.
+    /// The last known leader on another server, for each Raft group whose local replica currently
+    /// knows no leader.
     private var unconfirmedLeaders: [GroupID: Leader] = [:]
-    /// The in-sync replicas of each group, as its last leader has reported them.
+    /// The in-sync replicas of each Raft group, as its latest leader has reported them.
     private var inSync: [GroupID: [UInt32]] = [:]
-    /// The servers that only other servers can reach, and the groups that they lead.
+    /// The servers that this server cannot reach but another server can.
     private var relayedServers: Set<UInt32> = []
+    /// The Raft groups that the `relayedServers` lead, as other servers have reported them.
     private var relayed: [GroupID: (server: UInt32, note: LeaderNote)] = [:]
 
     package init(own: UInt32, at now: Int64) {
@@ -106,7 +118,8 @@ package struct ClusterView: Sendable {
             }
         case .disconnected(let server):
             if connected.remove(server) != nil { disconnectTimes[server] = now }
-            // The server may have led groups, whose followers now start elections.
+            // The disconnected server may have led Raft groups, whose followers now start
+            // elections.
             lastLoss = now
         case .note(let note, let server): apply(note, from: server, at: now)
         case .report(let report): apply(report, at: now)
@@ -142,7 +155,8 @@ package struct ClusterView: Sendable {
     private mutating func apply(_ report: ReplicaReport, at now: Int64) {
         switch report {
         case .leader(let group, let server, let term):
-            // An earlier local replica may have left a higher term that no other replica knows.
+            // A former local replica of the group may have left a higher term here that no other
+            // replica knows. Lower the term, so that the new leader is not ignored.
             if server != nil, leaders[group]?.server == nil,
                 term >= unconfirmedLeaders[group]?.term ?? .zero
             {
@@ -165,10 +179,10 @@ package struct ClusterView: Sendable {
         if isFull { full.insert(server) } else { full.remove(server) }
     }
 
-    /// Records the leader of a group, ignoring reports from earlier terms.
+    /// Records the leader of a Raft group, ignoring reports from earlier terms.
     ///
-    /// A group's leader may be known before its topic. Late notes about deleted topics are dropped,
-    /// since nothing would remove them.
+    /// A group's leader may be known before its topic is. Late reports about deleted topics are
+    /// dropped, since nothing would ever remove their entries.
     private mutating func set(
         _ leader: Leader, _ servers: [UInt32]?, of group: GroupID, at now: Int64
     ) {
@@ -194,6 +208,8 @@ package struct ClusterView: Sendable {
         if leader.server == nil, known?.server != nil { lastLoss = now }
     }
 
+    /// Replaces the leaderships of unreachable servers that this server knows through other
+    /// servers.
     private mutating func relay(_ notes: [UInt32: [LeaderNote]]) {
         relayedServers = Set(notes.keys).subtracting(connected)
         relayed = [:]
@@ -222,7 +238,8 @@ package struct ClusterView: Sendable {
     /// The other servers that can be reached, ascending.
     package var reachable: [UInt32] { others.filter(connected.contains) }
 
-    /// The servers with a connection, ascending; the state may lack some of them yet.
+    /// The connected servers, ascending, including servers that the cluster state does not list
+    /// yet.
     var connections: [UInt32] { connected.sorted() }
 
     /// The servers that cannot be reached.
@@ -237,20 +254,22 @@ package struct ClusterView: Sendable {
         isConnected(server) ? nil : now - (disconnectTimes[server] ?? start)
     }
 
-    /// Whether a server is known to be running, or disconnected only recently and without
-    /// announcing a stop.
+    /// Whether a server is known to be running, or is expected back soon.
+    ///
+    /// A server is expected back if it disconnected only recently and did not announce a shutdown.
     package func isExpected(_ server: UInt32, at now: Int64) -> Bool {
         guard !isRelayed(server), let silence = silence(of: server, at: now) else { return true }
         return silence < Self.returnTime && !stopped.contains(server)
     }
 
-    /// Whether this server reaches a majority of the metadata log's voters; `true` before it knows
-    /// them.
+    /// Whether this server reaches a majority of the metadata log's voters; `true` while the voters
+    /// are unknown.
     package var reachesControllers: Bool {
         controllers.isEmpty || 2 * controllers.count(where: isConnected) > controllers.count
     }
 
-    /// The load of each server; before a cluster is founded, that of its future founder.
+    /// The load of each server; before a cluster is founded, only the load of this server as the
+    /// future founder.
     package var loads: [ServerLoad] {
         guard state.servers.isEmpty else {
             return state.loads(silent: silent, capacities: capacities)
@@ -271,7 +290,8 @@ package struct ClusterView: Sendable {
         }
     }
 
-    /// The servers that may lead partitions now, and whether preferred leaders have to wait.
+    /// The servers that may lead partitions now, and whether a running reassignment delays
+    /// transfers to preferred leaders.
     var leaderPolicy: LeaderPolicy {
         let open = state.servers.filter { $0.mode == .open }.map(\.number)
         return LeaderPolicy(
@@ -280,21 +300,23 @@ package struct ClusterView: Sendable {
 
     // MARK: Leaders
 
-    /// The latest leader of a group that this server has heard of, directly or by another server.
+    /// The latest leader of a Raft group that this server has heard of, directly or through another
+    /// server.
     package func leader(of group: GroupID) -> Leader? {
         relayedLeader(of: group).map { Leader(server: $0.server, term: $0.note.term) }
             ?? directLeader(of: group)
     }
 
-    /// The leader that this server knows without a relay, and reports to other servers.
+    /// The leader of a Raft group as this server knows it first-hand, and reports it to other
+    /// servers.
     private func directLeader(of group: GroupID) -> Leader? {
         unconfirmedLeader(of: group) ?? leaders[group]
     }
 
-    /// The last leader, if it is still connected but the local non-voting replica no longer hears
-    /// from it.
+    /// The last known leader of a Raft group, if its server is still connected but the local
+    /// non-voting replica no longer hears from it.
     ///
-    /// No election resolves this case: the local replica was removed from its group, or the group
+    /// No election follows in this case: the local replica was removed from its group, or the group
     /// is idle.
     private func unconfirmedLeader(of group: GroupID) -> Leader? {
         guard !unconfirmedLeaders.isEmpty, let leader = unconfirmedLeaders[group],
@@ -304,6 +326,8 @@ package struct ClusterView: Sendable {
         return voters?.contains(own) == true ? nil : leader
     }
 
+    /// The leader of a Raft group as another server has reported it, unless this server knows a
+    /// later term.
     private func relayedLeader(of group: GroupID) -> (server: UInt32, note: LeaderNote)? {
         guard !relayed.isEmpty, let found = relayed[group] else { return nil }
         return found.note.term >= leaders[group]?.term ?? .zero ? found : nil
@@ -312,17 +336,17 @@ package struct ClusterView: Sendable {
     /// The controller, which may be this server; `nil` if none is known.
     package var controller: UInt32? { leader(of: .metadata)?.server }
 
-    /// The servers in sync with a group's leader; `nil` if no leader has reported them.
+    /// The servers in sync with a Raft group's leader; `nil` if no leader has reported them.
     package func inSync(of group: GroupID) -> [UInt32]? {
         relayedLeader(of: group)?.note.inSync ?? inSync[group]
     }
 
-    /// The groups that a server has said it leads, ascending.
+    /// The Raft groups that a server is known first-hand to lead, ascending.
     package func groups(ledBy server: UInt32) -> [GroupID] {
         leaders.keys.filter { directLeader(of: $0)?.server == server }.sorted()
     }
 
-    /// The note that announces a group's latest leader.
+    /// The message that announces a Raft group's latest leader to other servers.
     ///
     /// - Parameter voters: The in-sync servers to assume if no leader has reported any: the
     ///   replicas of a new partition have nothing to fetch yet.
@@ -338,6 +362,7 @@ package struct ClusterView: Sendable {
             inSync: inSync[group] ?? voters ?? wanted())
     }
 
+    /// A partition's leader, replicas and in-sync replicas, as they are reported to clients.
     package func leadership(of group: GroupID, _ placement: Placement) -> PartitionLeadership {
         let leader = leader(of: group)
         let inSync = inSync(of: group)

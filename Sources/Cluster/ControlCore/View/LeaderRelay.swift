@@ -6,27 +6,32 @@ internal import Faults
 internal import HostCore
 internal import Replication
 
-/// Keeps a cluster usable while single links between its servers are cut.
+/// Keeps a cluster usable while some pairs of its servers cannot reach each other.
 ///
 /// ```
-///   1 ──✕── 2      2 asks 3 which groups 1 leads, and sends clients there.
-///    ╲     ╱       If 1 is the controller, it hands that over to 3, which reaches both.
+///   1 ──✕── 2      Server 2 asks server 3 which partitions server 1 leads, and sends clients to 1.
+///    ╲     ╱       If server 1 is the controller, it transfers that role to 3, which reaches both.
 ///       3
 /// ```
 final class LeaderRelay {
     private let context: ControlContext
     private let metadata: MetadataLog
-    /// The servers that could reach an unreachable server in the last round.
+    /// The servers that, when last asked, could reach a server that is unreachable from here.
     private var relays: [UInt32] = []
+    /// Whether a poll of other servers is in progress.
     private var isAsking = false
+    /// The number of polls so far, which selects the additional server to ask.
     private var round = 0
-    /// The consecutive rounds in which another voter reached more servers than this controller.
+    /// The number of consecutive polls in which another metadata voter reached more servers than
+    /// this controller.
     private var roundsWithBetterVoter = 0
 
-    /// Milliseconds of silence before other servers are asked; by then they would have noticed a
-    /// crash too.
+    /// Milliseconds for which a server must be unreachable before other servers are asked about it.
+    ///
+    /// If the server has crashed, the other servers have noticed that by then too.
     private static let silenceMin: Int64 = 1000
-    /// The rounds after which the controller hands over.
+    /// The number of consecutive polls that must find a better connected voter before the
+    /// controller transfers its role.
     private static let roundsBeforeHandOver = 3
 
     init(_ context: ControlContext, _ metadata: MetadataLog) {
@@ -45,7 +50,9 @@ final class LeaderRelay {
         }
     }
 
-    /// Asks the last relays, and one more server in rotation, about the unreachable servers.
+    /// Asks other servers which Raft groups the unreachable servers lead.
+    ///
+    /// Each poll asks the servers in `relays`, and one more server in rotation.
     func tick() {
         guard !isAsking else { return }
         let view = context.view
@@ -67,7 +74,8 @@ final class LeaderRelay {
         let hadRelays = !relays.isEmpty
         var led: [UInt32: [LeaderNote]] = [:]
         relays = []
-        // A voter that reaches a silent server is kept, since it may become the controller.
+        // Keep asking a metadata voter that reaches an unreachable server, even if it adds no news:
+        // it may become the controller.
         let voters = context.view.controllers
         for (server, response) in responses.sorted(by: { $0.key < $1.key }) {
             let isNews = response.led.keys.contains { led[$0] == nil }
@@ -79,13 +87,14 @@ final class LeaderRelay {
         handOverToBetterConnectedVoter(by: responses)
     }
 
-    /// Transfers the controller role to a voter that reaches more servers: a server that cannot
-    /// reach the controller learns no changes and gets no producer ids.
+    /// Transfers the controller role to a metadata voter that reaches more servers than this one.
+    ///
+    /// A server that cannot reach the controller learns no changes and gets no producer ids.
     private func handOverToBetterConnectedVoter(by responses: [UInt32: LeadersCall.Response]) {
         let view = context.view
         let reached = Set(view.reachable + [view.own])
-        // Require a strict superset of the reached servers, so that the role does not move back and
-        // forth.
+        // The successor must reach a strict superset of the servers reached from here, so that the
+        // role does not move back and forth.
         let successor = relays.first { server in
             view.controllers.contains(server) && view.state.server(server)?.mode == .open
                 && reached.isStrictSubset(
@@ -98,7 +107,7 @@ final class LeaderRelay {
         context.log(
             .notice, "transferring the controller role to a server with better connectivity",
             ["server": "\(successor)"])
-        // A later round tries again.
+        // If the transfer fails, a later poll tries again.
         context.ask(.transfer(.metadata, to: successor)) { _ in }
     }
 }

@@ -6,6 +6,7 @@ internal import Faults
 /// The new servers whose admission was refused permanently, and the members that were refused
 /// because they run on old copies of their data directories.
 package struct RefusedServers: Sendable {
+    /// The refusal of one new server, and when it happened.
     private struct Entry {
         var refusal: ServerReport.Refusal
         var time: Int64
@@ -13,35 +14,39 @@ package struct RefusedServers: Sendable {
 
     /// Milliseconds for which a refusal is reported.
     ///
-    /// A server whose name is taken cannot renew its refusal, since gossip has excluded it too.
+    /// A server whose name is taken cannot ask again and so renew the entry, since gossip has
+    /// excluded the server too.
     private static let retentionTime: Int64 = 600_000
-    /// The maximum number of refusals, since any host may ask for admission.
+    /// The maximum number of remembered refusals, a limit needed because any host may ask to join.
     private static let countMax = 16
 
     private var entries: [StoreID: Entry] = [:]
-    /// The times of the latest refusals of members.
+    /// For each member that runs on an old copy of its data directory, when it was last refused.
     private var copies: [UInt32: Int64] = [:]
 
-    /// Notes the refusal of a store, or forgets it after an admission.
+    /// Records that a new server was refused, or forgets its refusal if `refusal` is `nil`.
     mutating func note(_ store: StoreID, _ name: String, refusal: Fault?, at now: Int64) {
         entries = entries.filter { now - $0.value.time < Self.retentionTime && $0.key != store }
         guard let refusal, entries.count < Self.countMax else { return }
         entries[store] = Entry(refusal: .init(name: name, reason: refusal.message), time: now)
     }
 
+    /// Records that a member was refused because it runs on an old copy of its data directory.
     mutating func noteOldCopy(of server: UInt32, at now: Int64) { copies[server] = now }
 
+    /// Forgets the refusal of a member that has connected successfully.
     mutating func forgetOldCopy(of server: UInt32) { copies[server] = nil }
 
-    /// The members that were refused recently, ascending.
+    /// The members that were recently refused for running on an old copy of their data directory,
+    /// ascending.
     package func oldCopies(at now: Int64) -> [UInt32] {
         copies.filter { now - $0.value < Self.retentionTime }.keys.sorted()
     }
 
     /// The recent refusals of new servers, sorted by name.
     ///
-    /// - Parameter members: The stores of the cluster, which are left out: another server may have
-    ///   admitted a refused store later.
+    /// - Parameter members: The data directory ids of the cluster's members, which are left out:
+    ///   another server may have admitted a server that was refused here.
     package func present(at now: Int64, besides members: [StoreID]) -> [ServerReport.Refusal] {
         entries.filter { now - $0.value.time < Self.retentionTime && !members.contains($0.key) }
             .sorted { ($0.value.refusal.name, $0.key) < ($1.value.refusal.name, $1.key) }

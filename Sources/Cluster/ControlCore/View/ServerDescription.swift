@@ -9,16 +9,16 @@ public struct ServerDescription: Sendable, Equatable {
     public var number: UInt32
     /// The server's display name, from `node.id`.
     public var name: String
-    /// `node.rack`; empty if it is not set.
+    /// The server's rack, from `node.rack`; empty if it is not set.
     public var rack: String
     /// The address for gRPC clients, as `host:port`; empty if it is not known.
     public var grpcAddress: String
     /// The address for Kafka clients, as `host:port`; empty without a listener.
     public var kafkaAddress: String
-    /// Whether this server can reach it now; a server can always reach itself.
+    /// Whether the local server is connected to the described server; always `true` for itself.
     public var isConnected: Bool
-    /// Whether the server is reachable from this server or from a connected server, so that clients
-    /// may reach it too.
+    /// Whether the local server or a server connected to it reaches the described server, so that
+    /// clients may reach it too.
     public var isReachable: Bool
     /// The named Kafka listeners.
     public var namedListeners: [NamedListener] = []
@@ -32,12 +32,12 @@ public struct ServerDescription: Sendable, Equatable {
 
 /// The leader of a partition and the servers with its replicas.
 public struct PartitionLeadership: Sendable, Equatable {
-    /// The server that takes the partition's records; `nil` if there is none at the moment.
+    /// The server that leads the partition; `nil` if there is no leader at the moment.
     public var leader: UInt32?
     /// The leader's term: the leader epoch of Kafka's clients.
     public var term: Term
     /// The servers with a replica, the preferred leader first.
     public var replicas: [UInt32]
-    /// The replicas that are connected, vote and have nearly all records.
+    /// The replicas that are reachable, are voters, and have nearly all of the leader's records.
     public var inSync: [UInt32]
 }
