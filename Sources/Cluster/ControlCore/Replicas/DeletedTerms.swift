@@ -5,14 +5,15 @@ internal import Faults
 internal import HostCore
 internal import Records
 
-/// Chooses initial terms above the terms of deleted topics, where the metadata log has no term
-/// floor.
+/// Chooses the initial terms of new partitions above the terms of deleted topics, in the cases
+/// where the metadata log does not record those terms.
 ///
 /// Kafka's clients ignore a leader epoch below the last epoch that they saw for a topic name; with
 /// an equal epoch they keep their position in the deleted topic.
 ///
-/// There are three floors, each part of a stored format: ``ClusterCore/ClusterState/termFloor``,
-/// the term of the metadata log, and the floor in a standalone server's ``HostCore/DeletionCount``.
+/// Three values set a lower bound for new terms, and each is part of a stored format:
+/// ``ClusterCore/ClusterState/termFloor``, the term of the metadata log, and the `termFloor` in a
+/// standalone server's ``HostCore/DeletionCount``.
 ///
 /// Invariant: each start of a standalone server raises all terms by one, so no term exceeds the
 /// metadata log's term plus the number of deletions. If the server founds a cluster, its metadata
@@ -33,8 +34,10 @@ struct DeletedTerms {
         max(1, metadataTerm.rawValue + (isStandalone ? deletions.count : 0), deletions.termFloor)
     }
 
-    /// Counts a deletion that a standalone server is about to propose; the count rises even if the
-    /// write fails.
+    /// Counts a topic deletion that a standalone server is about to propose, and writes the count
+    /// to disk.
+    ///
+    /// The count in memory rises even if the write fails.
     mutating func countDeletion(metadataTerm: Term) throws(Fault) {
         deletions.count += 1
         deletions.termFloor = firstTerm(metadataTerm: metadataTerm)
@@ -42,8 +45,10 @@ struct DeletedTerms {
         try deletions.write(in: directory)
     }
 
-    /// Raises the floor above a deleted partition's term: a reopened log has had more elections
-    /// than the server had starts.
+    /// Makes new partitions start above the last term of a deleted partition.
+    ///
+    /// The deletion count alone is not enough: a log that was reopened has had more elections than
+    /// the server has had starts.
     mutating func noteDeletion(inTerm term: Term) {
         deletions.termFloor = max(deletions.termFloor, term.rawValue + 1)
     }

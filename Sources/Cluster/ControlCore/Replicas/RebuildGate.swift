@@ -7,45 +7,49 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// Stops a damaged replica and rebuilds it from its leader, but only while its Raft group can do
-/// without it.
+/// Stops a damaged replica and rebuilds it from its leader, but only while its Raft group has a
+/// majority without the replica.
 ///
-/// The replica stops with a permit from the group's leader, which never permits two stops that
-/// together break the majority. The files are set aside only once the leader counts the replica as
-/// absent and a majority as in sync, so that two replicas that fail together do not rely on each
-/// other.
+/// The replica needs permission from the group's leader to stop, and the leader never permits two
+/// stops that together break the majority. The replica's files are moved aside only once the leader
+/// counts the replica as absent and a majority as in sync, so that two replicas that fail together
+/// do not rely on each other.
 ///
-/// A replica whose storage fails, or whose server runs an earlier release, stops without a permit.
-/// While other servers report failures, each server therefore waits for its turn before it asks.
+/// A replica whose storage fails, or whose server runs an earlier release, stops without
+/// permission. While other servers report failures in the group, the servers therefore ask for
+/// permission one after another, in the order of their numbers.
 ///
 /// Followers that lack an entry which their leader cannot read never get in sync. A damaged leader
-/// that cannot commit therefore stops once a majority is healthy without it; that majority has
+/// that cannot commit therefore stops once the healthy replicas form a majority; that majority has
 /// every committed entry.
 final class RebuildGate {
     private let context: ControlContext
     /// Milliseconds after which a replica that is not reported again counts as healthy.
     private static let reportAge: Int64 = 3000
-    /// Milliseconds in which a leader notices that a replica has stopped.
+    /// Milliseconds between the stop requests of servers that take turns; long enough for a leader
+    /// to notice that a replica has stopped.
     private static let turnLength: Int64 = 4000
-    /// Milliseconds in which the followers of an unsound leader may still catch up.
+    /// Milliseconds for which a damaged leader that cannot commit waits for its followers to catch
+    /// up.
     private static let stallTimeout: Int64 = 10_000
 
     /// The history of the reports on one damaged replica.
     private struct ReportHistory {
         var isStopped: Bool
-        /// The times of the latest report and of the first report.
+        /// When the replica was last reported as damaged.
         var time: Int64
+        /// When the replica was first reported as damaged.
         var since: Int64
-        /// The time since which the replica has led without being able to commit.
+        /// Since when the replica has been a leader that cannot commit; `nil` if it is not one.
         var stalledSince: Int64?
     }
 
     /// The damaged replicas, merged from the separate reports of all shards.
     private var unsound: [GroupID: ReportHistory] = [:]
-    /// For each server, the groups whose replicas have failed on it, and the time when it was
+    /// For each server, the Raft groups whose replicas have failed there, and when the server was
     /// asked.
     private var failures: [UInt32: (groups: Set<GroupID>, time: Int64)] = [:]
-    /// The servers whose report is awaited.
+    /// The servers that were asked for a status report and have not responded yet.
     private var asked: Set<UInt32> = []
 
     init(_ context: ControlContext) { self.context = context }
@@ -58,7 +62,8 @@ final class RebuildGate {
         }
     }
 
-    /// Takes reports of damaged replicas, and asks the groups' servers for their state.
+    /// Records reports of damaged local replicas, and asks the servers of their Raft groups for
+    /// status reports.
     ///
     /// Replicas repeat the report until they are rebuilt.
     func submit(_ replicas: [UnsoundReplica]) {
@@ -93,8 +98,8 @@ final class RebuildGate {
         }
     }
 
-    /// Whether a leader has been unable to commit for too long, and the other voters can elect a
-    /// successor.
+    /// Whether a damaged leader has been unable to commit for too long, and the healthy voters can
+    /// elect a successor.
     private func blocksItsGroup(_ replica: UnsoundReplica) -> Bool {
         let now = context.now.milliseconds
         guard let since = unsound[replica.group]?.stalledSince, now - since >= Self.stallTimeout
@@ -106,6 +111,8 @@ final class RebuildGate {
         return replica.stalledVoters.allSatisfy { 2 * $0.count(where: isSound) > $0.count }
     }
 
+    /// Decides from a leader's status report which damaged local replicas ask to stop, and which
+    /// stopped replicas are rebuilt.
     private func decide(by report: ServerReport, of leader: UInt32) {
         let own = context.own
         var stopping: [StopPermit] = []
@@ -132,26 +139,28 @@ final class RebuildGate {
         if !rebuilding.isEmpty { context.command(.rebuild(rebuilding)) }
     }
 
-    /// Asks a leader for permits, and stops the replicas that get one; refused replicas ask again
-    /// later.
+    /// Asks a leader for permission to stop replicas, and stops the permitted replicas.
+    ///
+    /// The request for a refused replica is repeated later.
     private func request(_ wanted: [StopPermit], from leader: UInt32) {
         let call = StopPermitCall(server: context.own, groups: wanted.map(\.group))
         context.call(leader, call) { [context] result in
             let permits: [StopPermit] =
                 switch result {
                 case .success(let response): response.permits
-                // Earlier releases do not know the call, so rely on their report instead.
+                // A leader on an earlier release does not know the call, so rely on its status
+                // report instead.
                 case .failure(let fault): fault.code == .invalidArgument ? wanted : []
                 }
             if !permits.isEmpty { context.command(.stop(permits)) }
         }
     }
 
-    /// The milliseconds that a damaged replica waits for its turn, since other replicas may stop
-    /// without a permit.
+    /// Milliseconds that a damaged replica waits before it asks to stop, in case other damaged
+    /// replicas stop without permission.
     ///
-    /// Each server reports its failure before it asks, so if two replicas are damaged together, at
-    /// least one sees the other.
+    /// Each server reports its own failure before it asks for the reports of other servers. If two
+    /// replicas are damaged together, at least one of their servers therefore sees both failures.
     private func pause(of group: GroupID, since: Int64, relyingOn servers: [UInt32]) -> Int64 {
         let alsoDamaged = servers.filter { server in
             guard let known = failures[server], known.time >= since else { return true }

@@ -28,13 +28,14 @@ struct ReplicaAssignment {
         placement.replicas.first { $0.server == identity.server }
     }
 
-    /// The folder of the local replica; `nil` if this server has no replica.
+    /// The directory of a partition's local replica; `nil` if this server has no replica.
     func folder(_ topic: ClusterState.Topic, _ number: Int) -> ReplicaFolder? {
         replica(in: topic.placements[number]).map {
             ReplicaFolder(topic: topic.id, partition: number, assignment: $0.assignment)
         }
     }
 
+    /// The parameters with which to open a local replica.
     func spec(of folder: ReplicaFolder, _ applied: AppliedTopic) -> ReplicaSpec {
         let topic = applied.topic
         var spec = ReplicaSpec(
@@ -49,29 +50,32 @@ struct ReplicaAssignment {
         return spec
     }
 
-    /// The term before a partition's first election, chosen so that its first leader is above the
-    /// terms of deleted topics.
+    /// The term before a partition's first election, chosen so that the first leader's term is
+    /// above the terms of deleted topics.
     ///
-    /// ``DeletedTerms`` also applies to partitions that a former standalone server's topics get
-    /// after it has founded a cluster.
+    /// The bound from ``DeletedTerms`` also applies to partitions that are added to a former
+    /// standalone server's topics after the server has founded a cluster.
     private func initialTerm(of folder: ReplicaFolder, _ topic: ClusterState.Topic) -> UInt64 {
         let mayPredateCluster =
             folder.assignment == 1 && topic.placements[0].first.servers == [ClusterState.founder]
         return max(topic.initialTerm, !hasPeers || mayPredateCluster ? firstTerm - 1 : 0)
     }
 
+    /// The Raft id of a local replica, and the initial members of its Raft group.
     private func place(of folder: ReplicaFolder, _ placement: Placement) -> ReplicaPlace {
         guard hasPeers else { return ReplicaPlace(only: identity.replica) }
-        // Only the initial replicas start with a configuration; later replicas learn it from the
-        // log.
+        // Only a partition's initial replicas start with a list of members; later replicas learn
+        // the members from the log.
         let first = folder.assignment == 1 ? placement.first : nil
         return ReplicaPlace(
             id: ReplicaID(identity.server, of: identity.store, assignment: folder.assignment),
             voters: first?.voters.map(firstID) ?? [], learners: first?.learners.map(firstID) ?? [])
     }
 
+    /// The Raft id of a partition's initial replica on a server.
     private func firstID(_ server: UInt32) -> ReplicaID {
-        // A server that founds a cluster opens its partitions before the state knows it.
+        // A server that founds a cluster opens its partitions before the cluster state lists the
+        // server.
         if server == identity.server { return identity.replica }
         // A removed server still counts toward the initial quorum size, although it never responds.
         guard let store = state.server(server)?.store else {
@@ -80,7 +84,8 @@ struct ReplicaAssignment {
         return ReplicaID(server, of: store, assignment: 1)
     }
 
-    /// The members and the leader that a partition's group should have; `nil` without a replica here.
+    /// The members and the leader that a partition's Raft group should have; `nil` if this server
+    /// is standalone or has no replica.
     func goal(of placement: Placement) -> GroupGoal? {
         guard hasPeers, replica(in: placement) != nil else { return nil }
         var goal = GroupGoal(leader: placement.wanted.voters.first)

@@ -10,22 +10,28 @@ internal import Replication
 /// Compares the committed state with this server's replicas, and issues commands for the
 /// differences.
 ///
-/// No other type opens, configures, releases or removes replicas. It visits the topics that events
-/// name, and all topics after a snapshot or a change of servers or defaults.
+/// No other type opens, configures, releases or removes replicas. The reconciler checks the topics
+/// that new events name; after a snapshot, or a change of servers or topic defaults, it checks all
+/// topics.
 ///
-/// Invariant: a folder is removed only if its topic is deleted, if an aborted restore built it, or
-/// if an assignment at least as new as the folder's has no replica on this server.
+/// Invariant: a replica's directory is removed only if its topic is deleted, if an aborted restore
+/// built the directory, or if an assignment at least as new as the directory's has no replica on
+/// this server.
 final class ReplicaReconciler {
-    /// A topic as it was applied last.
+    /// The state of a topic for which commands were last issued.
     private struct Entry {
         var applied: AppliedTopic
-        /// The folder of each partition's replica here.
+        /// The directory of the local replica, by partition number; `nil` if there is no local
+        /// replica.
         var folders: [ReplicaFolder?]
+        /// The members and leader that each partition's Raft group should have, by partition
+        /// number.
         var goals: [GroupGoal?]
     }
 
-    /// The commands for several topics.
+    /// The changes to the local replicas that a comparison of several topics has found.
     private struct Plan {
+        /// The replicas to close and remove.
         var leaving: [ReplicaFolder] = []
         var opening: [ReplicaSpec] = []
         var configuring: [ReplicaCommand] = []
@@ -35,10 +41,11 @@ final class ReplicaReconciler {
     private let context: ControlContext
     private var entries: [TopicID: Entry] = [:]
     private var defaults: TopicDefaults?
-    /// Unopened folders found at startup or built by a restore.
+    /// The replica directories that were found at startup or built by a restore, and are not open.
     ///
-    /// They are kept because the state may be older than they are.
+    /// They are kept on disk because this server's cluster state may be older than the directories.
     private var unopenedFolders: [ReplicaFolder] = []
+    /// Whether the replicas of the consumer groups' internal log must stay as they are for now.
     private var holdsGroupLog: Bool
 
     init(_ context: ControlContext) {
@@ -48,7 +55,7 @@ final class ReplicaReconciler {
 
     private var assignment: ReplicaAssignment { ReplicaAssignment(context) }
 
-    /// Opens the replicas of all topics, and removes obsolete folders.
+    /// Opens the local replicas of all topics, and removes obsolete replica directories.
     func start() throws(Fault) {
         let folders = try context.directory.partitions()
         for name in folders.strays {
@@ -71,7 +78,7 @@ final class ReplicaReconciler {
         }
     }
 
-    /// Derives the effects of events that have changed the state.
+    /// Updates the local replicas after events have changed the cluster state.
     func follow(_ events: [ClusterEvent]) {
         let state = context.state
         let concernsAll = events.contains { event in
@@ -88,12 +95,15 @@ final class ReplicaReconciler {
         reconcile(topics, areNew: true)
     }
 
-    /// Tracks a folder that a restore has built; a later attempt may have made it obsolete already.
+    /// Tracks a replica directory that a restore has built.
+    ///
+    /// If a later restore attempt has already made the directory obsolete, it is removed at once.
     func noteBuilt(_ folder: ReplicaFolder) {
         if !unopenedFolders.contains(folder) { unopenedFolders.append(folder) }
         removeObsoleteFolders()
     }
 
+    /// Allows the consumer groups' internal log to be replicated to other servers.
     func releaseGroupLog() {
         holdsGroupLog = false
         if let topic = context.state.topic(id: GroupsTopic.id) { reconcile([topic], areNew: true) }
@@ -146,6 +156,7 @@ final class ReplicaReconciler {
         }
     }
 
+    /// Closes local replicas, giving `fault` as the reason, and removes their directories.
     private func release(_ folders: [ReplicaFolder], because fault: Fault) {
         guard !folders.isEmpty else { return }
         let groups = folders.map { GroupID(topic: $0.topic, partition: $0.partition) }
@@ -154,6 +165,7 @@ final class ReplicaReconciler {
         ]
     }
 
+    /// Opens, configures and removes local replicas so that they match the given topics.
     private func reconcile(_ topics: [ClusterState.Topic], areNew: Bool) {
         var plan = Plan()
         let defaults = context.topicDefaults
@@ -171,6 +183,7 @@ final class ReplicaReconciler {
         removeObsoleteFolders()
     }
 
+    /// Compares a topic with its previous state, and adds the differences to `plan`.
     private func compare(_ applied: AppliedTopic, into plan: inout Plan) {
         let topic = applied.topic
         let before = entries[applied.topic.id]
@@ -214,7 +227,7 @@ final class ReplicaReconciler {
         }
     }
 
-    /// Removes the unopened folders that the state shows to be obsolete.
+    /// Removes the unopened replica directories that the cluster state shows to be obsolete.
     private func removeObsoleteFolders() {
         var obsolete: [ReplicaFolder] = []
         unopenedFolders.removeAll { folder in
@@ -229,7 +242,8 @@ final class ReplicaReconciler {
             }
             guard entry.folders.indices.contains(folder.partition) else { return false }
             if entry.folders[folder.partition] == folder { return true }
-            // A member that runs standalone does not know its own number, and so keeps the folder.
+            // A cluster member that was started as a standalone server does not know its own server
+            // number, and so keeps the directory.
             guard context.settings.layout.hasPeers,
                 folder.assignment <= entry.applied.topic.placements[folder.partition].assignment
             else { return false }

@@ -4,21 +4,26 @@ internal import Faults
 internal import HostCore
 internal import Replication
 
-/// Lets a cluster member delete expired or superseded records only after it has caught up with the
-/// controller.
+/// Lets a cluster member delete records by retention or compaction only after it has caught up with
+/// the controller's metadata.
 ///
 /// A server that was down or cut off can lead a partition before it learns that retention was raised.
 final class RetentionGate {
-    /// The number of consecutive failures before a warning is logged; an election causes one or
-    /// two.
+    /// The number of consecutive failures to catch up with the controller before a warning is
+    /// logged.
+    ///
+    /// An election causes one or two failures.
     private static let failuresBeforeWarning = 3
 
     private let context: ControlContext
     private let proposals: Proposals
+    /// Whether a catch-up with the controller is in progress.
     private var isWaiting = false
-    /// The records for the next confirmation; a confirmation that is already running began too
-    /// early for them.
+    /// The expired records that wait for the next catch-up with the controller.
+    ///
+    /// A catch-up that is already running began before their report, and so does not count.
     private var submitted: [GroupID: ExpiredRecords] = [:]
+    /// The planned compactions that wait for the next catch-up with the controller.
     private var passes: [GroupID: PlannedPass] = [:]
     private var failureCount = 0
 
@@ -27,21 +32,24 @@ final class RetentionGate {
         self.proposals = proposals
     }
 
-    /// Deletes expired records once the controller has confirmed the settings.
+    /// Deletes expired records once this server has caught up with the controller's topic settings.
     ///
-    /// If the confirmation fails, the next retention check submits the records again.
+    /// If catching up fails, the next retention check submits the records again.
     func submit(_ expired: [ExpiredRecords]) {
         for records in expired { submitted[records.group] = records }
         confirm()
     }
 
-    /// Runs a compaction pass once the controller has confirmed the settings; otherwise the pass is
-    /// planned again.
+    /// Runs a planned compaction once this server has caught up with the controller's topic
+    /// settings.
+    ///
+    /// If catching up fails, the replica plans the compaction again.
     func submit(_ pass: PlannedPass) {
         passes[pass.group] = pass
         confirm()
     }
 
+    /// Catches up with the controller, and then runs the waiting deletions and compactions.
     private func confirm() {
         guard !isWaiting, !submitted.isEmpty || !passes.isEmpty else { return }
         let expired = submitted.values.sorted { $0.group < $1.group }

@@ -6,14 +6,16 @@ internal import Records
 /// Derives an upper bound on a partition's terms from the cluster state alone, for when no replica
 /// can be asked.
 ///
-/// Each recovery raises the partition's assignment number, and continues at most slightly above the
-/// bound of the earlier assignments. A restore into a new cluster keeps the terms but resets the
-/// assignment number, so the bound misses recoveries before that restore.
+/// Each recovery from a lost majority raises the partition's assignment number, and resumes at a
+/// term at most slightly above the bound of the earlier assignments. A restore into a new cluster
+/// keeps the terms but resets the assignment number, so the bound does not cover recoveries before
+/// that restore.
 enum TermBound {
-    /// The terms that a partition is assumed to use in each assignment.
+    /// The maximum number of terms that a partition is assumed to use in one replica assignment.
     private static let termsPerAssignment: UInt64 = 1 << 16
-    /// A recovery takes two assignments: one adds an empty replica, and one removes the lost
-    /// replicas.
+    /// The number of replica assignments that one recovery uses.
+    ///
+    /// One assignment adds an empty replica, and another removes the lost replicas.
     private static let assignmentsPerRecovery: UInt64 = 2
 
     /// A term above all terms of a partition's earlier assignments.

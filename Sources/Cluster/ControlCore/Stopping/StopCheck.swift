@@ -7,13 +7,17 @@ internal import Replication
 /// Finds the Raft groups that would lose their in-sync majority if this server stopped.
 struct StopCheck {
     private let view: ClusterView
+    /// The shutdown phase of each other server that has responded.
     private let phases: [UInt32: StopPhase]
+    /// The servers that have sent a status report.
     private let reporters: Set<UInt32>
+    /// The leader with the highest reported term in each Raft group, with its report on the group.
     private var leaders: [GroupID: (server: UInt32, report: ServerReport.Leadership)] = [:]
-    /// The servers that report a failed or damaged replica of each group.
+    /// For each Raft group, the servers that report a failed or damaged replica.
     private var failures: [GroupID: Set<UInt32>] = [:]
 
-    /// Evaluates the servers' responses; a server without a phase counts as absent.
+    /// Evaluates the servers' responses; a server that has not sent its shutdown phase counts as
+    /// absent.
     init(_ view: ClusterView, phases: [UInt32: StopPhase], reports: [UInt32: ServerReport]) {
         self.view = view
         self.phases = phases
@@ -38,7 +42,7 @@ struct StopCheck {
         return isRunning(known) && !reporters.contains(known)
     }
 
-    /// The reason why a Raft group needs this server; `nil` if every group can do without it.
+    /// The reason why some Raft group still needs this server; `nil` if no group does.
     var obstacle: String? {
         if let need = need(of: .metadata, planned: view.controllers) {
             return "the metadata log \(need)"
@@ -54,6 +58,7 @@ struct StopCheck {
         return nil
     }
 
+    /// The reason why one Raft group still needs this server; `nil` if it does not.
     private func need(of group: GroupID, planned: [UInt32]) -> String? {
         var voters = Set(planned)
         var inSync: Set<UInt32> = []
@@ -63,7 +68,8 @@ struct StopCheck {
             inSync = Set(followers.filter(\.isInSync).map(\.server) + [leader.server])
         }
         guard voters.contains(view.own) else { return nil }
-        // Wait for a planned third voter: the group can do without this server afterwards.
+        // If a third voter is planned, wait for it: with three voters, the group keeps its majority
+        // without this server.
         if voters.count < 3, planned.count >= 3 { voters.formUnion(planned) }
         let working = voters.filter {
             inSync.contains($0) || isRunning($0) && failures[group]?.contains($0) != true
@@ -81,7 +87,7 @@ struct StopCheck {
         return "would lose its majority: " + absences.joined(separator: ", ")
     }
 
-    /// The reason why a group cannot rely on another voter; `nil` if it can.
+    /// The reason why a Raft group cannot rely on the voter on another server; `nil` if it can.
     private func absence(of server: UInt32, isInSync: Bool) -> String? {
         let reason: String? =
             switch phases[server] {

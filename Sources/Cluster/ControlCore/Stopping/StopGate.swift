@@ -6,19 +6,19 @@ package import Completions
 internal import Faults
 internal import Replication
 
-/// Delays a server's stop until every Raft group has an in-sync majority without it.
+/// Delays a server's shutdown until every Raft group has an in-sync majority without the server.
 ///
 /// ```
-/// serving ─▶ checking ─▶ leaving      a check: ask the others for their phases, then for their reports
-///             ▲    ▼
+/// serving ─▶ checking ─▶ leaving      To check, a server asks the other servers for their
+///             ▲    ▼                  shutdown phases, and then for their status reports.
 ///            waiting
 /// ```
 ///
 /// A server enters `checking` before it asks, and counts other servers in `checking` or `leaving`
 /// as absent. If two servers check at once, at least one therefore sees the other. Each server
-/// keeps only its own phase, so a change of controller loses nothing.
+/// stores only its own shutdown phase, so a change of controller loses nothing.
 package final class StopGate {
-    /// The reason why a wait has ended.
+    /// The reason why the wait before a shutdown has ended.
     package enum Outcome: Sendable {
         case safe, allStopping, noController, timedOut
         /// The server began to stop before the wait ended.
@@ -29,16 +29,19 @@ package final class StopGate {
     private static let controllerTimeout: Int64 = 10_000
     /// Milliseconds in which the servers have to answer a call.
     private static let responseTimeout = Int64(StopPhaseCall.timeout / .milliseconds(1))
-    /// The shortest pause between two checks, in milliseconds.
+    /// The minimum delay between two checks of whether the server may stop, in milliseconds.
     private static let pauseMin: Int64 = 400
-    /// The minimum milliseconds between two log lines, if the reason has changed and if it is the
-    /// same.
+    /// The minimum milliseconds between two "shutdown delayed" log lines.
+    ///
+    /// `changed` applies if the reason for the delay has changed, and `same` if it has not.
     private static let logPauses: (changed: Int64, same: Int64) = (2000, 30_000)
 
     private let context: ControlContext
     private var phase = StopPhase.serving
     private var outcome: Outcome?
+    /// The latest reason why the server may not stop yet.
     private var obstacle = "the other servers have not responded yet"
+    /// The reason that was last logged, and when.
     private var logged: (obstacle: String, time: Int64)?
     /// The time since which every check has found no controller.
     private var controllerLossTime: Int64?
@@ -49,7 +52,8 @@ package final class StopGate {
         handlers.add(StopPhaseCall.self) { [self] _, _, completion in completion(.success(phase)) }
     }
 
-    /// Continues when the server should stop; other servers count it as absent from then on.
+    /// Calls `completion` when the server should stop; other servers count it as absent from then
+    /// on.
     package func wait(atMost milliseconds: Int64, then completion: @escaping Completion<Outcome>) {
         if phase == .serving { check() }
         context.wait(atMost: milliseconds) { [self] in
@@ -61,10 +65,10 @@ package final class StopGate {
         }
     }
 
-    /// Notes that the server stops now, whether or not it has waited.
+    /// Records that the server stops now, whether or not it has waited for a safe moment.
     func leave() { finish(.overridden) }
 
-    /// Checks that the other servers are told `leaving` exactly when the wait has ended.
+    /// Checks that the shutdown phase is `leaving` exactly when the wait has ended.
     func checkInvariants() {
         precondition(
             (phase == .leaving) == (outcome != nil),
@@ -73,6 +77,8 @@ package final class StopGate {
 
     // MARK: Checks
 
+    /// Asks the other servers for their shutdown phases and status reports, and decides whether
+    /// this server may stop.
     private func check() {
         guard outcome == nil else { return }
         phase = .checking
@@ -83,8 +89,8 @@ package final class StopGate {
             guard running.contains(where: { phases[$0, default: .serving] == .serving }) else {
                 return finish(.allStopping)
             }
-            // Fetch the reports after the phases: an older report could show a server as in sync
-            // that has restarted since.
+            // Fetch the status reports after the shutdown phases: an older report could show a
+            // server as in sync although it has restarted since.
             let servers = phases.keys.sorted() + [view.own]
             context.gather(ReportCall(), from: servers, atMost: Self.responseTimeout) {
                 [self] answers in
@@ -102,7 +108,7 @@ package final class StopGate {
                 results.compactMapValues { result -> StopPhase? in
                     switch result {
                     case .success(let phase): return phase
-                    // Earlier releases do not know the call.
+                    // A server on an earlier release does not know the call, and counts as serving.
                     case .failure(let fault): return fault.code == .invalidArgument ? .serving : nil
                     }
                 })
@@ -120,7 +126,8 @@ package final class StopGate {
         }
         phase = .waiting
         logObstacle(at: now)
-        // A random pause that grows with the time of a check separates servers that block each other.
+        // Wait for a random time, so that servers that block each other do not check together
+        // again. The slower the check was, the wider the range.
         let spread = UInt64(Self.pauseMin + 4 * min(now - start, Self.responseTimeout))
         context.after(
             milliseconds: Self.pauseMin + Int64(context.random.next() % spread), then: check)
