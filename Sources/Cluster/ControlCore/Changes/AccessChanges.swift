@@ -4,7 +4,7 @@ internal import AccessCore
 package import ClusterCore
 package import Faults
 
-/// Changes access rules, users, quotas and refused keys.
+/// Changes access rules, users, quotas and the list of refused keys.
 package final class AccessChanges {
     private let proposals: Proposals
     private let gate: FeatureGate
@@ -16,7 +16,7 @@ package final class AccessChanges {
 
     /// Commits the changes that `decide` derives from the current access state.
     ///
-    /// - Parameter decide: Returns the changes, and the value to continue with.
+    /// - Parameter decide: Returns the changes, and the value to pass to `completion`.
     package func change<Value>(
         _ decide: @escaping (AccessState) throws(Fault) -> ([AccessChange], Value),
         then completion: @escaping (Result<Value, Fault>) -> Void
@@ -33,8 +33,9 @@ package final class AccessChanges {
         }
     }
 
-    /// Throws if a change needs a higher feature level: older servers would refuse a change that
-    /// newer servers apply.
+    /// Records the feature level that a change needs, or throws if the cluster's level is too low.
+    ///
+    /// Older servers would refuse such a change while newer servers apply it.
     private func enable(_ change: AccessChange) throws(Fault) {
         if case .addRules(let rules) = change, rules.contains(where: \.isForGroup) {
             try gate.require(

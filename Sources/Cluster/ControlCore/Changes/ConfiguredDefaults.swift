@@ -12,9 +12,9 @@ internal import HostCore
 /// start with changed defaults ─▶ commit old values as overrides ─▶ write the file ─▶ use the new defaults
 /// ```
 ///
-/// Invariant: an old default that existing topics must keep stays in effect until the defaults file
-/// has the new value. A crash at any step therefore repeats the steps, and no topic that was
-/// created under the new default gets the old value.
+/// Invariant: if existing topics must keep an old default, the old default stays in effect until
+/// the defaults file has the new value. After a crash at any step, the next start therefore repeats
+/// the steps, and no topic that was created under the new default gets the old value.
 final class ConfiguredDefaults {
     private let context: ControlContext
     private let proposals: Proposals
@@ -35,8 +35,8 @@ final class ConfiguredDefaults {
         self.gate = gate
     }
 
-    /// Whether the defaults come from the configuration, as on a standalone server or the founder
-    /// of a new cluster.
+    /// Whether the topic defaults come from the server's configuration, as on a standalone server
+    /// or the founder of a new cluster.
     private var followsConfiguration: Bool {
         context.state.topicDefaults.isEmpty && context.state.servers.count < 2
     }
@@ -57,6 +57,8 @@ final class ConfiguredDefaults {
         beginCommittingOverrides()
     }
 
+    /// Keeps in effect the old defaults that existing topics must retain, and warns if the new
+    /// defaults shorten retention.
     private func change(from last: TopicDefaults, to configured: TopicDefaults) throws(Fault) {
         let verdict = try SettingsVerdict(
             from: last.settings, to: configured.settings, by: .defaults)
@@ -72,13 +74,15 @@ final class ConfiguredDefaults {
             ["topics": TopicName.list(shortened)])
     }
 
-    /// Repeats the steps that have failed, as on a full disk.
+    /// Retries writing the defaults file and committing the overrides, which can fail on a full
+    /// disk.
     func tick() {
         updateFile()
         if metadata.isControlling { beginCommittingOverrides() }
     }
 
-    /// Continues once the configured defaults are in effect.
+    /// Finishes a pending change of the topic defaults, and calls `completion` once the configured
+    /// defaults are in effect.
     func complete(then completion: @escaping Completion<Void>) {
         guard context.heldDefaults != nil else { return completion(.success(())) }
         Steps(commitKeptSettings)
@@ -99,7 +103,8 @@ final class ConfiguredDefaults {
 
     /// Commits one batch of the overrides by which existing topics keep their old values.
     ///
-    /// - Parameter completion: Gets the whole plan; `nil` if the configuration no longer decides.
+    /// - Parameter completion: Receives the plan for all topics; `nil` if the defaults no longer
+    ///   come from the configuration.
     private func commitKeptSettings(then completion: @escaping Completion<SettingsPlan?>) {
         var decided: SettingsPlan?
         proposals.submit(isExclusive: true) { [self] state throws(Fault) in

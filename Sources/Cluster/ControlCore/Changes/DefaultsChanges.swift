@@ -7,13 +7,15 @@ internal import Records
 
 /// Changes the topic defaults of a cluster.
 ///
-/// The event replaces all defaults, so only the controller proposes it, one change at a time and
-/// from its latest state; concurrent changes of different defaults are all kept. The proposal is
-/// exclusive: a topic either exists and keeps the values that ``ClusterCore/SettingsVerdict``
-/// requires, or is created afterwards.
+/// The metadata event replaces all defaults. Only the controller therefore proposes it, one change
+/// at a time and from its latest state, so that concurrent changes of different defaults are all
+/// kept. No other event is committed between the decision and the change: a topic either exists
+/// already and keeps the old values that ``ClusterCore/SettingsVerdict`` requires, or is created
+/// afterwards.
 package final class DefaultsChanges {
-    /// The maximum number of topics that get overrides in one proposal, whose events must share a
-    /// batch.
+    /// The maximum number of topics that one proposal gives overrides with their old values.
+    ///
+    /// The events of a proposal must fit into one batch.
     static let keepingMax = 500
 
     private let context: ControlContext
@@ -31,11 +33,12 @@ package final class DefaultsChanges {
         self.metadata = metadata
     }
 
-    /// Changes defaults, for existing topics too; continues once the change is applied here.
+    /// Changes topic defaults, for existing topics too, and calls `completion` once this server has
+    /// applied the change.
     ///
     /// - Parameters:
     ///   - reset: Defaults to restore to their built-in values.
-    ///   - completion: Gets the old values that topics have kept as overrides.
+    ///   - completion: Receives the old values that topics have kept as overrides.
     package func configure(
         set changes: [TopicOverride], reset: [String],
         then completion: @escaping Completion<[KeptSetting]>
@@ -60,6 +63,7 @@ package final class DefaultsChanges {
             .run(then: completion)
     }
 
+    /// Validates a change of topic defaults, and returns the call that sends it to the controller.
     private func checkedCall(set changes: [TopicOverride], reset: [String]) throws(Fault)
         -> DefaultsCall
     {
@@ -74,13 +78,16 @@ package final class DefaultsChanges {
         let call = DefaultsCall(set: changes, reset: Set(reset).sorted())
         try TopicChecks(context).checkLimits(of: changes)
         try TopicChecks(context).checkBucket(for: changes)
-        // Validates names and values, which also bounds their size.
+        // Computing the new defaults validates the names and values, which also bounds the call's
+        // size.
         _ = try entries(after: call)
         return call
     }
 
-    /// The plan of a change; throws if topics must keep old values but the controller's release may
-    /// not support that.
+    /// Returns the effect of a change of defaults on the existing topics.
+    ///
+    /// Throws if topics must keep old values, but the controller may run a release that does not
+    /// support keeping them.
     private func checkedPlan(of call: DefaultsCall) throws(Fault) -> SettingsPlan {
         let plan = try plan(for: entries(after: call))
         guard let first = plan.kept.first, context.state.servers.count > 1,
@@ -115,7 +122,8 @@ package final class DefaultsChanges {
         .run(then: completion)
     }
 
-    /// Commits the defaults of an upgraded cluster, if all its servers have the same configuration.
+    /// Stores the configured topic defaults in the metadata log of an upgraded cluster, if all
+    /// servers are configured with the same defaults.
     func adoptIfAgreed() {
         review { [self] result in
             guard let agreed = result.value?.agreedDefaults else { return }
@@ -134,7 +142,8 @@ package final class DefaultsChanges {
         }
     }
 
-    /// Compares the settings of the servers that report in time.
+    /// Asks the connected servers for their topic settings, and compares the responses that arrive
+    /// in time.
     private func review(then completion: @escaping Completion<TopicSettingsReview>) {
         let connected = context.view.reachable + [context.own]
         context.gather(ReportCall(), from: connected, atMost: 900) { [context] responses in
@@ -153,6 +162,7 @@ package final class DefaultsChanges {
         }
     }
 
+    /// The topic defaults that result from applying a change to the current defaults.
     private func entries(after call: DefaultsCall) throws(Fault) -> [TopicOverride] {
         try TopicDefaults.entries(
             of: context.state, configured: context.settings.topicDefaults, set: call.set,
@@ -165,8 +175,9 @@ package final class DefaultsChanges {
             to: TopicDefaults(entries: entries))
     }
 
-    /// As the controller, commits the defaults that `decide` returns for the latest state; `nil`
-    /// changes nothing.
+    /// As the controller, commits the topic defaults that `decide` returns for the latest state.
+    ///
+    /// If `decide` returns `nil`, nothing changes.
     ///
     /// If many topics must keep old values, separate proposals commit their overrides first.
     private func record(
@@ -174,8 +185,8 @@ package final class DefaultsChanges {
         then completion: @escaping Completion<Offset>
     ) {
         var isLast = true
-        // Make one attempt, in the term of the decision, so that no other controller can commit in
-        // between.
+        // Make only one attempt, in the term in which the defaults were computed, so that no other
+        // controller can commit a change in between.
         proposals.offer(isExclusive: true) { [self] _ throws(Fault) in
             guard metadata.isControlling else { throw Proposals.noController }
             guard let entries = try decide() else { return [] }

@@ -24,7 +24,7 @@ struct DeletionTermSurvey {
         self.gate = gate
     }
 
-    /// Asks the replicas of the partitions without a connected leader for their terms.
+    /// Asks for the terms of the replicas of each partition that has no connected leader.
     ///
     /// This server knows no term for such a partition if it has restarted since the partition's
     /// last election.
@@ -53,8 +53,8 @@ struct DeletionTermSurvey {
         }
     }
 
-    /// Returns the term to record in the deletion event; `nil` if the feature level does not record
-    /// terms.
+    /// Returns the term to record in the event that deletes the topics; `nil` if the event has no
+    /// term at the current feature level.
     ///
     /// A standalone server records the terms in its own file instead.
     func prepareDeletion(of topics: [ClusterState.Topic], _ stored: TermsByGroup) throws(Fault)
@@ -77,8 +77,8 @@ struct DeletionTermSurvey {
 
     /// An upper bound on the terms of a topic's partitions, apart from the terms of known leaders.
     ///
-    /// A majority of the voters knows each leader's term. Without reports from a majority, a
-    /// recovery may have raised the term unnoticed.
+    /// A majority of the voters knows each leader's term. Unless a majority has reported, a
+    /// recovery may have raised the term unnoticed, so the bound allows for one.
     private func highestTerm(of topic: ClusterState.Topic, _ stored: TermsByGroup) -> Term {
         topic.placements.enumerated().flatMap { number, placement -> [Term] in
             let group = GroupID(topic: topic.id, partition: number)
@@ -92,18 +92,20 @@ struct DeletionTermSurvey {
         }.max() ?? .zero
     }
 
-    /// Checks the connection too: a server without a replica keeps naming a group's last leader
-    /// even after that leader is lost.
+    /// Whether a Raft group has a known leader whose server is connected.
+    ///
+    /// The connection matters: a server without a replica remembers a group's last leader even
+    /// after that leader is lost.
     private func hasConnectedLeader(_ group: GroupID) -> Bool {
         context.view.leader(of: group)?.server.map(context.view.isConnected) == true
     }
 
-    /// Records a standalone server's deletion.
+    /// Records a topic deletion and its terms in a standalone server's data directory.
     ///
     /// A failure does not stop the deletion, which may be needed to free disk space.
     private func countDeletion(of terms: [Term]) {
-        // After a storage failure the deletion is refused anyway, and the path may now lead to
-        // another directory.
+        // After a storage failure the deletion is refused anyway, and the data directory's path may
+        // now lead to a different directory.
         guard context.failure == nil else { return }
         for term in terms { context.deletedTerms.noteDeletion(inTerm: term) }
         do throws(Fault) {

@@ -15,14 +15,14 @@ package final class GroupChanges {
         self.gate = gate
     }
 
-    /// Checks and records a feature level, before a local coordinator stores records of that
-    /// protocol.
+    /// Checks and records the feature level of a group protocol, before a local coordinator stores
+    /// records of that protocol.
     package func enable(_ name: String, level: UInt16) throws(Fault) {
         try gate.require(level, for: name, else: .invalidArgument)
         try gate.mark(level)
     }
 
-    /// Sets and resets settings of a group.
+    /// Sets and resets settings of a consumer group or share group.
     ///
     /// - Parameter defaults: The values of the settings that a group does not override.
     package func configure(

@@ -8,12 +8,13 @@ internal import Replication
 
 /// Transfers leadership at an operator's request, and before the server stops.
 package final class LeaderChanges {
-    /// Milliseconds until a transfer counts as failed.
+    /// Milliseconds until a leadership transfer counts as failed.
     private static let transferTimeout: Int64 = 5000
 
     private let context: ControlContext
     private let stopping: StopGate
-    /// The groups whose transfer has ended since the last hand-over began.
+    /// The Raft groups whose leadership transfer has ended since ``handOver(within:then:)`` was
+    /// last called.
     private var transferred: Set<GroupID> = []
 
     init(_ context: ControlContext, _ stopping: StopGate) {
@@ -21,8 +22,8 @@ package final class LeaderChanges {
         self.stopping = stopping
     }
 
-    /// Transfers a partition's leadership to its preferred replica; continues with whether the
-    /// leader changed.
+    /// Transfers a partition's leadership to its preferred replica, and tells `completion` whether
+    /// the leader changed.
     package func electPreferred(
         of name: String, _ number: Int, then completion: @escaping Completion<Bool>
     ) throws(Fault) {
@@ -60,8 +61,9 @@ package final class LeaderChanges {
         .run(then: completion)
     }
 
-    /// Transfers the leadership of all groups that have other voters; continues once the transfers
-    /// end, or after a timeout.
+    /// Before a shutdown, transfers the leadership of all Raft groups that have other voters.
+    ///
+    /// Calls `completion` once the transfers have ended, or after a timeout.
     package func handOver(within milliseconds: Int64, then completion: @escaping Completion<Void>) {
         stopping.leave()
         // Other servers refuse transfers from a server that has failed.
@@ -78,12 +80,13 @@ package final class LeaderChanges {
         context.wait(atMost: milliseconds) { [self] in
             groups.map { $0.count <= transferred.count && transferred.isSuperset(of: $0) } ?? false
         } then: { [context] _ in
-            // The remaining groups hold elections once this server has stopped.
+            // Raft groups that this server still leads hold elections once it has stopped.
             context.outputs.append(.tell(context.view.connections, .stopping))
             completion(.success(()))
         }
     }
 
+    /// Records that the leadership transfer of a Raft group has succeeded or failed.
     func noteEnd(ofTransferOf group: GroupID) { transferred.insert(group) }
 
     func register(in handlers: inout PeerHandlers) {

@@ -5,11 +5,13 @@ package import ClusterCore
 package import Completions
 package import Faults
 
-/// Changes mirrors and the phases of mirrored topics; ``TopicChanges`` creates and grows those
-/// topics.
+/// Changes mirrors and the phases of mirrored topics.
+///
+/// ``TopicChanges`` creates mirrored topics and adds their partitions.
 package final class MirrorChanges {
-    /// The number of producer ids that a new mirror skips; random, since its source may have
-    /// skipped ids too.
+    /// The range for the number of producer ids that this cluster skips when a mirror is added.
+    ///
+    /// The number is random, since the source cluster may have skipped ids too.
     private static let producerIDGaps: ClosedRange<Int64> = (1 << 40)...(1 << 50)
 
     private let context: ControlContext
@@ -27,7 +29,7 @@ package final class MirrorChanges {
         try gate.require(ClusterState.mirrorsLevel, for: "a mirror", else: .invalidArgument)
     }
 
-    /// Adds a mirror, or replaces its patterns.
+    /// Adds a mirror, or replaces the patterns of an existing mirror.
     package func add(_ mirror: Mirror, then completion: @escaping Completion<Void>) throws(Fault) {
         try checkLevel()
         try context.state.check(adding: mirror)
@@ -36,7 +38,7 @@ package final class MirrorChanges {
         try commit([.add(mirror, producerIDGap: gap)], then: completion)
     }
 
-    /// Commits changes of mirrors that exist; fails with the first refusal.
+    /// Commits changes of existing mirrors; fails with the error of the first refused change.
     package func commit(
         _ actions: [MirrorChange.Action], then completion: @escaping Completion<Void>
     ) throws(Fault) {

@@ -60,6 +60,7 @@ package final class PartitionMoves {
         }
     }
 
+    /// Returns the named topic; throws if the topic or its partition `number` does not exist.
     private func topic(_ name: String, having number: Int) throws(Fault) -> ClusterState.Topic {
         let topic = try context.view.topic(name, hasPeers: context.settings.layout.hasPeers)
         guard topic.placements.indices.contains(number) else {
@@ -70,6 +71,8 @@ package final class PartitionMoves {
         return topic
     }
 
+    /// Returns the change that moves a partition to the `wanted` replicas, after validating any
+    /// change of the replication factor.
     private func change(
         _ topic: ClusterState.Topic, _ number: Int, to wanted: ReplicaSet
     ) throws(Fault) -> TopicChange {
@@ -96,8 +99,10 @@ package final class PartitionMoves {
 }
 
 extension ReplicaSet {
-    /// The replica set on `targets`: with the current roles if the count is unchanged, and
-    /// otherwise all voters.
+    /// Returns this replica set moved to the servers `targets`.
+    ///
+    /// If the number of replicas is unchanged, so are the numbers of voters and learners; otherwise
+    /// all replicas become voters.
     func moved(to targets: [UInt32]) -> ReplicaSet {
         let count = targets.count == servers.count ? voters.count : targets.count
         return ReplicaSet(

@@ -8,12 +8,13 @@ package import Faults
 ///
 /// Ids are reserved durably in blocks; the rest of a block is lost when the server stops.
 package final class ProducerIDs {
-    /// Producer ids that one event reserves, so that they share one sync.
+    /// The number of producer ids that one event reserves, so that they share one disk sync.
     private static let blockSize = ClusterReplay.producerIDBlockSize
 
     private let context: ControlContext
     private let proposals: Proposals
     private let gate: FeatureGate
+    /// The reserved ids that have not been given out yet.
     private var reserved: Range<Int64> = 0..<0
     /// The callers that wait for the block that is being reserved.
     private var waiting: [Completion<Int64>] = []
@@ -55,7 +56,7 @@ package final class ProducerIDs {
         }
     }
 
-    /// Checks that callers wait only while no id is reserved.
+    /// Checks that callers wait for a new block only while no reserved id is left.
     func checkInvariants() {
         precondition(
             waiting.isEmpty || reserved.isEmpty,

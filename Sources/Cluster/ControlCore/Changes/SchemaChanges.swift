@@ -5,9 +5,11 @@ package import Completions
 internal import Faults
 internal import Replication
 
-/// Commits changes of the schema registry; request handlers decide them on a copy of the registry.
+/// Commits changes of the schema registry, which request handlers have computed from a copy of the
+/// registry.
 package final class SchemaChanges {
-    /// Milliseconds before another attempt, for example during an election.
+    /// Milliseconds between two attempts to catch up with the controller, for example during an
+    /// election.
     private static let pause: Int64 = 100
 
     private let context: ControlContext
@@ -25,8 +27,10 @@ package final class SchemaChanges {
         self.gate = gate
     }
 
-    /// Continues with the registry after a change; fails with ``ClusterCore/RegistryState/stale`` if
-    /// the change has to be decided again.
+    /// Commits a change, and passes the resulting registry to `completion`.
+    ///
+    /// Fails with ``ClusterCore/RegistryState/stale`` if the change was computed from an outdated
+    /// registry and must be computed again.
     package func submit(
         _ change: SchemaChange, then completion: @escaping Completion<RegistryState>
     ) {
@@ -42,7 +46,8 @@ package final class SchemaChanges {
         }
     }
 
-    /// Continues with whether this server has applied all acknowledged changes before the timeout.
+    /// Catches up with the controller, and tells `completion` whether this server has applied all
+    /// acknowledged changes before the timeout.
     package func catchUp(within milliseconds: Int64, then completion: @escaping Completion<Bool>) {
         guard context.settings.layout.hasPeers else { return completion(.success(true)) }
         catchUp(until: context.now.milliseconds + milliseconds, then: completion)

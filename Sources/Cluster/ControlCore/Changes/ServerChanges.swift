@@ -29,6 +29,8 @@ package final class ServerChanges {
         }
     }
 
+    /// Commits the events that `decide` returns, after checking that the cluster supports
+    /// reassignment.
     func propose(
         then completion: @escaping Completion<Void>, _ decide: @escaping Proposals.Decision
     ) {
@@ -57,7 +59,7 @@ package final class ServerChanges {
         }
     }
 
-    /// Removes a drained server for good.
+    /// Permanently removes a drained server from the cluster.
     package func remove(_ number: UInt32, then completion: @escaping Completion<Void>) {
         propose(then: acceptingRemoval(of: number, completion)) { [context] _ throws(Fault) in
             // Removing the only voter would make all further changes impossible.
@@ -72,7 +74,8 @@ package final class ServerChanges {
 
     /// Wraps a completion so that it succeeds if the server has already been removed.
     ///
-    /// The controller removes replaced servers, and may do so before an operator's script.
+    /// The controller removes replaced servers by itself, and may do so before an operator's
+    /// request arrives.
     private func acceptingRemoval(
         of number: UInt32, _ completion: @escaping Completion<Void>
     ) -> Completion<Void> {
@@ -81,7 +84,7 @@ package final class ServerChanges {
         }
     }
 
-    /// Drains a stopped server, and continues once it can be removed.
+    /// Drains a stopped server, and calls `completion` once the server can be removed.
     ///
     /// Fails with ``Faults/ErrorCode/deadlineExceeded`` while its replicas are still being replaced.
     package func drainStopped(
@@ -119,7 +122,8 @@ package final class ServerChanges {
         !context.view.controllers.contains(number) && !context.state.hasReplicas(on: number)
     }
 
-    /// Commits the first moves of a balance plan, and continues with their number.
+    /// Starts as many moves of a balance plan as may run at once, and passes their number to
+    /// `completion`.
     package func begin(_ moves: [BalancePlan.Move], then completion: @escaping Completion<Int>) {
         Steps { [proposals] next in proposals.awaitController(then: next) }
             .then { [self] _, next in offer(moves, then: next) }
@@ -159,7 +163,8 @@ package final class ServerChanges {
             throw Fault(
                 .invalidArgument, "the metadata log would lose its quorum without server \(number)")
         }
-        // Until a move is over, its group may have fewer members than the state says.
+        // During a reassignment, the partition's Raft group may have fewer members than the cluster
+        // state lists.
         let isMoving = state.topics.lazy.flatMap(\.placements).contains { placement in
             !placement.isSettled && placement.replicas.contains { $0.server == number }
         }

@@ -7,8 +7,9 @@ internal import HostCore
 
 /// Sets replication throttles, and passes the resulting copy rate to this server's replicas.
 package final class ThrottleChanges {
-    /// The range of effective rates, in bytes a second; a lower rate would stall repairs and
-    /// lagging followers.
+    /// The range to which a throttle is clamped, in bytes a second.
+    ///
+    /// A lower rate would stall repairs and lagging followers.
     private static let rates: ClosedRange<UInt64> = (64 << 10)...(1 << 40)
 
     private let context: ControlContext
@@ -54,7 +55,7 @@ package final class ThrottleChanges {
         follow()
     }
 
-    /// Sends the replicas the effective rate, if it has changed.
+    /// Sends the effective copy rate to the local replicas, if it has changed.
     func follow() {
         let state = context.state
         let throttle =

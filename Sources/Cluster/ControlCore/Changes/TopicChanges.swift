@@ -10,10 +10,11 @@ internal import Replication
 
 /// Creates, grows, configures and deletes topics.
 ///
-/// Each operation continues once its event is applied here; ``Proposals/awaitEffect(then:)`` waits for
-/// the other servers.
+/// Each operation completes once this server has applied its event. To wait for the other servers
+/// as well, use ``Proposals/awaitEffect(then:)``.
 package final class TopicChanges {
-    /// The settings that Kafka does not have; replacing all settings leaves them unchanged.
+    /// The topic settings that Kafka does not have, and that a request to replace all settings
+    /// leaves unchanged.
     private static let keptSettings = [ClusterState.Topic.replicasSetting, "durability"]
 
     private let context: ControlContext
@@ -31,9 +32,9 @@ package final class TopicChanges {
     /// Creates a topic.
     ///
     /// - Parameters:
-    ///   - replicas: The number of replicas of each partition, unless `settings` has one.
-    ///   - assignment: The servers of each partition, preferred leader first; overrides both
-    ///     counts.
+    ///   - replicas: The replication factor, unless `settings` specifies one.
+    ///   - assignment: The servers of each partition, preferred leader first; overrides
+    ///     `partitionCount` and `replicas`.
     ///   - mirror: The source topic, if the new topic is a mirror.
     package func create(
         _ name: String, partitionCount: Int?, settings: [TopicOverride],
@@ -69,7 +70,8 @@ package final class TopicChanges {
         }
     }
 
-    /// Chooses the servers of a new topic, and records a fixed number of replicas among its settings.
+    /// Chooses the servers of a new topic's partitions, and records a fixed replication factor in
+    /// the topic's settings.
     private func place(
         _ topic: inout ClusterState.Topic, asked: ReplicaCount, assigned: [ReplicaSet]?
     ) throws(Fault) -> [ReplicaSet] {
@@ -84,8 +86,8 @@ package final class TopicChanges {
         } else {
             partitions = try choose(replicas, count: topic.partitionCount, for: topic.name)
         }
-        // Do not record the factor on a single server: the client had no choice, so it should not
-        // limit a larger cluster.
+        // In a cluster of one server, do not record the replication factor: the client had no
+        // choice, so the factor should not limit the topic once the cluster grows.
         let state = context.state
         if replicas != .auto, state.servers.count > 1,
             state.featureLevel >= ClusterState.movingLevel
@@ -98,6 +100,7 @@ package final class TopicChanges {
         return partitions
     }
 
+    /// Chooses the servers of `count` new partitions by load; throws if a server has no room.
     private func choose(
         _ replicas: ReplicaCount, count: Int, for name: String
     ) throws(Fault) -> [ReplicaSet] {
@@ -110,7 +113,7 @@ package final class TopicChanges {
     /// Adds partitions to a topic.
     ///
     /// - Parameters:
-    ///   - count: The new total.
+    ///   - count: The total number of partitions afterwards.
     ///   - assignment: The servers of each new partition, preferred leader first.
     ///   - mirrored: The topic's id, if a mirror grows the topic to match its source.
     package func grow(
@@ -175,8 +178,8 @@ package final class TopicChanges {
         propose(validateOnly: validateOnly, isExclusive: isExclusive, then: completion) {
             [self] _ throws(Fault) in
             let (topic, reset, _) = try validate(name, changes, reset, replacesAll: replacesAll)
-            // Propose only the difference, even if it looks like a no-op: this server may not have
-            // applied a change that another server has acknowledged.
+            // Propose only the named settings, even if that looks like a no-op: this server may not
+            // have applied a change that another server has acknowledged.
             let isVoid = changes.isEmpty && reset.isEmpty
             return (topic, isVoid ? nil : .configure(id: topic.id, set: changes, reset: reset))
         }
@@ -195,8 +198,8 @@ package final class TopicChanges {
             .run(then: completion)
     }
 
-    /// Checks values against this server's limits, and returns their normalized form, which every
-    /// release parses.
+    /// Checks topic settings against this server's limits, and returns them in the normalized form
+    /// that every release can parse.
     private func checked(_ changes: [TopicOverride]) throws(Fault) -> [TopicOverride] {
         let changes = TopicSettingDefinition.normalized(changes)
         try checks.checkLimits(of: changes)
@@ -205,9 +208,10 @@ package final class TopicChanges {
         return changes
     }
 
-    /// Checks a change against the state.
+    /// Checks a change of a topic's settings against the cluster state.
     ///
-    /// - Returns: The changed topic, all names that are reset, and the consequences.
+    /// - Returns: The changed topic, the names of all settings that are reset, and the effects of
+    ///   the change.
     private func validate(
         _ name: String, _ changes: [TopicOverride], _ reset: [String], replacesAll: Bool
     ) throws(Fault) -> (topic: ClusterState.Topic, reset: [String], plan: SettingsPlan) {
@@ -254,8 +258,9 @@ package final class TopicChanges {
         }
     }
 
-    /// Proposes a change of a topic, and continues with the resulting topic; `validateOnly` commits
-    /// nothing.
+    /// Proposes a change of a topic, and passes the resulting topic to `completion`.
+    ///
+    /// With `validateOnly`, nothing is committed.
     private func propose(
         validateOnly: Bool, isExclusive: Bool = false,
         then completion: @escaping Completion<AppliedTopic>,
@@ -284,7 +289,8 @@ package final class TopicChanges {
         }
     }
 
-    /// Returns a topic that users may change.
+    /// Returns the named topic; throws if it is missing, or is internal and `mayBeInternal` is not
+    /// set.
     private func changeable(_ name: String, mayBeInternal: Bool = false) throws(Fault)
         -> ClusterState.Topic
     {

@@ -44,8 +44,8 @@ struct TopicChecks {
         }
     }
 
-    /// Throws unless a client's manual assignment is valid, and automatic placement would leave it
-    /// unchanged.
+    /// Throws unless a client's manual replica assignment is valid, and the controller's automatic
+    /// placement would not move the replicas afterwards.
     ///
     /// - Parameter count: The number of replicas that each partition must have.
     func checkAssigned(_ partitions: [ReplicaSet], of name: String, count: Int) throws(Fault) {
@@ -80,7 +80,7 @@ struct TopicChecks {
         }
     }
 
-    /// Throws if settings enable object storage at a server without a bucket.
+    /// Throws if topic settings enable tiered storage but this server has no bucket.
     func checkBucket(for overrides: [TopicOverride]) throws(Fault) {
         let enabling = TopicOverride(name: RemoteTopicSettings.enableName, value: "true")
         guard context.settings.remote == nil, overrides.contains(enabling) else { return }
@@ -112,14 +112,14 @@ struct TopicChecks {
         try Self.check(topic.overrides, voterCount: count)
     }
 
-    /// Whether the controller must validate an event again, because its proposer may have missed
-    /// other changes.
+    /// Whether the controller must validate an event again, because the proposing server may have
+    /// missed other changes of the topic's settings.
     static func needsReview(_ event: ClusterEvent) -> Bool {
         guard case .topic(.configure(_, let set, let reset)) = event else { return false }
         return (set.map(\.name) + reset).contains(where: SettingsVerdict.dependsOnOthers)
     }
 
-    /// Throws if the present state does not permit an event's change of settings.
+    /// Throws if an event changes topic settings in a way that the current state does not permit.
     func review(_ event: ClusterEvent) throws(Fault) {
         guard case .topic(.configure(let id, let set, let reset)) = event,
             let topic = context.state.topic(id: id)
@@ -141,8 +141,8 @@ struct TopicChecks {
             "max.compaction.lag.ms cannot be \(most): min.compaction.lag.ms is \(least)")
     }
 
-    /// Throws if `min.insync.replicas` exceeds the majority of the voters, which acknowledges each
-    /// record.
+    /// Throws if `min.insync.replicas` exceeds a majority of the voters, which is the number of
+    /// replicas that acknowledge each record.
     static func check(_ overrides: [TopicOverride], voterCount: Int) throws(Fault) {
         let majority = voterCount / 2 + 1
         for override in overrides where override.name == "min.insync.replicas" {
@@ -167,9 +167,11 @@ extension ClusterState {
 }
 
 extension ClusterView {
-    /// The topic with a name.
+    /// Returns the named topic; throws if the name is invalid or this server does not know the
+    /// topic.
     func topic(_ name: String, hasPeers: Bool) throws(Fault) -> ClusterState.Topic {
-        // Only valid names are looked up: `String` equality takes U+212A for `K`.
+        // Validate the name before the lookup: Swift's `String` treats the Kelvin sign (U+212A) as
+        // equal to the letter `K`.
         try TopicName.check(name)
         guard let topic = state.topic(name) else {
             throw absence(ofTopic: name, hasPeers: hasPeers)
