@@ -8,8 +8,9 @@ internal import Replication
 
 /// Admits new servers to the cluster; any member accepts their requests.
 struct Admission {
-    /// Milliseconds for which a server must be unreachable before a new server may take its name;
-    /// longer than most restarts.
+    /// Milliseconds for which a server must be unreachable before a new server may take its name.
+    ///
+    /// This is longer than most restarts.
     static let takeoverSilence: Int64 = 30_000
 
     private let context: ControlContext
@@ -42,10 +43,11 @@ struct Admission {
             .run(then: completion)
     }
 
-    /// Commits the admission, and continues with the new server's number.
+    /// Commits the admission, and passes the new server's number to `completion`.
     private func assignNumber(_ call: AdmitCall, then completion: @escaping Completion<UInt32>) {
         proposals.submit { state throws(Fault) in
-            // Check the level first: otherwise a server whose start is refused would stay a member.
+            // Check the feature level before admitting: otherwise the server would stay a member
+            // although the cluster then refuses to record its start.
             guard call.start.featureLevel >= state.featureLevel else {
                 throw Fault(
                     .unsupportedFormat,
@@ -65,6 +67,8 @@ struct Admission {
         }
     }
 
+    /// Records the admitted server's start, with its addresses and feature level, in the metadata
+    /// log.
     private func recordStart(
         of number: UInt32, _ call: AdmitCall, then completion: @escaping Completion<Void>
     ) {
@@ -76,10 +80,10 @@ struct Admission {
         .run(then: completion)
     }
 
-    /// As the controller, refuses to replace a server that may come back or is still needed.
+    /// Throws if an admission would replace a server that may come back or is still needed.
     ///
-    /// The member that took the request may be the only server that has lost its connection to the
-    /// old server.
+    /// The controller runs this check, because the member that received the request may be the only
+    /// server that has lost its connection to the old server.
     static func checkTakeover(_ event: ClusterEvent, in context: ControlContext) throws(Fault) {
         guard case .server(.admit(_, let name, let silent?)) = event else { return }
         let view = context.view
@@ -88,7 +92,7 @@ struct Admission {
             !view.isRelayed(silent)
         else { throw Fault(.invalidArgument, "\(holder), and is connected") }
         guard silence >= takeoverSilence else {
-            // The new server asks again.
+            // This error is temporary: the new server asks again.
             throw Fault(
                 .joinFailed,
                 "\(holder), and must be unreachable for \(takeoverSilence / 1000) s before "

@@ -13,17 +13,20 @@ internal import Replication
 
 /// The part of a majority recovery that restores partitions from the newest restore point.
 ///
-/// It does so if the point is ahead of every remaining replica, or the newest replica's archive is
-/// out of date.
+/// A partition is restored from the bucket if the restore point is ahead of every remaining
+/// replica, or if the newest replica's knowledge of its archive is out of date.
 struct BucketRecovery {
-    /// Milliseconds to wait for the replicas to be built; shorter than the caller's timeout.
+    /// Milliseconds to wait for the replicas to be built from the bucket; shorter than the timeout
+    /// of the operator's request.
     private static let timeout: Int64 = 20_000
 
     let context: ControlContext
     let proposals: Proposals
 
-    /// Continues with the cluster's newest point; `nil` if this server has no bucket, or the bucket
-    /// has no point.
+    /// Reads the cluster's newest restore point from the bucket.
+    ///
+    /// - Parameter completion: Receives `nil` if this server has no bucket, or the bucket has no
+    ///   restore point.
     func newestPoint(then completion: @escaping Completion<RestoreSource?>) {
         guard context.settings.remote != nil, let token = context.state.remote.token else {
             return completion(.success(nil))
@@ -40,8 +43,8 @@ struct BucketRecovery {
                 let rows = RestoreSource(try RestorePoint(before, of: cluster, in: bucket)).rows
                 source.earlierManifests = rows.compactMapValues { $0.state?.manifest.serial }
             } catch  where error.isLoss {
-                // The previous point has just expired, or is damaged; the newest point is the only
-                // known bound.
+                // The previous restore point has just expired, or is damaged. Rely on the newest
+                // restore point alone.
             }
             return source
         }
@@ -52,8 +55,9 @@ struct BucketRecovery {
         }
     }
 
-    /// Checks the objects of the groups that would be restored from a point, and records their
-    /// losses in the source.
+    /// Checks the bucket objects of the partitions that would be restored from a restore point.
+    ///
+    /// - Parameter completion: Receives `source` with the lost records added to its `losses`.
     func check(
         _ source: RestoreSource?, for groups: [GroupID],
         _ remains: MajorityRecovery.ReplicasByGroup,
@@ -73,17 +77,21 @@ struct BucketRecovery {
         .run(then: completion)
     }
 
-    /// The topics that were created after the last change that the remaining servers know.
+    /// The names of the topics that exist only in the restore point, because they were created
+    /// after the last change that the remaining servers know.
     func unknownTopics(in source: RestoreSource?) -> [String] {
         let state = context.state
-        // If the state knows the point, any topic that the state lacks was deleted after the point.
+        // If the cluster state knows this restore point, any topic that the state lacks was deleted
+        // after the restore point.
         guard let point = source?.point, state.remote.isForeign(point.name) else { return [] }
         return point.state.topics.filter { state.topic(id: $0.id) == nil }.map(\.name)
             .filter { !TopicName.isInternal($0) }
     }
 
-    /// The row from which to restore a group without a majority; `nil` if a remaining replica is at
-    /// least as complete.
+    /// Returns the restore point's entry for a partition without a majority, if the partition
+    /// should be restored from the bucket.
+    ///
+    /// Returns `nil` if a remaining replica is at least as complete as the restore point.
     func row(of group: GroupID, in source: RestoreSource?, besides replicas: [RemainingReplica])
         -> PointRow?
     {
@@ -101,11 +109,12 @@ struct BucketRecovery {
         case .election, .damage: return nil
         case .restoration(let id)
         where replicas.contains { $0.survivor.id == id && source.mayHaveSwept($0) }:
-            // An archive whose tiering has ended is empty, and the replica may have downloaded all
-            // its records.
+            // If tiering was turned off, the archive is empty and the replica may have downloaded
+            // all the records, so keep the replica.
             return row.time == .none && row.start == row.end ? nil : row
         case .loss, .restoration:
-            // A replica with a later term has all entries of the point, or has been recovered since.
+            // A replica with a later term has all entries of the restore point, or was recovered
+            // after the restore point.
             let areBehind = survivors.allSatisfy {
                 $0.lastTerm < row.lastTerm
                     || $0.lastTerm <= row.term && $0.lastIndex < end.index.previous
@@ -114,8 +123,10 @@ struct BucketRecovery {
         }
     }
 
-    /// Restores the groups for which the point is ahead of the replicas; continues with the other
-    /// groups.
+    /// Restores from the bucket the partitions for which the restore point is ahead of the
+    /// remaining replicas.
+    ///
+    /// - Parameter completion: Receives the Raft groups of the partitions that were not restored.
     func restore(
         _ groups: [GroupID], from source: RestoreSource?,
         _ remains: MajorityRecovery.ReplicasByGroup,
@@ -131,7 +142,10 @@ struct BucketRecovery {
         .run(then: completion)
     }
 
-    /// Commits the start of a restore, unless the `pending` groups are already being restored.
+    /// Commits the event that starts restoring the `taken` partitions, unless a working restore of
+    /// exactly these partitions is already running.
+    ///
+    /// - Parameter pending: The partitions of the restore that is already running, if any.
     private func begin(
         restoring taken: [GroupID], from source: RestoreSource,
         _ remains: MajorityRecovery.ReplicasByGroup,
@@ -159,8 +173,9 @@ struct BucketRecovery {
             var restoration = Restoration(
                 source: source.point.cluster, point: source.point.name, importsState: false,
                 seeds: seeds)
-            // Skip the losses that the recovery has reported. Damage that only a build finds halts
-            // one attempt, and the next attempt skips it.
+            // Skip the lost records that the recovery has already reported. Damage that is found
+            // only while a replica is built halts one attempt; the next attempt skips the
+            // damaged objects.
             restoration.skipsMissing =
                 state.featureLevel >= ClusterState.lastCopyLevel
                 && (state.remote.restoration?.obstacle != nil
@@ -169,7 +184,8 @@ struct BucketRecovery {
         }
     }
 
-    /// Continues once the restore has finished; fails if it halts or takes too long.
+    /// Calls `completion` once the replicas are built from the bucket; fails if the restore halts
+    /// or takes too long.
     private func awaitSeeds(count: Int, then completion: @escaping Completion<Void>) {
         context.wait(atMost: Self.timeout) {
             context.state.remote.restoration.map { $0.obstacle != nil } ?? true

@@ -8,16 +8,17 @@ internal import HostCore
 
 /// Joins the server to its cluster after each start.
 package final class ClusterEntry {
-    /// Milliseconds for which a removed server stays connected, to learn of its removal.
+    /// Milliseconds for which a removed server stays connected, so that it learns of its removal.
     package static let partingPause = PeerDirectory.partingPause
 
     private let context: ControlContext
     private let proposals: Proposals
     private let gate: FeatureGate
     private let defaults: ConfiguredDefaults
-    /// This server's start, including all named listeners; `nil` until the cluster has recorded the
-    /// start.
+    /// The description of this server's current start, including all named listeners; `nil` until
+    /// the cluster has recorded the start.
     private var joinedStart: ServerStart?
+    /// Whether a proposal that registers the named listeners is in progress.
     private var isRegistering = false
 
     init(
@@ -32,8 +33,9 @@ package final class ClusterEntry {
 
     /// Founds the cluster if necessary, and records this server's start.
     ///
-    /// Continues once this server has the cluster's state, the other servers know of the start, and
-    /// the founder has created the group log. May be repeated after a failure.
+    /// Calls `completion` once this server has the cluster's state, the other servers know of the
+    /// start, and the founding server has created the consumer groups' internal log. May be
+    /// repeated after a failure.
     package func join(_ start: ServerStart, then completion: @escaping Completion<Void>) {
         Steps { [self] next in foundCluster(with: start, then: next) }
             .then { [self] _, next in record(start, then: next) }
@@ -48,7 +50,7 @@ package final class ClusterEntry {
             .run(then: completion)
     }
 
-    /// Registers the named listeners if the feature level has risen since the start.
+    /// Registers this server's named listeners once the cluster's feature level supports them.
     func tick() {
         guard !isRegistering, !registration(context.state).isEmpty else { return }
         isRegistering = true
@@ -56,13 +58,17 @@ package final class ClusterEntry {
         proposals.offer(registration) { _ in self.isRegistering = false }
     }
 
-    /// Enforces the access rules of a new data directory, if the settings ask for that.
+    /// Turns on the enforcement of access rules in a new data directory, if the settings ask for
+    /// it.
     ///
-    /// Comes before any other change, so that no crash leaves a server without rules.
+    /// This must be the first change in the metadata log, so that no crash leaves a server that
+    /// enforces no rules.
     package func enforceAccessIfNew(then completion: @escaping Completion<Void>) {
         proposals.propose(then: completion, initialAccess)
     }
 
+    /// The event that turns on access enforcement; empty unless the state is new and the settings
+    /// ask for enforcement.
     private func initialAccess(_ state: ClusterState) -> [ClusterEvent] {
         state.revision == 0 && context.settings.enforcesAccessIfNew
             ? [.access(.setMode(.enforce))] : []
@@ -83,8 +89,8 @@ package final class ClusterEntry {
     /// The events that raise a new cluster to the feature level that its founder used as a
     /// standalone server.
     ///
-    /// They are committed with the founding event, before a server with a lower limit can join and
-    /// copy the newer formats.
+    /// These events are committed with the founding event, before a server with a lower feature
+    /// level limit can join and copy the newer formats.
     private func initialLevel(with start: ServerStart) -> [ClusterEvent] {
         guard gate.markedLevel > ClusterState.accessLevel else { return [] }
         var start = start
@@ -96,13 +102,14 @@ package final class ClusterEntry {
         ]
     }
 
+    /// Records this server's start, with its addresses and feature level, in the metadata log.
     private func record(
         _ start: ServerStart, mayRetry: Bool = true, then completion: @escaping Completion<Void>
     ) {
         proposals.submit { [context] state in
-            // The controller raises the level to the lowest level that servers announce. A
-            // configured limit below the cluster's level comes too late, and must not keep the
-            // server out.
+            // The controller raises the cluster's feature level to the lowest level that the
+            // servers announce. If the cluster's level already exceeds this server's configured
+            // limit, announce the cluster's level, so that the limit does not keep the server out.
             var start = start
             let limit = max(context.settings.featureLevelMax, state.featureLevel)
             start.featureLevel = min(start.featureLevel, limit)
@@ -122,14 +129,15 @@ package final class ClusterEntry {
         }
     }
 
-    /// Registers the named listeners of a server that has learned the feature level only now.
+    /// Registers the named listeners if they were left out of the recorded start because this
+    /// server did not know the cluster's feature level yet.
     private func registerListeners(then completion: @escaping Completion<Void>) {
         guard !registration(context.state).isEmpty else { return completion(.success(())) }
         proposals.propose(then: completion, registration)
     }
 
-    /// The event that adds the named listeners to the recorded start; empty if they are recorded,
-    /// or the feature level is too low.
+    /// The event that adds the named listeners to this server's recorded start; empty if they are
+    /// already recorded, or the feature level is too low.
     private func registration(_ state: ClusterState) -> [ClusterEvent] {
         guard state.featureLevel >= ClusterState.listenersLevel, let joinedStart,
             var start = state.server(context.own)?.start, start.id == joinedStart.id,
@@ -167,7 +175,8 @@ package final class ClusterEntry {
 
     /// Gives a cluster of one server its feature level and topic defaults.
     ///
-    /// The log of a standalone server may begin with a snapshot, so no older release can join it.
+    /// The metadata log of a former standalone server may begin with a snapshot, so a server on an
+    /// older release could not join the cluster anyway.
     private func initialize(then completion: @escaping Completion<Void>) {
         guard context.state.servers.count == 1 else { return completion(.success(())) }
         let defaults = context.settings.topicDefaults.entries
@@ -178,6 +187,7 @@ package final class ClusterEntry {
         }
     }
 
+    /// On the founding server, creates the internal log of the consumer groups if it is missing.
     private func createGroupLog(then completion: @escaping Completion<Void>) {
         guard context.own == ClusterState.founder, context.state.topic(GroupsTopic.name) == nil
         else {

@@ -12,41 +12,46 @@ internal import Replication
 /// Recovers a cluster that has permanently lost a majority of its servers, or of a partition's
 /// replicas.
 ///
-///     1. every remaining server refuses all further messages from the lost servers
-///     2. the server with the newest metadata log restores the controller, which removes the lost servers
-///     3. each partition that cannot elect a leader gets its newest replica as the only voter, or a
-///        replica that is built from the bucket
+/// 1. Every remaining server refuses all further messages from the lost servers.
+/// 2. The metadata log is restored from its newest replica, and the controller removes the lost
+///    servers.
+/// 3. Each partition that cannot elect a leader gets a single voter: its newest replica, or a
+///    replica that is built from the bucket.
 ///
 /// No Raft group is restored while a remaining server has unopened files of that group, which may
 /// be newer.
 ///
 /// Any remaining server can run the recovery. If it is interrupted, the same command resumes it.
 package final class MajorityRecovery {
-    /// The replicas that the remaining servers have, by group.
+    /// The open replicas on the remaining servers, by Raft group.
     typealias ReplicasByGroup = [GroupID: [RemainingReplica]]
 
-    /// The replicas and the unopened files of the remaining servers.
+    /// The data that a recovery can use: the open replicas and unopened files of the remaining
+    /// servers, and the newest restore point.
     private struct Survey {
+        /// The open replicas on the remaining servers, by Raft group.
         var remains: ReplicasByGroup
+        /// The unopened logs that may be newer than the open replicas.
         var findings: [UnopenedLogSearch.Finding]
         /// The newest restore point, if there is one.
         var point: RestoreSource?
 
-        /// The findings that block a recovery even before all servers have the same metadata.
+        /// The unopened logs that block a recovery even before all servers have the same metadata.
         ///
-        /// Before that, a server may lack a partition's replica only because it has not heard of
-        /// the partition.
+        /// Until the metadata is the same, a server may have no open replica of a partition only
+        /// because it has not heard of the partition.
         var obstacles: [UnopenedLogSearch.Finding] {
             findings.filter { $0.isCertain || $0.log.group == .metadata }
         }
     }
 
-    /// Milliseconds to wait for restored groups to elect a leader; shorter than the caller's
+    /// Milliseconds to wait for restored Raft groups to elect a leader; shorter than the caller's
     /// timeout.
     private static let restorationTimeout: Int64 = 20_000
     /// Milliseconds to wait for a newly admitted server to connect.
     private static let connectionTimeout: Int64 = 10_000
-    /// The most repetitions of a listing of the replicas that keeps changing.
+    /// The maximum number of times that the replicas are listed again because the list keeps
+    /// changing.
     private static let relistingsMax = 50
     /// Milliseconds between two listings of the replicas.
     private static let relistingPause: Int64 = 100
@@ -70,8 +75,9 @@ package final class MajorityRecovery {
         bucket = BucketRecovery(context: context, proposals: proposals)
     }
 
-    /// Previews the losses without the named servers and all other servers that are down; changes
-    /// nothing.
+    /// Previews the data that a recovery would lose, without changing anything.
+    ///
+    /// The preview treats the `named` servers and all other unreachable servers as lost.
     package func losses(
         without named: Set<UInt32>, then completion: @escaping Completion<ClusterLosses>
     ) throws(Fault) {
@@ -104,7 +110,8 @@ package final class MajorityRecovery {
         return Fault(fault.code, fault.message, hint: fault.hint ?? hint)
     }
 
-    /// The irreversible part of a recovery: all remaining servers refuse the lost servers from here on.
+    /// Runs the irreversible part of a recovery: makes all remaining servers refuse the lost
+    /// servers, and restores the Raft groups.
     private func giveUpAndRestore(
         without lost: Set<UInt32>, then completion: @escaping Completion<ClusterLosses>
     ) {
@@ -119,8 +126,9 @@ package final class MajorityRecovery {
             .run(then: completion)
     }
 
-    /// Restores the metadata log and then the partitions; continues with the survey that the
-    /// partitions were restored from.
+    /// Restores the metadata log and then the partitions.
+    ///
+    /// - Parameter completion: Receives the survey from which the partitions were restored.
     private func restoreAll(
         without lost: Set<UInt32>, _ first: ReplicasByGroup,
         then completion: @escaping Completion<Survey>
@@ -132,14 +140,15 @@ package final class MajorityRecovery {
             .then { [self] _, next in awaitConnections(without: lost, then: next) }
             .then { [self] _, next in awaitMetadata(on: remainingServers(without: lost), then: next)
             }
-            // By now the empty replacements of lost replicas are open, and this server knows the
-            // servers that joined while its metadata was out of date.
+            // Survey again: by now the empty replacements of lost replicas are open, and this
+            // server knows the servers that joined while its metadata was out of date.
             .then { [self] _, next in survey(without: lost, isFinal: true, then: next) }
             .then { [self] found, next in restorePartitions(found, without: lost, then: next) }
             .run(then: completion)
     }
 
-    /// Continues once each server has applied all events that this server has applied.
+    /// Calls `completion` once each listed server has applied all events that this server has
+    /// applied.
     private func awaitMetadata(on servers: [UInt32], then completion: @escaping Completion<Void>) {
         let call = FollowCall(end: metadata.next)
         forEach(servers, then: completion) { [context] server, done in
@@ -147,14 +156,15 @@ package final class MajorityRecovery {
         }
     }
 
-    /// Restores the partitions from the bucket or from their newest replicas; continues with `found`.
+    /// Restores the partitions from the bucket or from their newest replicas, and passes `found` on
+    /// to `completion`.
     private func restorePartitions(
         _ found: Survey, without lost: Set<UInt32>, then completion: @escaping Completion<Survey>
     ) {
         let blocked = Set(found.findings.map(\.log.group))
         let groups = partitions(without: lost, found.remains).filter { !blocked.contains($0) }
-        // An empty replacement of lost replicas becomes a voter only through this recovery, so it
-        // must be open.
+        // An empty replica that replaces lost replicas becomes a voter only through this recovery,
+        // so the recovery fails if such a replica is not open.
         let missing = groups.count {
             found.remains[$0] == nil && context.state.placement(of: $0)?.isSettled == false
         }
@@ -171,8 +181,9 @@ package final class MajorityRecovery {
         .run(then: completion)
     }
 
-    /// All partitions, except partitions that have lost no server and only wait for a replica to
-    /// open.
+    /// The partitions that a recovery may restore.
+    ///
+    /// A partition is left out if it has lost no server and only waits for a replica to open.
     ///
     /// Restoring such a partition would drop that replica from its group, and no reassignment would
     /// add it back.
@@ -191,6 +202,9 @@ package final class MajorityRecovery {
     // MARK: Remaining servers
 
     /// Asks the remaining servers for their open replicas and their unopened files.
+    ///
+    /// - Parameter isFinal: Whether the servers also start to refuse the `lost` servers
+    ///   permanently.
     private func survey(
         without lost: Set<UInt32>, isFinal: Bool, then completion: @escaping Completion<Survey>
     ) {
@@ -204,7 +218,8 @@ package final class MajorityRecovery {
         .run(then: completion)
     }
 
-    /// Completes a survey with the data outside open replicas: unopened files, and the bucket.
+    /// Completes a survey of the open replicas by searching for unopened files and reading the
+    /// newest restore point.
     private func searchBeyond(
         _ remains: ReplicasByGroup, without lost: Set<UInt32>,
         then completion: @escaping Completion<Survey>
@@ -222,8 +237,8 @@ package final class MajorityRecovery {
         .run(then: completion)
     }
 
-    /// Lists the replicas until two consecutive lists agree on every group that needs to be
-    /// restored.
+    /// Lists the replicas repeatedly, until two consecutive lists agree on every Raft group that
+    /// needs to be restored.
     ///
     /// The servers respond one after another. A group that changes its members meanwhile can appear
     /// to have no majority, and restoring it would drop records that its leader acknowledges.
@@ -266,7 +281,7 @@ package final class MajorityRecovery {
 
     /// Waits for new servers, which the restored controller admits while the recovery goes on.
     ///
-    /// The next step reports a server that does not connect.
+    /// A server that does not connect in time is no error here; `listReplicas` reports it.
     private func awaitConnections(
         without lost: Set<UInt32>, then completion: @escaping Completion<Void>
     ) {
@@ -341,7 +356,9 @@ package final class MajorityRecovery {
         }
     }
 
-    /// Continues once restored groups have committed an entry; until then a crash undoes the restoration.
+    /// Calls `completion` once each restored Raft group has committed an entry.
+    ///
+    /// Until then, a crash would undo the restoration.
     private func awaitLeaders(
         of orders: [GroupRestoration], until deadline: Int64,
         then completion: @escaping Completion<NoContent>
@@ -353,7 +370,8 @@ package final class MajorityRecovery {
                         GroupID(topic: $0.topic, partition: Int($0.partition))
                     })
                 let waiting = orders.filter { order in
-                    // A group may have gone on to another server, or have been deleted.
+                    // Do not wait for a group that has since elected a leader on another server, or
+                    // was deleted.
                     let leader = context.view.leader(of: order.group)
                     let isElsewhere = leader.map {
                         $0.term > order.term && $0.server ?? context.own != context.own
@@ -374,9 +392,9 @@ package final class MajorityRecovery {
             .run(then: completion)
     }
 
-    // MARK: Groups
+    // MARK: Raft groups
 
-    /// Makes the newest replica of each group without a majority its only voter.
+    /// For each Raft group that has lost its majority, makes the newest replica the only voter.
     private func restore(
         _ groups: [GroupID], _ remains: ReplicasByGroup, then completion: @escaping Completion<Void>
     ) {
@@ -402,8 +420,8 @@ package final class MajorityRecovery {
         }
     }
 
-    /// A term above all terms of a partition's lost replicas, which the remaining servers may not
-    /// know.
+    /// Returns a term above every term that a partition's lost replicas may have reached, even if
+    /// the remaining servers never saw those terms.
     ///
     /// If a term were reused, clients and share groups would not notice that the log has changed.
     private func termBound(of group: GroupID) -> Term {
@@ -413,6 +431,8 @@ package final class MajorityRecovery {
         return TermBound.before(placement, of: topic)
     }
 
+    /// Computes from a survey which partitions have lost their majority, and which data each
+    /// partition keeps.
     private func losses(without lost: Set<UInt32>, _ survey: Survey) -> ClusterLosses {
         let remains = survey.remains
         let blockers = Dictionary(survey.obstacles.map { ($0.log.group, $0.server) }) { first, _ in
@@ -464,11 +484,11 @@ package final class MajorityRecovery {
 }
 
 extension ClusterLosses {
-    /// Adds the partitions whose newest replica has failed since the first survey, and so was not
-    /// restored.
+    /// Updates these losses from a later survey.
     ///
-    /// Also corrects partitions whose last replica was removed by a reassignment that completed
-    /// after the metadata was restored.
+    /// Adds the partitions that were not restored because their newest replica failed after the
+    /// first survey. Also corrects the partitions whose last replica was removed by a reassignment
+    /// that completed after the metadata was restored.
     fileprivate func withDamage(of later: ClusterLosses) -> ClusterLosses {
         var losses = self
         let empty = Set(later.partitions.filter { $0.end == 0 }.map { "\($0.topic)-\($0.number)" })

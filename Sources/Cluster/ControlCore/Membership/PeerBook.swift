@@ -4,30 +4,33 @@ package import ClusterCore
 
 /// Decides which servers to connect to, and at which addresses.
 ///
-/// These are the members in this server's cluster state, and all servers that were admitted after
-/// that state: one of the new servers may be the controller, the only source of a newer state.
+/// A server connects to the members in its cluster state, and to all servers that were admitted
+/// after that state: one of the new servers may be the controller, the only source of a newer
+/// state.
 ///
 /// A server's address is the first known value in this list:
 ///
 /// 1. the address that it sent on a connection that is still open;
-/// 2. its address in gossip while it is alive, unless the state has a later start;
-/// 3. the address of its recorded start;
+/// 2. its address in gossip while it is alive, unless the cluster state records a later start;
+/// 3. the address that the cluster state records for its latest start;
 /// 4. any other address that gossip shows.
 package struct PeerBook: Sendable {
     /// The connected servers that have sent their addresses.
     package var introduced: [PeerServer] = []
     /// The other members in the cluster's state.
     private var members: [PeerServer] = []
-    /// The highest server number that the cluster had assigned in this state.
+    /// The highest server number that the cluster had assigned when `members` was set.
     private var lastServer: UInt32 = 0
-    /// The servers that gossip shows as alive; if two have the same store, the later entry counts.
+    /// The servers that gossip shows as alive; if two have the same data directory id, the later
+    /// entry counts.
     private var alive: [PublishedServer] = []
-    /// The other servers that gossip shows.
+    /// The servers that gossip knows but does not show as alive.
     private var gone: [PublishedServer] = []
 
     package init() {}
 
-    /// Sets the other members of the cluster, and the highest server number that it has assigned.
+    /// Sets the other members that the cluster state lists, and the highest server number that the
+    /// cluster has assigned.
     package mutating func setNamed(_ members: [PeerServer], lastServer: UInt32) {
         self.members = members
         self.lastServer = lastServer

@@ -8,11 +8,13 @@ internal import Replication
 /// Tracks which servers this server connects to or refuses, and stores the history of its own
 /// starts.
 final class PeerDirectory {
-    /// Milliseconds for which a removed server stays connected, so that it learns of its removal;
-    /// the operator may have sent the request to that server.
+    /// Milliseconds for which a removed server stays connected, so that it learns of its removal.
+    ///
+    /// The operator may have sent the removal request to that very server.
     static let partingPause: Int64 = 3000
 
     private let context: ControlContext
+    /// The contents of this server's membership file; `nil` on a standalone server.
     private var membership: StoreMembership?
     /// When to end the connections to removed servers.
     private var disconnectTime: Int64?
@@ -23,8 +25,10 @@ final class PeerDirectory {
         refuse(try context.directory.readLostServers())
     }
 
+    /// The servers that were declared permanently lost.
     var lost: Set<UInt32> { context.view.lost }
 
+    /// Publishes the set of lost servers, and tells the local replicas to refuse their messages.
     private func refuse(_ servers: Set<UInt32>) {
         context.publish(.lost(servers))
         context.command(.refuse(servers))
@@ -32,12 +36,12 @@ final class PeerDirectory {
 
     /// Throws unless `store.id` and `cluster.id` belong to the server that wrote the metadata log.
     ///
-    /// With a wrong number, this server would open another server's replicas empty, and remove its
-    /// own.
+    /// With a wrong server number, this server would create empty copies of another server's
+    /// replicas, and remove its own replicas.
     func checkIdentity() throws(Fault) {
         let state = context.state
         let identity = context.settings.identity
-        // A member's directory may be opened without its cluster.
+        // Skip the check if a cluster member's data directory is opened by a standalone server.
         if membership == nil, try context.directory.readMembership() != nil { return }
         guard identity.contradicts(state, asMemberOf: membership?.cluster) else { return }
         throw Fault(
@@ -50,7 +54,8 @@ final class PeerDirectory {
     /// Whether a removed server is still connected.
     var isParting: Bool { disconnectTime != nil }
 
-    /// Applies the events that change servers; returns whether there were any.
+    /// Updates the connections after events that change the cluster's servers; returns whether
+    /// there were such events.
     func follow(_ events: [ClusterEvent]) -> Bool {
         var haveServersChanged = false
         var isRemoval = false
@@ -67,6 +72,7 @@ final class PeerDirectory {
         return haveServersChanged || isRemoval
     }
 
+    /// Disconnects removed servers once they have had time to learn of their removal.
     func tick() {
         guard let time = disconnectTime, context.now.milliseconds >= time else { return }
         disconnectTime = nil
@@ -75,11 +81,12 @@ final class PeerDirectory {
 
     /// Tells the network to connect to the servers in the state.
     func connect() {
-        // Until a new server finds its own admission in the log, it keeps the peers that admitted it.
+        // Until a new server finds its own admission in the metadata log, it stays connected to the
+        // peers that admitted it.
         guard let own = context.state.server(context.own) else { return }
         if let start = own.start {
-            // A failed write is harmless: the file only keeps old starts that it could have
-            // dropped.
+            // A failed write is harmless: the membership file then only keeps some old starts that
+            // are no longer needed.
             try? changeLineage { $0.lineage.confirm(start.id) }
         }
         let peers = context.state.peers(of: context.settings.identity.store)
@@ -87,13 +94,14 @@ final class PeerDirectory {
         context.outputs.append(.peers(peers, lost: lost, lastServer: context.state.lastServer))
     }
 
-    /// Adds this server's start to its lineage file, before the cluster is asked to record the
-    /// start.
+    /// If an event records this server's start, first adds the start to the history of starts in
+    /// the membership file.
     func noteRecording(of event: ClusterEvent) throws(Fault) {
         guard case .server(.start(context.own, _)) = event else { return }
         try changeLineage { $0.lineage.add($0.start) }
     }
 
+    /// Changes the history of this server's starts, and writes the membership file if it differs.
     private func changeLineage(_ change: (inout StoreMembership) -> Void) throws(Fault) {
         guard var changed = membership else { return }
         change(&changed)
@@ -103,7 +111,7 @@ final class PeerDirectory {
         context.outputs.append(.membership(changed))
     }
 
-    /// Refuses all messages from and to these servers, also after a restart.
+    /// Permanently refuses all messages from and to the given servers, even after a restart.
     func giveUp(_ servers: Set<UInt32>) throws(Fault) {
         guard !servers.isSubset(of: lost) else { return }
         try context.directory.writeLostServers(lost.union(servers))

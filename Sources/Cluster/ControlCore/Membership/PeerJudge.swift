@@ -2,15 +2,15 @@
 
 package import ClusterCore
 
-/// Decides which servers may connect, by what this server knows of the cluster's members.
+/// Decides which servers may connect, based on this server's knowledge of the cluster's members.
 ///
 /// A copy of a member's data directory has the member's number and store id. There are three cases:
 ///
-/// - An old copy lacks the latest start that the cluster has recorded, and so votes and acknowledged
-///   records. It is told to stop.
-/// - A copy with another `cluster.name` is a cluster of its own. It is refused, and runs on.
+/// - An old copy lacks the latest start that the cluster has recorded, so it also lacks Raft votes
+///   and acknowledged records. It is told to stop.
+/// - A copy with another `cluster.name` is a separate cluster. It is refused, but keeps running.
 /// - Any other copy looks like a restart. It is refused while the member is connected, and told to
-///   stop if that lasts.
+///   stop if the member stays connected.
 ///
 /// Times are milliseconds of a clock that never jumps.
 package struct PeerJudge: Sendable {
@@ -18,10 +18,12 @@ package struct PeerJudge: Sendable {
     package struct Peer: Sendable, Equatable {
         /// The peer's number; 0 before its admission.
         package var server: UInt32
+        /// The id of the peer's data directory.
         package var store: UInt128
+        /// The id of the peer's current start, which changes with each restart.
         package var start: StartID
-        /// The peer's earlier starts that the cluster may have recorded; empty from an earlier
-        /// release.
+        /// The peer's earlier starts that the cluster may have recorded; empty if the peer runs an
+        /// earlier release.
         package var lineage: [StartID] = []
         /// The peer's `node.id`.
         package var name = ""
@@ -61,15 +63,15 @@ package struct PeerJudge: Sendable {
         var lastAttempt: Int64
     }
 
-    /// The overlap after which a second process on a member's store counts as a copy and not as a
-    /// restart.
+    /// Milliseconds for which two processes with a member's data directory id must overlap before
+    /// the second counts as a copy, not as a restart.
     ///
-    /// It is twice the time in which the connections of a dead server close.
+    /// This is twice the time that the connections of a dead server take to close.
     ///
     /// The connections that the dead server opened close last, after three times
     /// `PeerSettings.silenceMax`.
     package static let overlapMax: Int64 = 30_000
-    /// The time for which a refused copy is reported.
+    /// Milliseconds for which a refused copy of a data directory is reported.
     package static let reportAge: Int64 = 600_000
     /// The maximum number of refused copies that are remembered.
     private static let copiesMax = 16
@@ -84,11 +86,11 @@ package struct PeerJudge: Sendable {
     private var members: [UInt32: PeerServer] = [:]
     /// The highest server number that the cluster had assigned when ``members`` was set.
     private var lastServer: UInt32 = 0
-    /// The other end of each open connection, oldest first.
+    /// The peer of each open connection, oldest connection first.
     private var connections: [Peer] = []
-    /// The start of each member that connected most recently.
+    /// For each member, the process that connected most recently.
     private var lastConnected: [UInt32: Peer] = [:]
-    /// The refused copies, ascending by their last attempts.
+    /// The refused copies of data directories, in the order of their last connection attempts.
     private var copies: [Copy] = []
 
     package init() {}
@@ -100,16 +102,17 @@ package struct PeerJudge: Sendable {
     package mutating func setMembers(_ members: [PeerServer], lastServer: UInt32) {
         self.members = Dictionary(members.map { ($0.number, $0) }) { $1 }
         self.lastServer = lastServer
-        // An old copy may have connected while its later starts were not known here.
+        // Forget a process that now turns out to be an old copy: it may have connected before this
+        // server knew the member's later starts.
         lastConnected = lastConnected.filter { self.members[$0.key] != nil && !isOldCopy($0.value) }
     }
 
     // MARK: Connections
 
-    /// Notes a connection on which both servers have accepted each other.
+    /// Records a connection on which both servers have accepted each other.
     ///
-    /// - Returns: Whether two starts of one server are connected now, so that all connections must be
-    ///   judged again.
+    /// - Returns: Whether two different processes of one server are now connected, in which case
+    ///   all connections must be judged again.
     @discardableResult
     package mutating func opened(to other: Peer) -> Bool {
         guard other.server != 0 else { return false }
@@ -122,7 +125,7 @@ package struct PeerJudge: Sendable {
         return connections.contains { $0.server == other.server && $0.start != other.start }
     }
 
-    /// Notes the end of a connection that had opened.
+    /// Records that an open connection has closed.
     package mutating func closed(to other: Peer) {
         if let index = connections.firstIndex(of: other) { connections.remove(at: index) }
     }
@@ -140,8 +143,10 @@ package struct PeerJudge: Sendable {
         return servers.sorted { $0.number < $1.number }
     }
 
-    /// The connected process that counts as the server: the recorded start, or else the first to
-    /// connect.
+    /// The connected process that counts as the real server with the peer's number and data
+    /// directory id.
+    ///
+    /// It is the process whose start the cluster has recorded, or else the first to connect.
     private func holder(of other: Peer) -> Peer? {
         let starts = connections.filter {
             $0.server == other.server && $0.store == other.store && dismissal(of: $0) == nil
@@ -149,11 +154,12 @@ package struct PeerJudge: Sendable {
         return starts.first(where: isRecorded) ?? starts.first
     }
 
+    /// Whether the cluster state records the peer's start as that server's latest start.
     private func isRecorded(_ other: Peer) -> Bool { members[other.server]?.start == other.start }
 
     // MARK: Verdicts
 
-    /// Returns why to refuse a server; `nil` accepts it.
+    /// Returns the reason to refuse a peer's connection; `nil` if the peer may connect.
     package mutating func judge(_ other: Peer, at now: Int64) -> Refusal? {
         let number = other.server
         if hasAnotherClusterName(other) {
@@ -169,8 +175,8 @@ package struct PeerJudge: Sendable {
         guard number != own, members[number].map({ $0.store == other.store }) ?? true else {
             return Refusal(reason: "server \(number) is registered with a different data directory")
         }
-        // Always accept the recorded start: while its process runs, any later start comes from a
-        // copy.
+        // Always accept the process whose start the cluster has recorded: while it runs, any later
+        // start comes from a copy.
         if isRecorded(other) { return nil }
         if let holder = holder(of: other) {
             return holder.start == other.start ? nil : refuse(other, beside: holder, at: now)
@@ -185,10 +191,12 @@ package struct PeerJudge: Sendable {
         return nil
     }
 
-    /// Returns why a server can never connect with its data directory; `nil` if it may.
+    /// Returns the reason why a peer can never connect with its data directory; `nil` if there is
+    /// none.
     package func dismissal(of other: Peer) -> Refusal? {
         let number = other.server
-        // This server may be the copy, whose state says nothing about the original.
+        // Never dismiss a peer with another cluster name: this server may be the copy, and then its
+        // state says nothing about the original.
         guard number != 0, !hasAnotherClusterName(other) else { return nil }
         if lost.contains(number) {
             return Refusal(
@@ -213,7 +221,7 @@ package struct PeerJudge: Sendable {
         return refusal
     }
 
-    /// The refusal of a server that was removed.
+    /// The permanent refusal for a server that was removed from the cluster.
     package static func removal(of server: UInt32) -> Refusal {
         Refusal(reason: "server \(server) was removed from the cluster", isFinal: true)
     }
@@ -225,7 +233,8 @@ package struct PeerJudge: Sendable {
             member.store == other.store, let recorded = member.start, other.start != recorded
         else { return false }
         guard let lineage = StartLineage(other.lineage) else {
-            // An earlier release sends no lineage. Its later starts have higher incarnations.
+            // An earlier release does not send its history of starts, so compare incarnations: each
+            // restart has a higher one.
             return other.start.incarnation <= recorded.incarnation
         }
         return !lineage.includes(recorded)
@@ -237,7 +246,8 @@ package struct PeerJudge: Sendable {
 
     // MARK: Copies
 
-    /// The copies of members that were refused lately, in the order of their last attempts.
+    /// The recently refused copies of members' data directories, in the order of their last
+    /// connection attempts.
     package func refusedCopies(at now: Int64) -> [ServerReport.Refusal] {
         copies.filter { now - $0.lastAttempt < Self.reportAge }.map { copy in
             let location = copy.peer.address.isEmpty ? "" : " at \(copy.peer.address)"
@@ -247,10 +257,15 @@ package struct PeerJudge: Sendable {
         }
     }
 
+    /// The record of the peer as a refused copy, if there is one.
     private func copy(_ other: Peer) -> Copy? {
         copies.first { $0.peer.server == other.server && $0.peer.start == other.start }
     }
 
+    /// Refuses a second process of a connected server.
+    ///
+    /// The refusal becomes permanent after ``overlapMax``, if the cluster has recorded the start of
+    /// the connected process.
     private mutating func refuse(_ other: Peer, beside holder: Peer, at now: Int64) -> Refusal {
         let overlap = now - (copy(other)?.firstAttempt ?? now)
         let refusal = Refusal(

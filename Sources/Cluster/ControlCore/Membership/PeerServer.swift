@@ -2,17 +2,17 @@
 
 public import ClusterCore
 
-/// A server to be connected to.
+/// The identity and address of another server to connect to.
 public struct PeerServer: Sendable, Equatable {
     public var number: UInt32
-    /// The id of its store.
+    /// The id of the server's data directory.
     public var store: UInt128
-    /// Its address for other servers, as `host:port`.
+    /// The server's address for connections from other servers, as `host:port`.
     public var address: String
-    /// The latest start that is recorded in this server's state of the cluster; `nil` if none is.
+    /// The server's latest start according to the local cluster state; `nil` if none is recorded.
     public var start: StartID?
 
-    /// A server with these values.
+    /// Creates the description of a peer.
     public init(number: UInt32, store: UInt128, address: String, start: StartID? = nil) {
         self.number = number
         self.store = store
@@ -22,7 +22,8 @@ public struct PeerServer: Sendable, Equatable {
 }
 
 extension ClusterState {
-    /// The servers to which a store's server connects.
+    /// The peers of the server with the data directory id `store`: all other members of the
+    /// cluster.
     public func peers(of store: StoreID) -> [PeerServer] {
         servers.filter { $0.store != store }.map { server in
             PeerServer(

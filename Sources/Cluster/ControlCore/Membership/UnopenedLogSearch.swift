@@ -8,23 +8,25 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// Finds unopened logs on the remaining servers that may be newer than the replicas which a
-/// recovery compares.
+/// Finds logs on the remaining servers that are not open, and may be newer than the open replicas
+/// that a majority recovery compares.
 ///
 /// A server reports only open replicas. An unreported replica may have any records, unless its
-/// server confirms that it has no files. A rebuild begins a new term, so a log with an entry of
-/// that term has all committed entries of the files that the rebuild set aside; any other log may
-/// lack some.
+/// server confirms that the replica has no files.
+///
+/// A rebuild moves a replica's files aside and begins a new term. A log with an entry of that term
+/// has all committed entries of the old files; any other log may lack some.
 final class UnopenedLogSearch {
-    /// A directory that prevents the restore of a Raft group.
+    /// An unopened log directory on a server, which prevents the restore of a Raft group.
     struct Finding: Equatable {
         var server: UInt32
         var log: UnopenedLog
-        /// `false` if the server runs an earlier release, which does not tell whether there are files.
+        /// Whether the server has confirmed that the files exist; a server on an earlier release
+        /// cannot be asked.
         var isCertain = true
     }
 
-    /// The most findings that an error names.
+    /// The maximum number of unopened logs that an error message lists.
     private static let namedMax = 5
 
     private let context: ControlContext
@@ -75,6 +77,7 @@ final class UnopenedLogSearch {
         }
     }
 
+    /// The directories of a Raft group that would prevent its restore if they had files.
     private func suspects(of group: GroupID, _ open: [RemainingReplica]) -> [Finding] {
         let outlook = Survivors.outlook(of: open.map(\.survivor))
         guard outlook != .election else { return [] }
@@ -96,6 +99,7 @@ final class UnopenedLogSearch {
         }
     }
 
+    /// The servers with a replica of a Raft group, each with the replica's assignment number.
     private func assignments(of group: GroupID) -> [(server: UInt32, assignment: UInt32)] {
         let state = context.state
         guard group != .metadata else { return state.servers.map { ($0.number, 0) } }
@@ -120,6 +124,7 @@ final class UnopenedLogSearch {
             hint: Self.remedy(for: first) + " Then repeat the command.")
     }
 
+    /// The hint that tells an operator how to deal with an unopened log.
     private static func remedy(for finding: Finding) -> String {
         guard finding.log.group != .metadata else {
             return finding.log.isAside
