@@ -6,9 +6,9 @@ internal import Completions
 internal import GroupCore
 internal import Records
 
-/// Has a server connect to a source: text name.
+/// Asks a server to connect to a source and to return the source's cluster id.
 ///
-/// The response is the source's cluster id, a text.
+/// Request: text source. Response: text cluster id.
 struct ProbeCall: PeerCall {
     struct Response: PeerPayload { var clusterID: String }
 
@@ -28,10 +28,10 @@ extension ProbeCall.Response {
     func append(to bytes: inout [UInt8]) { bytes.appendText(clusterID.shortened) }
 }
 
-/// Has the controller read a source now.
+/// Asks the controller to read a source's topics or committed offsets now.
 ///
-/// Text mirror, u8 1 for topics and settings, a list of patterns of the groups to import, and a list of the
-/// ids of their topics, or none for all.
+/// Request: text mirror, u8 1 to read topics and settings, a list of patterns of the groups to import,
+/// and a list of topic ids. An empty list of ids imports the offsets of all topics.
 struct RefreshCall: PeerCall {
     /// The offsets that were read, unless the call names topics: see ``GroupOffsets``.
     struct Response: PeerPayload { var groups: [GroupOffsets] }
@@ -66,14 +66,16 @@ extension RefreshCall.Response {
     func append(to bytes: inout [UInt8]) { bytes.appendList(groups) { $0.append(to: &$1) } }
 }
 
-/// Offsets of a group: text id, and a list of topic id, i32 partition, i64 offset, text metadata, i16 error.
+/// The committed offsets of one consumer group.
+///
+/// Bytes: text group id, and a list of topic id, i32 partition, i64 offset, text metadata, i16 error.
 struct GroupOffsets: Sendable {
     struct Entry: Sendable, Equatable {
         var topic: TopicID
         var partition: Int32
         var offset: Offset
         var metadata: String
-        /// The reason why the coordinator has not taken the offset.
+        /// In a response, the reason why the coordinator has not stored the offset.
         var error: GroupError?
     }
 
@@ -104,9 +106,10 @@ extension GroupOffsets {
     }
 }
 
-/// Passes offsets to a coordinator: u8 its log, u64 round, a list of groups.
+/// Asks a group coordinator to store the offsets that were read from a source.
 ///
-/// The response has their errors.
+/// Request: u8 partition of the groups topic, u64 round, a list of ``GroupOffsets``. The response
+/// repeats the offsets, each with its error.
 struct ImportCall: PeerCall {
     typealias Response = RefreshCall.Response
 
@@ -132,7 +135,9 @@ extension ImportCall {
     }
 }
 
-/// Has a coordinator confirm that it imports no more offsets of a topic: u8 its log, the topic id.
+/// Asks a group coordinator to confirm that it imports no more offsets of a topic.
+///
+/// Request: u8 partition of the groups topic, topic id.
 struct EndImportsCall: PeerCall {
     /// The highest offset of its groups in each partition, a list of i64.
     struct Response: PeerPayload { var offsets: [Int64] }

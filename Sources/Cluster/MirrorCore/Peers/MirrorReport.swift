@@ -7,7 +7,9 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// Asks a server about the mirrored partitions that it leads: a list of topic ids, or none for all.
+/// Asks a server about the mirrored partitions that it leads.
+///
+/// Request: a list of topic ids; an empty list stands for all topics.
 struct MirrorReportCall: PeerCall {
     typealias Response = MirrorReport
 
@@ -22,7 +24,7 @@ extension MirrorReportCall {
     func append(to bytes: inout [UInt8]) { bytes.appendList(topics) { $1.appendID($0) } }
 }
 
-/// A server's knowledge of mirrors.
+/// The positions of the mirrored partitions that a server leads, and the controller's findings.
 ///
 /// ```
 /// list of rows   topic id, u32 partition, u64 term, list of i64: log start, last stable offset, high
