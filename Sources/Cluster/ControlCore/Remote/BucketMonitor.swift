@@ -11,24 +11,25 @@ internal import Replication
 /// Decides whether this server may write to its bucket, and tracks the failures of bucket
 /// operations.
 ///
-/// Writing is allowed while the bucket has the cluster's identity object, and no other cluster uses
-/// or claims the cluster's folder.
+/// Writing is allowed while the bucket has the cluster's identity object, and no other cluster
+/// writes to this cluster's folder in the bucket or has claimed that folder.
 final class BucketMonitor {
-    /// The kinds of work that can fail.
+    /// The kinds of bucket operations whose failures are tracked separately.
     enum Work: CaseIterable {
         case identity, point, sweep, audit, restore, upkeep
     }
 
-    /// The parts of the state whose change triggers a check of the bucket and a new restore point.
+    /// The parts of the cluster state whose change triggers a check of the bucket and a new restore
+    /// point.
     private struct FolderStatus: Equatable {
         var token: UInt64?
         var isDisputed: Bool
         var origin: Ownership.Origin?
     }
 
-    /// The most milliseconds between two checks of the bucket.
+    /// The longest time between two checks of the bucket, in milliseconds.
     private static let checkInterval: Int64 = 60_000
-    /// The most milliseconds from a failed check to the next check.
+    /// The longest time from a failed check of the bucket to the next check, in milliseconds.
     private static let retryPause: Int64 = 3000
 
     let identity: BucketIdentity
@@ -37,13 +38,18 @@ final class BucketMonitor {
     private let gate: FeatureGate
     private let inspector: FolderInspector
     private let maintenance: FolderMaintenance
-    /// The bucket's token at the last inspection that found no other cluster in the folder.
+    /// The bucket's identity token at the last inspection that found no other cluster using this
+    /// cluster's folder.
     private var inspectedToken: UInt64?
     private var lastStatus: FolderStatus?
     private var isChecking = false
+    /// When the bucket is checked next, in milliseconds of the monotonic clock.
     private var nextCheck: Int64
+    /// Whether a new restore point is due ahead of schedule.
     private var isPointRequested = false
+    /// The current error message of each kind of operation that is failing.
     private var failures: [Work: String] = [:]
+    /// The last decision sent to this server's replicas on whether they may upload.
     private var permit = ArchivePermit()
 
     init(
@@ -80,11 +86,12 @@ final class BucketMonitor {
             .unreachable, failures[.identity] ?? "the server has not reached its bucket yet")
     }
 
-    /// Whether the retained points may have become unusable since the last call, so that a new
-    /// point is due.
+    /// Returns whether a new restore point is due because the retained restore points may have
+    /// become unusable, and clears that request.
     func takePointRequest() -> Bool { exchange(&isPointRequested, with: false) }
 
-    /// Checks that the replicas may upload only to an inspected folder that no other cluster uses.
+    /// Checks that the replicas are allowed to upload only after an inspection has found no other
+    /// cluster using this cluster's folder in the bucket.
     func checkInvariants() {
         guard permit.cluster != nil else { return }
         precondition(!remote.isDisputed, "uploads are permitted although the folder is disputed")
@@ -105,15 +112,16 @@ final class BucketMonitor {
         follow()
     }
 
-    /// Records a result, but ignores errors that are not the bucket's, such as the loss of the
-    /// controller.
+    /// Records the result of an operation, but ignores errors that the bucket did not cause, such
+    /// as the loss of the controller.
     func recordOutcome<Value>(_ result: Result<Value, Fault>, of work: Work) {
         guard case .failure(let fault) = result else { return recordOutcome(nil, of: work) }
         let isOwn = [.storageFailed, .dataLoss, .diskFull, .unsupportedFormat].contains(fault.code)
         if isOwn { recordOutcome(fault.message, of: work) }
     }
 
-    /// Sends the replicas a new upload permit, if it has changed.
+    /// Decides again whether this server's replicas may upload, and tells them if the decision or
+    /// the list of failures has changed.
     func follow() {
         let present = FolderStatus(
             token: remote.token, isDisputed: remote.isDisputed, origin: remote.ownership.origin)
@@ -168,8 +176,12 @@ final class BucketMonitor {
             }
     }
 
-    /// Inspects the folder before this server's first upload, and while a dispute or a restore
-    /// suspends the rounds that usually do so.
+    /// Checks whether another cluster uses this cluster's folder in the bucket, if such a check is
+    /// due.
+    ///
+    /// The check normally runs before each restore point. It is also due before this server's first
+    /// upload, and on the controller while a restore or a dispute over the folder suspends restore
+    /// points.
     private func inspectIfDue(then completion: @escaping Completion<Void>) {
         recordOutcome(nil, of: .identity)
         let lacksRounds = remote.isDisputed || remote.restoration != nil
@@ -177,7 +189,8 @@ final class BucketMonitor {
         isDue ? inspect(then: completion) : completion(.success(()))
     }
 
-    /// Continues if the cluster's folder has its identity, and no other cluster uses or claims it.
+    /// Succeeds if the bucket has the cluster's identity object, and no other cluster writes to
+    /// this cluster's folder or has claimed it.
     func checkFolder(then completion: @escaping Completion<Void>) {
         identity.verify { [self] result in
             guard case .failure = result else { return inspect(then: completion) }
@@ -187,6 +200,8 @@ final class BucketMonitor {
         }
     }
 
+    /// Fails if another cluster uses this cluster's folder in the bucket; otherwise allows uploads
+    /// and, on the controller, starts the folder maintenance.
     private func inspect(then completion: @escaping Completion<Void>) {
         let token = remote.token
         Steps(inspector.inspect)

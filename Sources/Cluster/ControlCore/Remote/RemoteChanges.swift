@@ -10,7 +10,8 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// An operator's requests to restore a point.
+/// Handles an operator's requests to restore this cluster from a restore point, or to abort the
+/// restore.
 package final class RemoteChanges {
     /// Milliseconds to wait for the servers to report whether they have records.
     private static let surveyTimeout: Int64 = 5000
@@ -30,7 +31,7 @@ package final class RemoteChanges {
         self.gate = gate
     }
 
-    /// Previews the restore of a point, and begins it if the request is confirmed.
+    /// Previews a restore from a restore point, and begins the restore if the request is confirmed.
     ///
     /// The state's ``ClusterCore/RemoteState/restoration`` shows the progress.
     package func restore(
@@ -63,7 +64,7 @@ package final class RemoteChanges {
             .run(then: completion)
     }
 
-    /// Aborts the running restore; continues with whether a restore was running.
+    /// Aborts the running restore, and tells `completion` whether a restore was running.
     package func abortRestore(then completion: @escaping Completion<Bool>) throws(Fault) {
         try gate.require(
             ClusterState.lastCopyLevel, for: "aborting a restore", else: .invalidArgument)
@@ -74,7 +75,8 @@ package final class RemoteChanges {
             .run(then: completion)
     }
 
-    /// Commits the abort of the running restore, if any; continues with whether a restore was running.
+    /// Commits the abort of the running restore, if any, and tells `completion` whether a restore
+    /// was running.
     private func commitAbort(then completion: @escaping Completion<Bool>) {
         let remote = context.state.remote
         let isRestoring = remote.restoration != nil
@@ -85,8 +87,10 @@ package final class RemoteChanges {
         }
     }
 
-    /// Removes this cluster's heir markers from the folders that it does not need, so that their
-    /// owners can sweep again.
+    /// Removes this cluster's heir markers from the bucket folders whose objects it does not need.
+    ///
+    /// An heir marker says that this cluster needs a folder's objects. It keeps the folder's own
+    /// cluster from deleting any of them.
     private func removeHeirMarkers(then completion: @escaping Completion<Void>) {
         guard monitor.isVerified else { return completion(.success(())) }
         let heir = context.clusterID
@@ -101,7 +105,11 @@ package final class RemoteChanges {
         .run(then: completion)
     }
 
-    /// Reads the point and checks some of its logs; a restore checks each log again when it builds it.
+    /// Reads the restore point, checks the objects of a limited number of its logs, and builds the
+    /// preview.
+    ///
+    /// For a confirmed request, it also protects the restore point's objects from deletion. The
+    /// restore checks each log again when it builds that log.
     private func plan(
         _ request: RestoreRequest,
         then completion: @escaping Completion<(source: RestoreSource, plan: RestorePlan)>
@@ -170,11 +178,12 @@ package final class RemoteChanges {
         }
     }
 
-    /// Adds `heir` as a user of every folder that holds objects of the point.
+    /// Writes a marker into every bucket folder with objects of the restore point, to declare that
+    /// the cluster `heir` needs those objects.
     ///
-    /// A sweep deletes expired points before it looks for heirs. If the point still exists after
-    /// the markers are written, every sweep therefore sees the markers or keeps the point's
-    /// objects.
+    /// A sweep, which deletes unreferenced objects, first deletes the expired restore points and
+    /// then looks for these markers. So if the restore point still exists after the markers are
+    /// written, every sweep either sees the markers or keeps the restore point's objects.
     private static func mark(_ source: RestoreSource, for heir: StoreID, in bucket: any Bucket)
         throws(BucketError)
     {
@@ -184,8 +193,8 @@ package final class RemoteChanges {
         _ = try RestorePoint.header(source.point.name, of: source.point.cluster, in: bucket)
     }
 
-    /// The events that spread the point's partitions over the connected servers; empty if the
-    /// running restore can continue.
+    /// Returns the events that begin a restore and spread its partitions over the connected
+    /// servers; empty if the running restore can continue instead.
     private func begin(_ source: RestoreSource, _ request: RestoreRequest, in state: ClusterState)
         throws(Fault)
         -> [ClusterEvent]
@@ -212,7 +221,8 @@ package final class RemoteChanges {
                 let log = LogID(topic: topic.id, partition: UInt32(number))
                 let known = max(
                     Term(topic.initialTerm), context.view.leader(of: log.group)?.term ?? .zero)
-                // The abort of an earlier attempt raises the placement to the assignment of its seed.
+                // Aborting an earlier restore attempt raises the partition's assignment number to
+                // the number that the attempt had chosen.
                 let last = max(placement.assignment, earlier[log] ?? 0)
                 seeds.append(
                     source.seed(

@@ -9,6 +9,7 @@ internal import Records
 
 /// The preview of a restore that an operator sees before confirming it.
 package struct RestorePlan: Sendable, Equatable {
+    /// The preview of one topic that the restore creates.
     package struct Topic: Sendable, Equatable {
         package var name: String
         package var partitionCount: Int
@@ -31,7 +32,7 @@ package struct RestorePlan: Sendable, Equatable {
         package var reason: String
     }
 
-    /// The most logs that one request checks.
+    /// The maximum number of logs that one request checks.
     private static let checksMax = 64
 
     package var cluster: StoreID
@@ -39,12 +40,13 @@ package struct RestorePlan: Sendable, Equatable {
     package var topics: [Topic]
     /// The empty topics of the new cluster, which the restore deletes.
     package var deletedTopics: [String]
-    /// Whether the point lacks the topic defaults; standalone servers of earlier releases did not
-    /// store them.
+    /// Whether the restore point lacks the topic defaults; standalone servers of earlier releases
+    /// did not store them.
     package var lacksDefaults: Bool
-    /// The losses of the logs that were checked.
+    /// The lost records of the logs that were checked.
     package var losses: [Loss] = []
-    /// The index of the next log to check in a further request; `nil` after the last log.
+    /// The index of the log at which the next request resumes checking; `nil` once all logs are
+    /// checked.
     package var nextCheck: Int?
 
     init(_ source: RestoreSource, replacing state: ClusterState) {
@@ -65,7 +67,8 @@ package struct RestorePlan: Sendable, Equatable {
         }
     }
 
-    /// Checks the objects of the next logs from index `start`; blocks.
+    /// Looks for missing or damaged objects in up to `checksMax` logs, beginning with the log at
+    /// index `start`; blocks on the bucket.
     mutating func check(
         _ source: RestoreSource, from start: Int, in bucket: any Bucket, now: Timestamp
     )

@@ -10,11 +10,16 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// The rounds in which the controller makes restore points; a point has one row for each log.
+/// Makes restore points on the controller, one in each round.
+///
+/// A round asks the leaders for one row per log, which holds the state of that log's archive. It
+/// does so in three passes:
 ///
 /// ```
-/// check the folder ─▶ group logs ─▶ group logs again ─▶ partitions ─▶ state ─▶ announce ─▶ upload ─▶ keep
-///                     (offsets)     (transactions)
+/// check the bucket ─▶ pass 1: consumer group logs, for committed offsets
+///                  ─▶ pass 2: consumer group logs again, for transactions
+///                  ─▶ pass 3: partitions of user topics
+///                  ─▶ add the cluster state ─▶ commit the number ─▶ upload ─▶ commit as retained
 /// ```
 ///
 /// Each step sees everything that was committed before the step began. A restored transactional
@@ -23,25 +28,27 @@ internal import Replication
 final class RestorePointRounds {
     private enum Phase {
         case idle
-        /// A round is collecting rows, or storing its restore point.
+        /// The controller is collecting the states of the logs, or storing the restore point.
         case running
-        /// The sweep after a round is choosing what to delete.
+        /// A restore point was stored, and the sweep that follows is choosing which objects to
+        /// delete.
         case awaitingSweep
     }
 
-    /// The pauses between two requests for rows, in milliseconds.
+    /// The delays between two requests for the leaders' archive states, in milliseconds.
     private static let pollBackoff = Backoff<Int64>(first: 20, limit: 1000)
-    /// Milliseconds for which one request for rows waits for the leaders' responses.
+    /// Milliseconds for which one request for archive states waits for the leaders' responses.
     private static let responseTimeout: Int64 = 1000
-    /// Milliseconds for which a round waits for the rows of logs that are not tiered.
+    /// Milliseconds for which the controller waits for the leaders of logs that are not tiered.
     private static let localLogTimeout: Int64 = 1000
-    /// The longest pause after a failed round, in milliseconds.
+    /// The longest delay before a failed restore point is retried, in milliseconds.
     private static let retryPause: Int64 = 10_000
 
-    /// The number of restore points that a server makes after startup before its first sweep.
+    /// The number of restore points that a server makes after startup without deleting any
+    /// unreferenced objects.
     ///
-    /// If this cluster is a copy of a running cluster, it finds a point of the original in that
-    /// time.
+    /// If this cluster is a copy of a running cluster, it finds a restore point of the original in
+    /// that time.
     private static let pointsBeforeSweep = 3
 
     private static let groupsMoving = Fault(.unreachable, "the consumer groups are being moved")
@@ -51,11 +58,14 @@ final class RestorePointRounds {
     private let metadata: MetadataLog
     private let monitor: BucketMonitor
     private let sweeper: Sweeper
-    /// When the next round begins; `nil` before the first one of this controller.
+    /// When the next restore point is due; `nil` until this server, as the controller, has
+    /// scheduled its first restore point.
     private var nextRoundTime: Int64?
     private var phase = Phase.idle
+    /// The number of restore points that this server has made since startup.
     private var pointCount = 0
-    /// The newest retained point, whose rows stand in for logs that do not respond in time.
+    /// The newest retained restore point, which supplies the state of any log whose leader does not
+    /// respond in time.
     private var lastPoint: RestorePoint?
 
     init(
@@ -80,7 +90,7 @@ final class RestorePointRounds {
     /// Updates the sweeper after a change of the cluster state.
     func follow() { sweeper.follow() }
 
-    /// Begins a round if one is due.
+    /// Begins making a restore point if this server is the controller and a restore point is due.
     func tick() {
         follow()
         guard let settings = context.settings.remote, metadata.isControlling,
@@ -102,7 +112,8 @@ final class RestorePointRounds {
         run(in: term, settings) { [self] result in endRound(with: result, settings) }
     }
 
-    /// Checks that no round runs while a sweep chooses what to delete, and the sweeper's invariants.
+    /// Checks that no restore point is being made while a sweep chooses what to delete, and checks
+    /// the sweeper's invariants.
     func checkInvariants() {
         precondition(
             (phase == .awaitingSweep) == (sweeper.phase == .deciding),
@@ -110,14 +121,16 @@ final class RestorePointRounds {
         sweeper.checkInvariants()
     }
 
-    /// The milliseconds until a new controller's first round: the rest of the newest point's interval.
+    /// The milliseconds until a new controller makes its first restore point: the remainder of the
+    /// interval that began with the newest restore point.
     private func firstDelay(_ settings: PointSettings) -> Int64 {
         guard let newest = context.state.remote.points.last else { return 0 }
         let age = context.now.wall.milliseconds(since: Timestamp(rawValue: newest.time))
         return settings.interval - min(max(0, age), settings.interval)
     }
 
-    /// Schedules a retry after a failed round, or begins a sweep if one is due.
+    /// Schedules a retry if the restore point has failed; otherwise begins deleting unreferenced
+    /// objects if that is due.
     private func endRound(with result: Result<PointName, Fault>, _ settings: PointSettings) {
         monitor.recordOutcome(result, of: .point)
         phase = .idle
@@ -134,6 +147,7 @@ final class RestorePointRounds {
         sweeper.begin { self.phase = .idle }
     }
 
+    /// Makes one restore point: collects the states of all logs, and stores them in the bucket.
     private func run(
         in term: Term, _ settings: PointSettings, then completion: @escaping Completion<PointName>
     ) {
@@ -171,6 +185,7 @@ final class RestorePointRounds {
             .run(then: completion)
     }
 
+    /// Reads the newest retained restore point into `lastPoint`, unless it is already loaded.
     private func loadLastPoint(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         let name = context.state.remote.points.last?.name
@@ -181,7 +196,8 @@ final class RestorePointRounds {
             do throws(BucketError) {
                 return try RestorePoint(name, of: cluster, in: bucket)
             } catch  where error.isLoss {
-                // The sweep reports the lost point; new points must not depend on it.
+                // The sweep reports the lost restore point; new restore points must not depend on
+                // it.
                 return nil
             }
         }
@@ -191,40 +207,47 @@ final class RestorePointRounds {
 
     // MARK: Collecting rows
 
-    /// The values that all passes of a round share.
+    /// The values that stay the same while one restore point is made.
     private struct Round {
-        /// The controller's term; a change of term fails the round.
+        /// The controller's term; a change of term fails the restore point.
         let term: Term
         /// The time of the restore point.
         let time: Timestamp
-        /// The start of the round, in milliseconds of the monotonic clock.
+        /// When work on the restore point began, in milliseconds of the monotonic clock.
         let began: Int64
-        /// Milliseconds for which the passes together wait for uploads.
+        /// The total milliseconds for which the controller waits for the leaders' uploads.
         let timeout: Int64
     }
 
-    /// One pass of a round, which collects a row for each of a list of logs.
+    /// One of the three passes that make a restore point; each pass collects the archive states of
+    /// a list of logs from their leaders.
     private struct Pass {
         /// A random number by which the leaders recognize repeated requests of this pass.
         let id: UInt64
         let round: Round
         let began: Int64
         let deadline: Int64
+        /// The archive states that have arrived so far.
         var rows: [LogID: PointRow] = [:]
         var backoff = RestorePointRounds.pollBackoff
         var hasPolled = false
     }
 
-    /// A log, and whether the round waits for all its records.
+    /// A log to include in the restore point, and whether the controller waits until the log's
+    /// records are uploaded.
     private typealias WantedLog = (log: LogID, isUploaded: Bool)
 
-    /// Begins a pass that must end when some quarters of the round's timeout have elapsed.
+    /// Begins one pass of collecting log states for a restore point.
+    ///
+    /// Its deadline is `quarters`/4 of `round.timeout` after work on the restore point began.
     private func beginPass(of round: Round, endingAfterQuarters quarters: Int64) -> Pass {
         Pass(
             id: context.random.next(), round: round, began: context.now.milliseconds,
             deadline: round.began + round.timeout * quarters / 4)
     }
 
+    /// The logs that store consumer groups; throws while a standalone server's groups are being
+    /// moved to the groups topic.
     private func groupLogs() throws(Fault) -> [WantedLog] {
         let hasFolder = try GroupFolder(in: context.directory).exists()
         guard context.settings.layout.hasPeers else {
@@ -245,7 +268,8 @@ final class RestorePointRounds {
         }
     }
 
-    /// Polls the leaders until all rows have arrived, or the deadline has passed.
+    /// Polls the leaders until the archive states of all logs have arrived, or the deadline has
+    /// passed.
     private func poll(
         _ pass: Pass, for logs: [WantedLog], after earlier: [PointRow],
         then completion: @escaping Completion<[PointRow]>
@@ -259,8 +283,8 @@ final class RestorePointRounds {
             missing.contains(where: \.isUploaded)
             ? pass.deadline : pass.began + Self.localLogTimeout
         guard !missing.isEmpty, now < deadline || !pass.hasPolled else {
-            // The standalone group log has moved to the groups topic, so its old row cannot stand
-            // in for a missing row.
+            // If the standalone server's consumer group log has moved to the groups topic, its
+            // state in the previous restore point cannot replace a missing response.
             let hasMoved = earlier.contains { $0.log.group == .consumerGroups }
             guard !hasMoved || !missing.contains(where: { $0.log.topic == GroupsTopic.id }) else {
                 return completion(.failure(Self.groupsMoving))
@@ -273,7 +297,8 @@ final class RestorePointRounds {
         }
     }
 
-    /// Asks the leaders once for the missing rows, then pauses unless the pass has `totalCount` rows.
+    /// Asks the leaders once for the missing archive states, then backs off unless all `totalCount`
+    /// states have arrived.
     private func requestRows(
         of missing: [WantedLog], for pass: Pass, totalCount: Int,
         then resume: @escaping (Pass) -> Void
@@ -288,8 +313,9 @@ final class RestorePointRounds {
         for (server, logs) in logsByLeader.sorted(by: { $0.key < $1.key }) {
             context.call(server, ArchiveCall(round: pass.id, logs: logs)) { result in
                 openCount -= 1
-                // The next request repeats a failed call. It also asks again for an uploaded log
-                // whose row has no time: that leader has not applied the latest settings yet.
+                // The next request repeats a failed call. It also asks again for a tiered log whose
+                // state has no time, which means that its leader has not applied the latest topic
+                // settings yet.
                 for row in result.value?.rows ?? []
                 where row.time != .none || !uploaded.contains(row.log) {
                     pass.rows[row.log] = row
@@ -313,8 +339,10 @@ final class RestorePointRounds {
 
     private func leader(of log: LogID) -> UInt32? { context.view.leader(of: log.group)?.server }
 
-    /// The rows of a pass; a log without a response keeps its earlier row, including that row's
-    /// time.
+    /// Returns the restore point's entry for each log.
+    ///
+    /// A log whose leader has not responded keeps its entry from the previous restore point,
+    /// including that entry's time.
     private func rows(of logs: [WantedLog], _ pass: Pass, after earlier: [PointRow]) -> [PointRow] {
         let earlier = Dictionary(earlier.map { ($0.log, $0) }) { first, _ in first }
         return logs.map { log, isUploaded in
@@ -324,8 +352,8 @@ final class RestorePointRounds {
             if !isUploaded || pass.rows[log] != nil {
                 row.time = isUploaded ? pass.round.time : .none
             } else if row.time == .none {
-                // A log that is absent from the last point had no records at the time of that
-                // point.
+                // A log that is absent from the previous restore point had no records at the time
+                // of that restore point.
                 row.time = (earlier[log] == nil ? lastPoint?.time : nil) ?? Timestamp(rawValue: 0)
             }
             return row
@@ -334,8 +362,8 @@ final class RestorePointRounds {
 
     // MARK: Storing
 
-    /// Commits the point's name in this controller's term, uploads the point, and commits that it
-    /// is stored.
+    /// Commits the restore point's number in this controller's term, uploads the restore point, and
+    /// commits that it is stored.
     private func store(
         _ collected: RestorePoint, in term: Term, keeping count: Int,
         then completion: @escaping Completion<PointName>
@@ -346,7 +374,8 @@ final class RestorePointRounds {
             .run(then: completion)
     }
 
-    /// Commits the next point number, and continues with the point completed by the cluster's state.
+    /// Commits the next restore point number, adds that number and the cluster state to the restore
+    /// point, and passes the result to `completion`.
     private func announce(
         _ collected: RestorePoint, in term: Term,
         then completion: @escaping Completion<RestorePoint>
@@ -370,7 +399,8 @@ final class RestorePointRounds {
             .run(then: completion)
     }
 
-    /// Commits that an uploaded point is one of the `countMax` retained points.
+    /// Adds an uploaded restore point to the metadata log's list of the newest `countMax` restore
+    /// points.
     private func keep(
         _ point: RestorePoint, in term: Term, countMax: Int,
         then completion: @escaping Completion<PointName>

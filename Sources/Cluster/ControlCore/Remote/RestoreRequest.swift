@@ -4,13 +4,16 @@ package import ClusterCore
 
 /// An operator's request to preview or to begin a restore.
 package struct RestoreRequest: Sendable {
+    /// The cluster that wrote the restore point.
     package var cluster: StoreID
-    /// The point's number; `nil` for the point of the running restore, or else the newest point.
+    /// The number of the restore point; `nil` selects the restore point of the running restore, or
+    /// else the newest.
     package var point: UInt64?
     package var isConfirmed: Bool
     /// Whether the records of missing and damaged objects are left out.
     package var skipsMissing = false
-    /// The ``RestorePlan/nextCheck`` of the previous request.
+    /// The index of the first log to check for lost objects: the ``RestorePlan/nextCheck`` of the
+    /// previous response.
     package var checkStart = 0
 
     package init(_ cluster: StoreID, point: UInt64?, isConfirmed: Bool) {

@@ -6,7 +6,8 @@ internal import CommitLog
 internal import Records
 
 extension RestoreSource {
-    /// The state that a restore imports; logs a warning if the point lacks its topic defaults.
+    /// Returns the cluster state that a restore imports; logs a warning if topic settings were
+    /// changed because the restore point lacks its topic defaults.
     func importedState(_ context: ControlContext) -> ClusterState {
         let state = point.state.replacingUnknownDefaults(
             uploaded: Set(point.partitions.filter { $0.time != .none }.map(\.log.topic)),

@@ -9,17 +9,19 @@ internal import HostCore
 internal import RaftCore
 internal import Records
 
-/// A restore point with its rows by log.
+/// A restore point that is used for a restore or a recovery, indexed by log.
 struct RestoreSource: Sendable {
-    /// How far a seed's assignment number is ahead of its partition's, since the partition may move
-    /// during the restore.
+    /// How far a restored replica's assignment number is ahead of the partition's current number,
+    /// since the partition may be reassigned during the restore.
     private static let assignmentGap: UInt32 = 32
 
     let point: RestorePoint
-    /// The latest row of each log.
+    /// The state of each log in the restore point; the later state for a log that was captured
+    /// twice.
     let rows: [LogID: PointRow]
 
-    /// The manifests of the previous restore point, if that point was read.
+    /// The serial of each log's manifest in the previous restore point, if that restore point was
+    /// read.
     var earlierManifests: [LogID: ObjectReference.Serial] = [:]
     /// The missing records of the logs that a recovery has checked.
     var losses: [LogID: RestorePlan.Loss] = [:]
@@ -29,23 +31,25 @@ struct RestoreSource: Sendable {
         rows = Dictionary(point.rows.map { ($0.log, $0) }) { _, later in later }
     }
 
-    /// The clusters whose folders hold objects of the point; the point's own cluster is last.
+    /// The clusters whose bucket folders hold objects of the restore point; the cluster that wrote
+    /// the restore point is last.
     var clusters: [StoreID] { point.state.remote.ancestors + [point.cluster] }
 
-    /// The rows that refer to objects, without duplicates.
+    /// The restore point's entries for logs that have an archive, without duplicates.
     var archivedRows: [PointRow] {
         let offsets = point.offsets.filter { $0.state != rows[$0.log]?.state }
         return (offsets + point.transactions + point.partitions).filter { $0.state != nil }
     }
 
-    /// The inspection that checks a row's objects; `nil` for a row without an archive.
+    /// Returns the inspection that checks a log's objects in the bucket; `nil` if the log has no
+    /// archive.
     func inspection(of row: PointRow, now: Timestamp) -> ArchiveInspection? {
         guard var state = row.state else { return nil }
         state.start = max(state.start, row.start)
         return ArchiveInspection(of: row.log, state, in: clusters, now: now)
     }
 
-    /// The records that an inventory lacks; `nil` if it is complete.
+    /// Returns the retained records that an inspection found missing; `nil` if none are missing.
     func loss(in inventory: ArchiveInventory) -> RestorePlan.Loss? {
         let gaps = inventory.gaps.filter {
             $0.offsets.upperBound > max($0.offsets.lowerBound, inventory.state.start)
@@ -61,7 +65,7 @@ struct RestoreSource: Sendable {
             reason: first.reason)
     }
 
-    /// The objects from which a row is restored; blocks.
+    /// Inspects the objects from which a log is restored; blocks on the bucket.
     ///
     /// - Throws: ``Faults/ErrorCode/dataLoss`` if records are missing, unless they are to be skipped.
     func inventory(of row: PointRow, skipsMissing: Bool, in bucket: any Bucket, now: Timestamp)
@@ -70,17 +74,19 @@ struct RestoreSource: Sendable {
         guard var inspection = inspection(of: row, now: now), let state = row.state else {
             return nil
         }
-        // Read the tail now: damage found later, while the tail is replayed, could no longer be
-        // skipped.
+        // Verify the tail objects now: damage that is found only while they are replayed can no
+        // longer be skipped.
         if skipsMissing { inspection.reading = .init(from: state.end.offset) }
         let inventory = try onBucket { () throws(BucketError) in try inspection.run(bucket) }
         if !skipsMissing, let loss = loss(in: inventory) { throw Fault(.dataLoss, loss.text) }
         return inventory
     }
 
-    /// Whether a sweep may have deleted objects of a replica's latest manifest.
+    /// Whether objects in a replica's latest manifest may already have been deleted from the
+    /// bucket.
     ///
-    /// A sweep keeps the oldest manifest that a retained point refers to, and all later manifests.
+    /// A sweep keeps the objects of the oldest manifest that a retained restore point refers to,
+    /// and of all later manifests.
     func mayHaveSwept(_ replica: RemainingReplica) -> Bool {
         let log = LogID(replica.group)
         guard let count = replica.uploadCount, let newest = rows[log]?.state?.manifest.serial else {
@@ -91,12 +97,12 @@ struct RestoreSource: Sendable {
         return latest < min(newest, earlierManifests[log] ?? newest)
     }
 
-    /// The seed of a partition, with a term above every leader epoch that its clients may have
-    /// seen.
+    /// Describes the first replica of a restored partition, whose term is above every leader epoch
+    /// that the partition's clients may have seen.
     ///
     /// - Parameters:
-    ///   - assignment: The partition's present assignment; `nil` if it does not exist yet.
-    ///   - known: The partition's highest term from sources other than the point.
+    ///   - assignment: The partition's current assignment number; `nil` if it does not exist yet.
+    ///   - known: The partition's highest term from sources other than the restore point.
     func seed(
         of log: LogID, on server: UInt32, after assignment: UInt32?, known: Term, attempt: UInt32
     ) -> Restoration.Seed {

@@ -12,10 +12,11 @@ internal import Participation
 internal import Records
 internal import TransactionCore
 
-/// The group records that a restore copies into one partition of the groups topic.
+/// The records that a restore copies into one partition of the internal groups topic.
 ///
-/// These are committed offsets, the start offsets of share groups, and transactions that are ending.
-/// Members, pending offsets and other transactional ids belong to clients of the lost cluster.
+/// These are committed offsets, the start offsets of share groups, and transactions that are being
+/// committed or aborted. Group members, pending offsets and other transactional ids are left out,
+/// because they belong to clients of the lost cluster.
 struct RestoredGroupRecords {
     private typealias KeyValue = (key: [UInt8], value: [UInt8]?)
 
@@ -49,7 +50,8 @@ struct RestoredGroupRecords {
         }
     }
 
-    /// The latest value of each key in the partition's log, or in a standalone server's group log.
+    /// Returns the latest value of each key in the partition's archived log, or in a standalone
+    /// server's archived consumer group log.
     private func replay(_ rows: [PointRow], at now: Timestamp) throws(Fault) -> [(
         key: [UInt8], value: [UInt8]
     )] {
@@ -100,7 +102,8 @@ struct RestoredGroupRecords {
                 [0, topic.id.number].contains(committed.topicID)
             else { return nil }
             let end = end(of: topic.id, partition.partition)
-            // Import rounds derive from controller terms, which restart in the new cluster.
+            // An offset's `importRound` derives from the controller's term, and terms restart in
+            // the new cluster.
             committed.importRound = min(committed.importRound, 1)
             if committed.offset > end, !topic.isMirror {
                 committed.offset = end
@@ -117,11 +120,14 @@ struct RestoredGroupRecords {
         }
     }
 
+    /// The end offset of a partition after the restore.
     private func end(of topic: TopicID, _ partition: Int32) -> Offset {
         source.rows[LogID(topic: topic, partition: UInt32(truncatingIfNeeded: partition))]?.end
             ?? .zero
     }
 
+    /// Whether a record describes a transaction that is being committed or aborted, and that
+    /// belongs to this partition of the groups topic.
     private func isEnding(_ key: [UInt8], _ value: [UInt8]) throws(Fault) -> Bool {
         do throws(ByteReader.Malformed) {
             guard let id = try TransactionState.id(inKey: key) else { return false }

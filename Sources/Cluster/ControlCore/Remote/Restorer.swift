@@ -9,14 +9,14 @@ internal import Faults
 internal import HostCore
 internal import Replication
 
-/// Runs the restore that the committed state describes.
+/// Runs the restore that the committed cluster state describes.
 ///
-/// Each server builds its seeds, the initial logs of the restored partitions, and the controller
-/// then activates all seeds with one event.
+/// Each server builds its seeds, which are the initial logs of the restored partitions. The
+/// controller then turns all seeds into replicas with one event.
 ///
-/// A restarted server resumes from the committed progress, and keeps the folders that it has built.
-/// A missing or damaged object halts the restore on all servers, until an operator repeats or
-/// aborts it.
+/// A restarted server resumes from the committed progress, and keeps the replica directories that
+/// it has built. A missing or damaged object halts the restore on all servers, until an operator
+/// repeats or aborts the restore.
 final class Restorer {
     private enum Phase {
         case ready
@@ -26,7 +26,7 @@ final class Restorer {
         case backingOff(until: Int64)
     }
 
-    /// Milliseconds for which seeds are built before the progress is recorded.
+    /// Milliseconds for which a server builds restored logs before it commits its progress.
     private static let reportInterval: Int64 = 1000
     /// Milliseconds after a failure before the next attempt.
     private static let retryPause: Int64 = 3000
@@ -38,6 +38,7 @@ final class Restorer {
     private let reconciler: ReplicaReconciler
     private let gate: FeatureGate
     private var phase = Phase.ready
+    /// The restore point of the running restore, once it has been read from the bucket.
     private var source: RestoreSource?
 
     init(
@@ -95,7 +96,7 @@ final class Restorer {
         }
     }
 
-    /// Continues with the restore point, which is read from the bucket only once.
+    /// Passes the restore point to `completion`; reads it from the bucket only the first time.
     private func loadSource(
         of restoration: Restoration, then completion: @escaping Completion<RestoreSource>
     ) {
@@ -114,7 +115,7 @@ final class Restorer {
         .run(then: completion)
     }
 
-    /// As the controller, commits the event that turns all built seeds into replicas.
+    /// As the controller, commits the event that turns all restored logs into replicas.
     private func finish(
         _ restoration: Restoration, _ attempt: UInt32, from source: RestoreSource,
         then completion: @escaping Completion<Void>
@@ -125,8 +126,8 @@ final class Restorer {
         }
     }
 
-    /// Continues at once after a success, retries a transient failure after a pause, and halts the
-    /// restore after a permanent failure.
+    /// Starts the next step of the restore after a success, retries after a delay if the failure is
+    /// transient, and halts the restore if it is permanent.
     private func endStep(_ attempt: UInt32, _ result: Result<Void, Fault>) {
         guard case .failure(let fault) = result else {
             monitor.recordOutcome(nil, of: .restore)
@@ -143,7 +144,8 @@ final class Restorer {
         proposals.submit({ _ in [halt] }, then: { _ in })
     }
 
-    /// Builds the seeds at these indexes until the deadline, then commits which seeds are built.
+    /// Builds the restored logs at `indexes` of the restore's list until the deadline, then commits
+    /// which logs are built.
     private func build(
         _ indexes: ArraySlice<Int>, of restoration: Restoration, _ attempt: UInt32,
         from source: RestoreSource, until deadline: Int64, after built: [UInt32] = [],

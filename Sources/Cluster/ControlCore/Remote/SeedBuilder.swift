@@ -15,19 +15,22 @@ internal import Replication
 /// it.
 ///
 /// ```
-/// reset at the tiered end ─▶ entries of the tail ─▶ the only voter, in a new term ─▶ log start ─▶ archive
+/// reset to the end of the segment objects ─▶ append the entries of the tail objects
+///   ─▶ become the only voter, in a new term ─▶ append the archive state and the log start
 /// ```
 ///
-/// Entries keep their indexes, so the log continues the point's manifest and nothing is uploaded
-/// again. The builder writes a new manifest only if objects are lost; their offsets then have no
-/// records.
+/// Entries keep their indexes, so the log continues the restore point's manifest and nothing is
+/// uploaded again. The builder writes a new manifest only if objects are lost; their offsets then
+/// have no records.
 struct SeedBuilder: Sendable {
+    /// The partition to build, with the assignment number and the term of its first replica.
     let seed: Restoration.Seed
     let source: RestoreSource
     /// Whether the groups topic gets only the records that are valid in a new cluster.
     let filtersGroups: Bool
+    /// Whether the records of missing and damaged objects are left out.
     let skipsMissing: Bool
-    /// The cluster in whose folder a new manifest is written.
+    /// The cluster into whose bucket folder a new manifest is written.
     let cluster: StoreID
     let identity: NodeIdentity
     let directory: DataDirectory
@@ -39,6 +42,7 @@ struct SeedBuilder: Sendable {
             topic: seed.log.topic, partition: Int(seed.log.partition), assignment: seed.assignment)
     }
 
+    /// The encoded Raft configuration in which this server's replica is the only voter.
     private var members: [UInt8] {
         Configuration(voters: [
             ReplicaID(identity.server, of: identity.store, assignment: seed.assignment)
@@ -88,6 +92,8 @@ struct SeedBuilder: Sendable {
         return settings
     }
 
+    /// Appends the entries of the archive's tail objects to the new log, and then begins a new
+    /// term.
     private func replay(_ inventory: ArchiveInventory, from bucket: any Bucket, into log: Log)
         throws(Fault)
     {
@@ -134,7 +140,7 @@ struct SeedBuilder: Sendable {
         }
     }
 
-    /// Appends the state of the archive, and the log start.
+    /// Appends the entries that record the archive state and the log start offset.
     private func continueArchive(_ inventory: ArchiveInventory, in bucket: any Bucket, of log: Log)
         throws(Fault)
     {
@@ -146,8 +152,9 @@ struct SeedBuilder: Sendable {
         }
     }
 
-    /// Writes a manifest of the objects that still exist; the first upload replaces a tail that has
-    /// gaps.
+    /// Writes a manifest of the objects that still exist, and returns the new archive state.
+    ///
+    /// If tail objects are lost, the whole tail is left out, and the first upload replaces it.
     private func rewrite(_ inventory: ArchiveInventory, in bucket: any Bucket) throws(Fault)
         -> ArchiveState
     {
@@ -169,7 +176,8 @@ struct SeedBuilder: Sendable {
         }
     }
 
-    /// Replaces an entry with the lost cluster's Raft members or archive state by a no-op.
+    /// Returns a no-op in place of an entry that holds the lost cluster's Raft configuration or
+    /// archive state; returns any other entry unchanged.
     private static func neutralized(_ entry: LogEntry) -> LogEntry {
         guard entry.kind == .configuration || entry.kind == .state && !entry.isMirrorMark else {
             return entry

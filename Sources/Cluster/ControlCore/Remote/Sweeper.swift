@@ -9,24 +9,26 @@ internal import Faults
 internal import HostCore
 internal import Replication
 
-/// Deletes unreferenced objects from the bucket: chooses them between two rounds of restore points,
-/// then deletes them log by log.
+/// Runs sweeps, which delete unreferenced objects from the bucket.
 ///
-/// A deposed controller may continue deleting, since an unreferenced object never becomes
+/// A sweep chooses what to delete while no restore point is being made, and then deletes log by
+/// log. A deposed controller may continue deleting, since an unreferenced object never becomes
 /// referenced again.
 final class Sweeper {
     enum Phase {
         case idle
-        /// The sweep is listing the bucket and choosing what to delete; no round may run.
+        /// The sweep is listing the bucket and choosing what to delete; no restore point may be
+        /// made meanwhile.
         case deciding
         case deleting
     }
 
-    /// The result of listing the cluster's folder.
+    /// The result of listing the cluster's folder in the bucket.
     private enum Listing {
         /// These clusters use objects in the folder, so nothing may be deleted.
         case inherited(by: [StoreID])
-        /// The logs that have objects in the folder, and the sweep with the retained points read.
+        /// The logs that have objects in the folder, and the sweep after it has read the retained
+        /// restore points.
         case logs([LogID], Sweep)
     }
 
@@ -34,19 +36,21 @@ final class Sweeper {
     private let proposals: Proposals
     private let monitor: BucketMonitor
     private(set) var phase = Phase.idle
-    /// Whether the last sweep found other clusters that use this folder; the next round then sweeps
-    /// again.
+    /// Whether the last sweep deleted no log objects because other clusters need them; if so, it is
+    /// retried after the next restore point.
     private(set) var isHeldByHeirs = false
-    /// The archive state at each log's last cleaning, so that an idle log causes no request.
+    /// The archive state of each log when its unreferenced objects were last deleted, so that an
+    /// idle log causes no request to the bucket.
     private var cleaned: [LogID: ArchiveState] = [:]
+    /// The clusters whose bucket folders the last sweep covered; a change resets `cleaned`.
     private var cleanedClusters: [StoreID] = []
-    /// The log folders that the last sweep found without a topic.
+    /// The logs for which the last sweep found objects in the bucket, but no topic.
     ///
-    /// Only the next sweep removes them. If a copy of this cluster created such a folder, the copy
-    /// will have written a point by then.
+    /// Their objects are not deleted until the next sweep. If a running copy of this cluster
+    /// uploaded them, that copy will have revealed itself by writing a restore point by then.
     private var orphans: Set<LogID> = []
-    /// For each log with a recent loss, the number of the last point that may still refer to the
-    /// lost objects.
+    /// For each log that has recently lost objects, the number of the last restore point that may
+    /// still refer to the lost objects.
     private var pointNumberOfLoss: [LogID: UInt64] = [:]
 
     init(_ context: ControlContext, _ proposals: Proposals, _ monitor: BucketMonitor) {
@@ -55,9 +59,10 @@ final class Sweeper {
         self.monitor = monitor
     }
 
-    /// Begins a sweep after a round, unless the previous sweep is still deleting.
+    /// Begins deleting unreferenced objects after a restore point was made, unless the previous
+    /// sweep is still running.
     ///
-    /// - Parameter decided: Called once the next round may begin.
+    /// - Parameter decided: Called once the controller may begin the next restore point.
     func begin(decided: @escaping () -> Void) {
         guard phase == .idle else { return decided() }
         let remote = context.state.remote
@@ -82,7 +87,7 @@ final class Sweeper {
             }
     }
 
-    /// Checks that no log with a recorded loss can be swept.
+    /// Checks that every log with recorded lost objects is protected from deletions.
     func checkInvariants() {
         for loss in context.state.remote.losses {
             precondition(
@@ -91,7 +96,7 @@ final class Sweeper {
         }
     }
 
-    /// Deletes the expired restore points, then lists the folder; blocks.
+    /// Deletes the expired restore points, then lists the logs in the bucket; blocks on the bucket.
     private static func list(for sweep: Sweep, in bucket: any Bucket) throws(BucketError) -> Listing
     {
         var sweep = sweep
@@ -101,7 +106,11 @@ final class Sweeper {
         return .logs(try sweep.logs(in: bucket), sweep)
     }
 
-    /// Continues with the listing, unless an heir objects or the state has changed since `remote`.
+    /// Passes the bucket listing to `completion` if the sweep may go on.
+    ///
+    /// Fails if the objects are needed by a cluster that the operator has not released. Also fails
+    /// if a restore point, a restore or a dispute over the folder has begun since `remote` was
+    /// read.
     private func confirm(
         _ listing: Listing, madeIn remote: RemoteState,
         then completion: @escaping Completion<Listing>
@@ -112,7 +121,8 @@ final class Sweeper {
             return completion(.success(listing))
         }
         isHeldByHeirs = false
-        // A topic that is created after this catch-up has no folder in the listing.
+        // Catch up with the metadata log, so that every topic in the listing is known: a topic that
+        // is created later has no objects in the listing.
         Steps(proposals.catchUp)
             .map { [context] _ throws(Fault) in
                 let present = context.state.remote
@@ -124,7 +134,8 @@ final class Sweeper {
             .run(then: completion)
     }
 
-    /// Throws an error for the operator unless the release of every heir is already pending.
+    /// Throws an error for the operator unless `cordwood remote release` was already run for each
+    /// cluster that needs this cluster's objects.
     private func requireReleased(_ heirs: [StoreID], in remote: RemoteState) throws(Fault) {
         guard !heirs.contains(context.clusterID) else {
             throw Fault(
@@ -176,7 +187,8 @@ final class Sweeper {
         }
     }
 
-    /// Deletes the unreferenced objects of a log, or all objects of an orphan; continues with their number.
+    /// Deletes the unreferenced objects of a log, or all its objects if its topic no longer exists,
+    /// and passes the number of deleted objects to `completion`.
     private func deleteGarbage(
         of log: LogID, isOrphan: Bool, by sweep: Sweep, then completion: @escaping Completion<Int>
     ) {
@@ -195,13 +207,14 @@ final class Sweeper {
         .run(then: completion)
     }
 
-    /// Whether a log must not be swept, because the retained points may not refer to the
-    /// replacements of its lost objects yet.
+    /// Whether a log's objects must not be deleted, because the retained restore points may not yet
+    /// refer to the replacements of its lost objects.
     private func isHeld(_ log: LogID, from sweep: Sweep) -> Bool {
         pointNumberOfLoss[log].map { sweep.newestNumber <= $0 } ?? false
     }
 
-    /// Tracks the recorded losses; every server does so after each change of the state.
+    /// Tracks which logs have lost objects; every server calls this after each change of the
+    /// cluster state.
     func follow() {
         let remote = context.state.remote
         for loss in remote.losses { pointNumberOfLoss[loss.log] = remote.lastNumber + 1 }
