@@ -8,15 +8,18 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// Schedules the checks of archives against the bucket, and tells the replicas the recorded losses.
+/// Schedules the checks for objects that are missing from the bucket, and tells the replicas about
+/// the losses that the metadata log has recorded.
 ///
-/// The controller checks all logs as often as it sweeps, and after any sign that the bucket has
-/// lost many objects. It rechecks a log with a recorded loss until the loss is repaired. Every
-/// server also checks the logs in which its replicas have found a lost object.
+/// The controller checks all logs as often as it deletes unreferenced objects, and after any sign
+/// that the bucket has lost many objects. It rechecks a log with a recorded loss until the loss is
+/// repaired. Every server also checks the logs in which its replicas have found a lost object.
 final class ArchiveAudit {
-    /// The parts of the state whose change triggers an audit of all archives.
+    /// The parts of the cluster state whose change triggers an audit of all archives.
     private struct AuditTriggers {
+        /// The random number that identifies the cluster's bucket.
         let token: UInt64?
+        /// The number of retained restore points.
         let pointCount: Int
         let isRestoring: Bool
 
@@ -26,6 +29,8 @@ final class ArchiveAudit {
             isRestoring = remote.restoration != nil
         }
 
+        /// Whether the bucket has been replaced, restore points have vanished, or a restore has
+        /// ended.
         func requireAudit(since earlier: AuditTriggers) -> Bool {
             earlier.token != nil && token != earlier.token || pointCount < earlier.pointCount
                 || earlier.isRestoring && !isRestoring
@@ -38,7 +43,7 @@ final class ArchiveAudit {
         var offsets: Range<Offset>?
     }
 
-    /// The first and the longest pause between two checks of the recorded losses, in milliseconds.
+    /// The first and the longest delay between two checks of the recorded losses, in milliseconds.
     private static let pauses: ClosedRange<Int64> = 1000...15_000
 
     private let context: ControlContext
@@ -46,15 +51,18 @@ final class ArchiveAudit {
     private let monitor: BucketMonitor
     private let checks: ArchiveChecks
     private var lastTriggers: AuditTriggers?
+    /// The lost objects that this server's replicas were last told about.
     private var reportedLosses = KnownLosses()
+    /// The losses in the cluster state when `follow()` last saw them change.
     private var recordedLosses: [ArchiveLoss] = []
     /// The losses that cannot be committed because the cluster's feature level is too low.
     private var unrecorded: [LogID: String] = [:]
     /// The logs to check by listing their objects; the next log is the last element.
     private var queue: [LogID] = []
-    /// The logs that had no leader, or whose check has failed; they join the next repetition.
+    /// The logs that had no leader, or whose check has failed; they are checked again at
+    /// `nextRepetition`.
     private var postponed: Set<LogID> = []
-    /// The logs to check first, with the offsets whose objects are to be read.
+    /// The logs in which a replica has reported a lost object; they are checked before the queue.
     private var suspects: [LogID: Suspicion] = [:]
     private var isRunning = false
     /// When all logs are checked next, in milliseconds of the monotonic clock.
@@ -102,6 +110,7 @@ final class ArchiveAudit {
         tellReplicas()
     }
 
+    /// Schedules a priority check of the logs in which replicas have found a lost object.
     func submit(_ archives: [SuspectArchive]) {
         for archive in archives {
             let log = LogID(archive.group)
@@ -154,6 +163,8 @@ final class ArchiveAudit {
         }
     }
 
+    /// Checks the archives of some logs, then starts the next check; after a failure, postpones all
+    /// queued logs.
     private func check(_ logs: [LogID], reading: ArchiveInspection.Reading?) {
         isRunning = true
         checks.check(logs, reading: reading) { [self] result in

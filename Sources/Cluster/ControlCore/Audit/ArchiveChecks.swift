@@ -13,10 +13,11 @@ internal import Replication
 /// Checks the archives of logs against the bucket, and records the findings in the metadata log.
 ///
 /// ```
-/// ask the replicas ─▶ inspect the leader's state ─▶ after a finding, ask again ─▶ record
+/// ask the replicas for their archive states ─▶ inspect the objects of the leader's state
+///   ─▶ if objects are lost, confirm that the state is still current ─▶ record the findings
 /// ```
 final class ArchiveChecks {
-    /// The result for one log.
+    /// The result of checking one log's archive.
     struct Verdict {
         enum Finding {
             case noLeader
@@ -27,6 +28,7 @@ final class ArchiveChecks {
         let log: LogID
         var finding = Finding.noLeader
         var objectCount = 0
+        /// The number of bytes that the check has read and verified.
         var readSize: UInt64 = 0
         /// The offset at which the next check must resume reading.
         var unreadStart: Offset?
@@ -36,7 +38,7 @@ final class ArchiveChecks {
     static let logsMax = 32
     /// Milliseconds to wait for the servers' archive states.
     private static let surveyTimeout: Int64 = 2000
-    /// The most inspections of a log whose manifest keeps changing.
+    /// The maximum number of times that one check inspects a log whose manifest keeps changing.
     private static let passesMax = 3
 
     private let context: ControlContext
@@ -65,14 +67,15 @@ final class ArchiveChecks {
         let partitions = context.state.topics.flatMap { topic in
             (0..<UInt32(topic.partitionCount)).map { LogID(topic: topic.id, partition: $0) }
         }
-        // If the folder cannot be read, include the log; it is then reported as leaderless.
+        // If the directory of the standalone consumer group log cannot be read, include that log;
+        // it is then reported as leaderless.
         let hasGroupLog =
             !context.settings.layout.hasPeers
             && (try? GroupFolder(in: context.directory).exists()) != false
         return (partitions + (hasGroupLog ? [.standaloneGroups] : [])).sorted()
     }
 
-    /// Checks up to ``logsMax`` logs.
+    /// Checks the archives of up to ``logsMax`` logs, and records the findings.
     func check(
         _ logs: [LogID], reading: ArchiveInspection.Reading?,
         then completion: @escaping Completion<[Verdict]>
@@ -95,6 +98,7 @@ final class ArchiveChecks {
             .run(then: completion)
     }
 
+    /// Asks the servers for the local offsets and archive states of their replicas of `logs`.
     private func survey(_ logs: [LogID], then resume: @escaping ([LogReplicas]) -> Void) {
         let servers = logs.map(servers(of:))
         let asked = Set(servers.joined()).sorted()
@@ -119,6 +123,7 @@ final class ArchiveChecks {
         return placement?.replicas.map(\.server).sorted() ?? []
     }
 
+    /// Checks that the bucket has all objects of the leader's archive state.
     private func inspect(
         _ earlier: Verdict, _ copies: LogReplicas, reading: ArchiveInspection.Reading?,
         damaged: [ArchiveLoss.DamagedObject], pass: Int,
@@ -143,8 +148,10 @@ final class ArchiveChecks {
             .run(then: completion)
     }
 
-    /// Accepts a flaw only if the inspected archive state is still current: a sweep deletes the
-    /// objects of older states.
+    /// Reports lost objects only if the inspected archive state is still current, and otherwise
+    /// inspects the log again.
+    ///
+    /// The objects of older archive states may have been deleted on purpose.
     private func confirmFlaw(
         _ inventory: ArchiveInventory, for earlier: Verdict, pass: Int,
         then completion: @escaping Completion<Verdict>
@@ -176,7 +183,8 @@ final class ArchiveChecks {
             then: { completion($0.map { _ in verdicts }) })
     }
 
-    /// The event that records the verdicts; `nil` if the state already agrees with them.
+    /// Returns the event that records the results of a check; `nil` if the cluster state already
+    /// agrees with them.
     ///
     /// A concurrent check may have recorded damage that this check did not look for; that damage is
     /// kept.

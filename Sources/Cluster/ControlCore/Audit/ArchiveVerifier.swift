@@ -7,7 +7,8 @@ package import Completions
 package import Faults
 internal import Records
 
-/// Verifies all archives for an operator, in pages that each fit into one request.
+/// Verifies all archives for an operator, in a series of requests that each do a limited amount of
+/// work.
 package final class ArchiveVerifier {
     /// The position at which a verification resumes.
     package struct Cursor: Sendable, Equatable {
@@ -18,23 +19,24 @@ package final class ArchiveVerifier {
         package var text: String { "\(log.text)@\(offset)" }
     }
 
-    /// The result of one page.
+    /// The result of one verification request.
     package struct Report: Sendable {
-        /// The numbers of archived logs and of their objects; a log counts in the page that
-        /// finishes it.
+        /// The number of archived logs that this request has finished verifying.
         package var logCount = 0
+        /// The number of objects in the logs that this request has finished verifying.
         package var objectCount = 0
+        /// The number of bytes that this request has read and verified.
         package var readSize: UInt64 = 0
         package var losses: [(log: String, loss: ArchiveLoss)] = []
         /// The logs that were not checked, since they have no leader.
         package var leaderless: [String] = []
-        /// The kept restore points that are missing, or damaged.
+        /// A description of each retained restore point that is missing or damaged.
         package var pointFlaws: [String] = []
-        /// The cursor of the next page; `nil` after the last page.
+        /// The position at which the next request resumes; `nil` once the verification is complete.
         package var next: Cursor?
     }
 
-    /// The number of bytes after which a page reads no further object.
+    /// A verification request starts reading no further object after this many bytes.
     private static let readSizeMax: UInt64 = 256 << 20
 
     private let context: ControlContext
@@ -47,10 +49,13 @@ package final class ArchiveVerifier {
         self.checks = checks
     }
 
-    /// Checks the next logs and records the findings; the last page also checks the restore points.
+    /// Checks the archives of the logs from `cursor` on, as many as fit into one request, and
+    /// records the findings.
+    ///
+    /// The last request of a verification of all logs also checks the restore points.
     ///
     /// - Parameters:
-    ///   - topics: The names of the topics; none for all logs.
+    ///   - topics: The names of the topics to verify; empty for all logs.
     ///   - isDeep: Whether all bytes are read and checked.
     package func verify(
         _ topics: [String], from cursor: Cursor?, isDeep: Bool,
@@ -102,8 +107,8 @@ package final class ArchiveVerifier {
         return report
     }
 
-    /// Reads the newest point and any point missing from the listing; a deep verification reads all
-    /// points.
+    /// Verifies the newest restore point and any restore point that the bucket's listing lacks; a
+    /// deep verification reads all restore points.
     private func checkPoints(
         isDeep: Bool, for earlier: Report, then completion: @escaping Completion<Report>
     ) {
@@ -122,7 +127,7 @@ package final class ArchiveVerifier {
             return flaws
         }
         .map { [context] flaws in
-            // A point may have expired meanwhile.
+            // A restore point may have expired meanwhile.
             let kept = Set(context.state.remote.points.map(\.name))
             var report = earlier
             report.pointFlaws = flaws.filter { kept.contains($0.point) }.map(\.reason)

@@ -10,6 +10,7 @@ internal import Records
 struct LogReplicas {
     /// The servers with a replica, ascending.
     let servers: [UInt32]
+    /// The local offsets and the archive state of each replica that has responded, by server.
     var holdings: [UInt32: ArchiveHolding] = [:]
 
     /// The leading replica; if two replicas claim to lead, the replica with the later manifest.
@@ -24,7 +25,8 @@ struct LogReplicas {
         servers.compactMap { server in holdings[server].map { (server, $0) } }
     }
 
-    /// The loss that an inventory of the leader's state shows; `nil` if the archive is intact.
+    /// Describes the objects that an inspection of the leader's archive state found lost, and which
+    /// replica still has their records; `nil` if the archive is intact.
     func loss(in inventory: ArchiveInventory) -> ArchiveLoss? {
         guard let flaw = inventory.flaw, let leader else { return nil }
         var loss = ArchiveLoss(log: inventory.log, reason: String(flaw.prefix(400)))
@@ -47,7 +49,7 @@ struct LogReplicas {
 extension Range<Offset> {
     fileprivate var rawValues: Range<Int64> { lowerBound.rawValue..<upperBound.rawValue }
 
-    /// The parts before and after another range.
+    /// The non-empty parts of this range that lie before and after `other`.
     fileprivate func subtracting(_ other: Self) -> [Self] {
         guard overlaps(other) else { return [self] }
         let common = clamped(to: other)

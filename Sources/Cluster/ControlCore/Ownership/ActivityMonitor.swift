@@ -8,30 +8,32 @@ internal import Faults
 internal import Records
 internal import Replication
 
-/// Detects whether other clusters are still running, by watching their folders for new restore
-/// points.
+/// Detects whether other clusters are still running, by watching their folders in the bucket for
+/// new restore points.
 ///
 /// This server measures the time, since another cluster's clock may be wrong. Watching can take
 /// longer than one request, so the next request to this server continues it.
 final class ActivityMonitor {
-    /// The newest point of a cluster, and the time when this server first saw it.
+    /// The newest restore point of a watched cluster, and the time when this server first saw it.
     private struct NewestPoint {
         var newest: PointName?
         var since: Int64
     }
 
-    /// The result of listing the watched folders.
+    /// The result of listing the restore points of the watched clusters.
     struct Findings {
         var activities: [ClusterActivity]
-        /// The milliseconds after which all of the clusters count as stopped.
+        /// The milliseconds after which all watched clusters count as stopped, unless a new restore
+        /// point appears.
         var remainingTime: Int64
     }
 
-    /// Milliseconds for which one request watches; shorter than the caller's timeout.
+    /// Milliseconds for which one request watches other clusters; shorter than the caller's
+    /// timeout.
     private static let timeout: Int64 = 10_000
-    /// The most milliseconds between two listings.
+    /// The longest time between two listings of the bucket, in milliseconds.
     private static let pollInterval: Int64 = 1000
-    /// The most clusters whose points are remembered.
+    /// The maximum number of clusters whose newest restore points are remembered.
     private static let clustersMax = 10_000
 
     private let context: ControlContext
@@ -39,8 +41,10 @@ final class ActivityMonitor {
 
     init(_ context: ControlContext) { self.context = context }
 
-    /// Lists the folders once for a preview; otherwise continues only after all clusters have
-    /// stopped.
+    /// Waits until all of the clusters count as stopped; for a preview, only lists their restore
+    /// points once.
+    ///
+    /// Fails if a cluster writes a restore point meanwhile, or if the wait outlasts this request.
     func watch(
         _ clusters: [StoreID], for consent: Consent, then completion: @escaping Completion<Findings>
     ) {
@@ -106,8 +110,8 @@ final class ActivityMonitor {
         .run(then: completion)
     }
 
-    /// Records a cluster's newest point, and returns the milliseconds until the cluster counts as
-    /// stopped.
+    /// Records a cluster's newest restore point, and returns the milliseconds until the cluster
+    /// counts as stopped.
     private func remainingTime(_ activity: ClusterActivity, listedAfter began: Int64) -> Int64 {
         guard !activity.hasLongStopped(at: context.now.wall.rawValue) else { return 0 }
         if let known = newestPoints[activity.cluster], known.newest == activity.newest {
@@ -122,7 +126,7 @@ final class ActivityMonitor {
 
 extension ActivityMonitor.Findings {
     /// The number of restore points to make before deleting anything: at least `count`, and enough
-    /// that a returning cluster has time to object.
+    /// that a cluster which restarts has time to prevent the deletion.
     func holdCount(atLeast count: Int, _ settings: PointSettings) -> UInt32 {
         let time = activities.map(\.quietTime).max() ?? 0
         return UInt32(

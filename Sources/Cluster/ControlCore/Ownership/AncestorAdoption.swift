@@ -7,8 +7,8 @@ internal import Completions
 internal import Faults
 internal import Records
 
-/// Takes ownership of the folders of the ancestors, the clusters that this cluster was restored
-/// from.
+/// Takes ownership of the bucket folders of this cluster's ancestors, which are the clusters that
+/// it was restored from.
 struct AncestorAdoption {
     private let request: FolderRequest
     private let remote: RemoteState
@@ -20,8 +20,10 @@ struct AncestorAdoption {
 
     private var context: ControlContext { request.context }
 
-    /// Waits until the ancestors and their other unreleased heirs have stopped, then adopts the
-    /// folders.
+    /// Takes over the bucket folders of the clusters that this cluster was restored from.
+    ///
+    /// First waits until those clusters have stopped, as well as all other clusters that use their
+    /// objects and that the operator has not released.
     func run(then completion: @escaping Completion<BucketPlan>) {
         let ancestors = remote.ancestors
         let known = ancestors + [context.clusterID] + remote.ownership.releases.map(\.cluster)
@@ -40,7 +42,8 @@ struct AncestorAdoption {
         .run(then: completion)
     }
 
-    /// Finds the records that only the ancestors have, then decides on the adoption.
+    /// Finds the records that exist only in the clusters that this cluster was restored from, then
+    /// decides whether to take over their folders.
     private func compare(
         after findings: ActivityMonitor.Findings, then completion: @escaping Completion<BucketPlan>
     ) {
@@ -57,10 +60,11 @@ struct AncestorAdoption {
             .run(then: completion)
     }
 
-    /// The records that each ancestor received after the point from which its successor was
-    /// restored.
+    /// Returns the records that each earlier cluster received after the restore point from which
+    /// its successor was restored.
     ///
-    /// - Parameter ownEnds: This cluster's uploaded end offsets, used if that point is unknown.
+    /// - Parameter ownEnds: This cluster's uploaded end offsets, used if that restore point is
+    ///   unknown.
     private static func losses(
         of remote: RemoteState, _ ownEnds: [LogID: Offset], in bucket: any Bucket
     ) throws(BucketError) -> [BucketPlan.Loss] {
@@ -79,6 +83,8 @@ struct AncestorAdoption {
         return losses
     }
 
+    /// Builds the plan for the operator, and takes over the folders if the operator's consent
+    /// covers the plan.
     private func decide(
         _ findings: ActivityMonitor.Findings, _ losses: [BucketPlan.Loss],
         then completion: @escaping Completion<BucketPlan>

@@ -6,7 +6,8 @@ internal import ClusterCore
 package import Completions
 package import Faults
 
-/// An operator's requests after the loss of the bucket: replace it, or abandon it.
+/// Handles an operator's requests after the bucket is lost: to replace the bucket, or to abandon
+/// it.
 package final class BucketChanges {
     private let context: ControlContext
     private let monitor: BucketMonitor
@@ -33,9 +34,10 @@ package final class BucketChanges {
 
     // MARK: Replacing
 
-    /// Adopts the empty bucket in this server's settings as the cluster's bucket.
+    /// Makes the empty bucket in this server's settings the cluster's bucket.
     ///
-    /// The lost offsets stay in their logs, and are reported until the caller deletes them.
+    /// The offsets that existed only in the old bucket stay in their logs, and are reported as lost
+    /// until the caller deletes them.
     package func replace(_ consent: Consent, then completion: @escaping Completion<BucketPlan>)
         throws(Fault)
     {
@@ -113,6 +115,7 @@ package final class BucketChanges {
             .run(then: completion)
     }
 
+    /// Disables tiering for every user topic that is tiered or still has an archive.
     private func endTiering(
         by holdings: ReplicaOffsets, then completion: @escaping Completion<Void>
     ) {
@@ -142,15 +145,17 @@ package final class BucketChanges {
         try defaults.configure(set: [Self.off], reset: []) { completion($0.map { _ in }) }
     }
 
+    /// The topic setting that disables tiering.
     private static let off = TopicOverride(name: RemoteTopicSettings.enableName, value: "false")
 
     // MARK: Shared checks
 
+    /// The hint that tells the operator how to avoid losing records.
     private static let alternative =
         "If the old bucket or a copy of it still exists, configure that instead."
 
-    /// Continues with the offsets on the servers' disks; fails if any server still reaches the
-    /// cluster's bucket.
+    /// Collects the offsets that the servers have on their disks; fails if any server can still
+    /// reach the cluster's bucket.
     private func survey(then completion: @escaping Completion<ReplicaOffsets>) {
         Steps(log.proposals.catchUp)
             .then { [self] _, next in checkIsUnused(then: next) }

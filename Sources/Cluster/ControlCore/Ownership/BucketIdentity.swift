@@ -11,11 +11,11 @@ internal import HostCore
 /// Writes and checks the identity object, by which a cluster recognizes its bucket.
 ///
 /// If the object has vanished from a location where this server saw it, the bucket was emptied, and
-/// the server writes a new object. The new token makes all servers stop uploading and check their
-/// own buckets, so the cluster never uses two buckets. If the object is missing at any other
-/// location, the settings may be wrong, and an operator must decide.
+/// the server writes a new object with a new random token. The new token makes all servers stop
+/// uploading and check their own buckets, so the cluster never uses two buckets. If the object is
+/// missing at any other location, the settings may be wrong, and an operator must decide.
 final class BucketIdentity {
-    /// Whether a check has found the identity object with a token.
+    /// Whether the bucket had the identity object with a given token when it was checked.
     private enum CheckResult: Equatable {
         case found(token: UInt64)
         case missing(token: UInt64)
@@ -25,6 +25,7 @@ final class BucketIdentity {
     private let log: OwnershipProposals
     /// The result of the last check; `nil` before the first check.
     private var lastCheck: CheckResult?
+    /// The token and the bucket location of the identity object that this server last saw.
     private var sighting: BucketMark.Sighting?
     /// The content of the bucket marker file in the data directory.
     private var mark: BucketMark?
@@ -37,21 +38,24 @@ final class BucketIdentity {
         sighting = mark?.sighting
     }
 
+    /// The random number in the key of the cluster's identity object; `nil` without a bucket.
     private var token: UInt64? { context.state.remote.token }
 
-    /// Whether the configured bucket has the cluster's current identity.
+    /// Whether the configured bucket has the cluster's current identity object.
     var isFound: Bool { token.map { lastCheck == .found(token: $0) } ?? false }
 
     /// Updates the bucket marker file in the data directory.
     func record() {
         guard token != nil || mark != nil else { return }
         let present = BucketMark(of: context.clusterID, context.state.remote, sighting: sighting)
-        // The next call tries again, and the disk's other users report its failure.
+        // Ignore a failed write: the next call tries again, and other writers report a disk
+        // failure.
         guard present != mark, (try? present.write(in: context.directory)) != nil else { return }
         mark = present
     }
 
-    /// Checks the identity, and writes it if the bucket is new or was emptied.
+    /// Checks that the bucket has the identity object, and writes the object if the bucket is new
+    /// or was emptied.
     func establish(then completion: @escaping Completion<Void>) {
         guard let token else { return createFirstIdentity(then: completion) }
         verify { [self] result in
@@ -93,10 +97,12 @@ final class BucketIdentity {
         .run(then: completion)
     }
 
-    /// Writes a new identity to the configured bucket, and commits it in place of the token `old`.
+    /// Writes a new identity object to the configured bucket, and commits its token in place of
+    /// `old`.
     func renew(_ old: UInt64, then completion: @escaping Completion<Void>) {
         let new = context.random.next()
-        // Delay sweeps: the old objects may reappear, if a gateway has only hidden them.
+        // Delay the deletion of unreferenced objects: the old objects may reappear, if a gateway
+        // has only hidden them.
         let hold = UInt32(clamping: context.settings.remote?.count ?? 0)
         Steps { [self] next in write(new, then: next) }
             .then { [log] _, next in log.commit(.renew(old: old, new: new, hold: hold), then: next)
@@ -105,7 +111,7 @@ final class BucketIdentity {
             .run(then: completion)
     }
 
-    /// Writes and commits the identity of the cluster's first bucket.
+    /// Writes the identity object of the cluster's first bucket, and commits its token.
     private func createFirstIdentity(then completion: @escaping Completion<Void>) {
         let token = context.random.next()
         Steps { [self] next in write(token, then: next) }
@@ -117,14 +123,14 @@ final class BucketIdentity {
             .run(then: completion)
     }
 
-    /// Verifies the identity after this server has proposed a token; another server's proposal may
-    /// have won.
+    /// Checks the identity object after this server has proposed a token; another server's proposal
+    /// may have won.
     private func verifyCommitted(_ proposed: UInt64, then completion: @escaping Completion<Void>) {
         if token == proposed { sighting = sighting(of: proposed) }
         verify(then: completion)
     }
 
-    /// Stores an identity, and reads it back.
+    /// Writes an identity object to the bucket, and reads it back.
     private func write(_ token: UInt64, then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         context.inBucket { bucket throws(BucketError) in

@@ -11,6 +11,7 @@ package enum Consent: Sendable {
     case preview
     /// The change is made unless records would be lost.
     case confirmed
+    /// The change is made even if records are lost.
     case acceptingLoss
 }
 
@@ -23,13 +24,14 @@ package struct BucketPlan: Sendable, Equatable {
         package var offsets: Range<Int64>
     }
 
-    /// The most losses that an error names.
+    /// The maximum number of lost offset ranges that an error message lists.
     private static let lossesMax = 3
 
     /// Descriptions of the effects; empty if there is nothing to change.
     package var effects: [String] = []
     package var losses: [Loss] = []
-    /// The remaining milliseconds for which other clusters must be watched.
+    /// The remaining milliseconds for which other clusters must be watched before they count as
+    /// stopped.
     package var watchTime: Int64 = 0
 
     /// Whether to make the change now; throws if it loses records and the operator has not accepted
@@ -52,12 +54,13 @@ package struct BucketPlan: Sendable, Equatable {
 }
 
 extension RestorePoint {
-    /// The end of each partition that has an archive.
+    /// The end offset of each partition in the restore point; 0 for a partition without an archive.
     var ends: [LogID: Offset] {
         Dictionary(partitions.map { ($0.log, $0.end) }) { _, later in later }
     }
 
-    /// The point's offsets of user topics at or after `ends`, sorted by topic and partition.
+    /// The offset ranges of user topics that the restore point has at or after `ends`, sorted by
+    /// topic and partition.
     func offsets(beyond ends: [LogID: Offset]) -> [BucketPlan.Loss] {
         let names = Dictionary(state.topics.map { ($0.id, $0.name) }) { first, _ in first }
         return partitions.compactMap { row -> BucketPlan.Loss? in

@@ -4,9 +4,10 @@ internal import ArchiveCore
 internal import Buckets
 internal import ClusterCore
 
-/// The evidence in a cluster's folder of whether that cluster is still running.
+/// The evidence in a cluster's bucket folder of whether that cluster is still running.
 struct ClusterActivity: Sendable, Equatable {
-    /// The least milliseconds without a point after which a cluster counts as stopped.
+    /// The shortest time without a new restore point after which a cluster counts as stopped, in
+    /// milliseconds.
     private static let quietTimeMin: Int64 = 5000
     /// The maximum skew between two clusters' clocks, in milliseconds; S3 refuses a client whose
     /// clock is off by more than 15 minutes.
@@ -14,17 +15,21 @@ struct ClusterActivity: Sendable, Equatable {
 
     let cluster: StoreID
     let name: String?
+    /// The cluster's newest restore point; `nil` if it has none.
     let newest: PointName?
-    /// The time of the newest point, by the clock of its writer.
+    /// The time of the newest restore point, by the clock of the cluster that wrote it.
     let time: Int64?
-    /// The milliseconds without a point after which the cluster counts as stopped: three intervals.
+    /// The milliseconds without a new restore point after which the cluster counts as stopped:
+    /// three restore point intervals, and at least `quietTimeMin`.
     let quietTime: Int64
-    /// Whether the folder exists; a running cluster has at least its identity object in it.
+    /// Whether the cluster's bucket folder exists; a running cluster has at least its identity
+    /// object in it.
     let exists: Bool
 
-    /// Reads the folder; blocks.
+    /// Reads a cluster's folder in the bucket; blocks.
     ///
-    /// - Parameter ownInterval: The point interval to assume if the folder does not reveal one.
+    /// - Parameter ownInterval: The restore point interval to assume if the folder does not reveal
+    ///   the cluster's interval.
     init(of cluster: StoreID, in bucket: any Bucket, ownInterval: Int64) throws(BucketError) {
         let folder = ClusterFolder(of: cluster, in: bucket)
         let label = try folder.label()
@@ -33,7 +38,8 @@ struct ClusterActivity: Sendable, Equatable {
         for name in names.suffix(label == nil ? 4 : 1) {
             if let point = try folder.summary(of: name) { times.append(max(0, point.time)) }
         }
-        // Use the median gap: the longest may be an outage, and the shortest an unscheduled point.
+        // Use the median gap between restore points: the longest gap may be an outage, and the
+        // shortest may precede an unscheduled restore point.
         let gaps = zip(times.dropFirst(), times).map { $0 - $1 }
             .filter(ClusterLabel.intervals.contains).sorted()
         let interval = label?.interval ?? (gaps.isEmpty ? ownInterval : gaps[gaps.count / 2])
@@ -48,7 +54,8 @@ struct ClusterActivity: Sendable, Equatable {
     /// The cluster's id and name, for messages.
     var text: String { cluster.text + (name.map { " (\($0))" } ?? "") }
 
-    /// Whether the folder is gone, or its newest point is so old that no wrong clock can explain it.
+    /// Whether the cluster's folder is gone, or its newest restore point is so old that clock skew
+    /// cannot explain it.
     func hasLongStopped(at wallTime: Int64) -> Bool {
         time.map { $0 < wallTime - quietTime - Self.skewMax } ?? !exists
     }

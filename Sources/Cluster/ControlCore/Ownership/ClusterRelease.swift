@@ -7,15 +7,19 @@ internal import Completions
 internal import Faults
 internal import Records
 
-/// Releases another cluster: an heir such as a restore drill, or any cluster whose folder nobody
-/// needs.
+/// Carries out `cordwood remote release`, which declares that another cluster is gone and needs no
+/// objects.
 ///
-/// An heir's folder is deleted unless the heir has written records of its own. Such a folder, or
-/// the folder of a cluster that is not an heir, is deleted only if the operator accepts the loss.
+/// The released cluster is either an heir, which uses objects of this cluster or of its ancestors
+/// as a restore drill does, or any cluster whose bucket folder nobody needs.
+///
+/// An heir's folder is deleted if the heir has written no records of its own. Any other folder is
+/// deleted only if the operator accepts the loss.
 struct ClusterRelease {
     /// How the released cluster shares objects with other clusters.
     private struct Dependencies: Sendable {
-        /// Whether the released cluster uses objects of this cluster or of an ancestor.
+        /// Whether the released cluster uses objects of this cluster, or of a cluster that this
+        /// cluster was restored from.
         var isHeir: Bool
         /// The clusters that use objects of the released cluster.
         var heirs: [StoreID]
@@ -61,6 +65,8 @@ struct ClusterRelease {
         .run(then: completion)
     }
 
+    /// Throws if the released cluster is unrelated to this cluster, and either another cluster
+    /// needs its objects or the operator has confirmed without accepting the loss.
     private func check(_ dependencies: Dependencies) throws(Fault) {
         let pending = remote.ownership.release(of: cluster)
         guard !dependencies.isHeir, pending == nil else { return }
@@ -77,7 +83,8 @@ struct ClusterRelease {
                 + "cluster, and with it that cluster's backup, add --accept-loss.")
     }
 
-    /// Waits until the cluster and its heirs have stopped, then finds the records that would be lost.
+    /// Waits until the released cluster and the clusters that use its objects have stopped, then
+    /// finds the records that would be lost.
     private func watchAndCompare(
         _ dependencies: Dependencies, then completion: @escaping Completion<BucketPlan>
     ) {
@@ -108,10 +115,11 @@ struct ClusterRelease {
         .run(then: completion)
     }
 
-    /// The records that deleting a cluster's folder would lose; `nil` if it has no folder.
+    /// Returns the records that would be lost by deleting a cluster's bucket folder; `nil` if it
+    /// has no folder.
     ///
-    /// - Parameter areInheritedKept: Whether to count only the records written since that cluster's
-    ///   restore.
+    /// - Parameter areInheritedKept: Whether to count only the records written since that cluster
+    ///   was restored.
     private static func records(of cluster: StoreID, areInheritedKept: Bool, in bucket: any Bucket)
         throws(BucketError) -> [BucketPlan.Loss]?
     {
@@ -125,6 +133,8 @@ struct ClusterRelease {
         return newest.offsets(beyond: restored?.ends ?? [:])
     }
 
+    /// Builds the plan for the operator, and commits the release unless this is a preview or the
+    /// same release is already pending.
     private func decide(
         _ dependencies: Dependencies, _ findings: ActivityMonitor.Findings,
         _ own: [BucketPlan.Loss],
@@ -134,8 +144,8 @@ struct ClusterRelease {
         let released = findings.activities[0]
         let isLossless = dependencies.isHeir && own.isEmpty
         let deletesFolder = isLossless || request.consent == .acceptingLoss
-        // This cluster's sweeps pause during the hold, so a drill gets a shorter hold than the
-        // number of retained points.
+        // This cluster deletes no unreferenced objects until the release takes effect. So releasing
+        // a restore drill waits for fewer restore points than the retained number.
         let briefCount = min(settings.count, Int(clamping: settings.sweepCount))
         let shortHold = findings.holdCount(atLeast: briefCount, settings)
         let longHold = findings.holdCount(atLeast: settings.count, settings)

@@ -6,7 +6,8 @@ internal import ClusterCore
 internal import Completions
 internal import Faults
 
-/// Takes back the cluster's own folder, after a copy has used it or another cluster has claimed it.
+/// Takes back the cluster's own folder in the bucket, after a copy of the cluster has written to it
+/// or another cluster has claimed it.
 struct DisputeSettlement {
     private let request: FolderRequest
     private let remote: RemoteState
@@ -32,7 +33,8 @@ struct DisputeSettlement {
         .run(then: completion)
     }
 
-    /// Finds the records that only the newest point of the other cluster has.
+    /// Finds the records that exist only in the newest restore point of the cluster's copy, then
+    /// decides whether to take the folder back.
     private func compare(
         after findings: ActivityMonitor.Findings, then completion: @escaping Completion<BucketPlan>
     ) {
@@ -52,6 +54,8 @@ struct DisputeSettlement {
             .run(then: completion)
     }
 
+    /// Builds the plan for the operator, and takes the folder back if the operator's consent covers
+    /// the plan.
     private func decide(
         _ findings: ActivityMonitor.Findings, _ losses: [BucketPlan.Loss],
         then completion: @escaping Completion<BucketPlan>
@@ -89,9 +93,11 @@ struct DisputeSettlement {
         return [taken, hasCopy ? copy : nil, resumption].compactMap(\.self)
     }
 
-    /// Commits the settlement.
+    /// Removes other clusters' claims on the folder, and commits that this cluster owns the folder
+    /// again.
     ///
-    /// The heir marker is removed last: it protects the folder until the hold is committed.
+    /// The folder's heir marker, which forbids deletions, is removed last: it protects the objects
+    /// until the committed change delays deletions instead.
     private func settle(_ change: OwnershipChange, then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         let isDisputed = remote.isDisputed

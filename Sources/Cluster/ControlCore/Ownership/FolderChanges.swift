@@ -6,13 +6,15 @@ package import ClusterCore
 package import Completions
 package import Faults
 
-/// An operator's requests about the folders in the bucket: adopting and releasing.
+/// Handles `cordwood remote adopt` and `cordwood remote release`, which change the ownership of
+/// cluster folders in the bucket.
 ///
 /// ```
-/// watch the other clusters ─▶ name the losses ─▶ claim the folders ─▶ commit ─▶ hold ─▶ delete
+/// wait until the other clusters have stopped ─▶ list the records that would be lost
+///   ─▶ write a claim into their folders ─▶ commit ─▶ wait for some restore points ─▶ delete
 /// ```
 ///
-/// A cluster that returns before the hold ends finds the claim and disputes it, so it loses
+/// A cluster that restarts before the deletion finds the claim and disputes it, so it loses
 /// nothing.
 package final class FolderChanges {
     private let context: ControlContext
@@ -27,8 +29,8 @@ package final class FolderChanges {
         activity = ActivityMonitor(context)
     }
 
-    /// Takes the cluster's own folder back if another cluster has used it; otherwise takes over the
-    /// folders of its ancestors.
+    /// Takes back the cluster's own bucket folder if another cluster has used it; otherwise takes
+    /// over the folders of the clusters that it was restored from.
     package func adopt(_ consent: Consent, then completion: @escaping Completion<BucketPlan>)
         throws(Fault)
     {
@@ -43,8 +45,8 @@ package final class FolderChanges {
             }
             .then { [context] heirs, next in
                 let remote = context.state.remote
-                // A copy that has not written a point leaves its heir marker, but causes no
-                // dispute.
+                // A copy of this cluster that has written no restore point causes no dispute, but
+                // it leaves a marker that forbids deletions.
                 if remote.isDisputed || heirs.contains(cluster) {
                     DisputeSettlement(request, remote).run(then: next)
                 } else if !remote.ancestors.isEmpty, !remote.ownsAncestors {
@@ -77,7 +79,7 @@ package final class FolderChanges {
     }
 }
 
-/// The context that the steps of an adoption or a release share.
+/// The context that the steps of one `cordwood remote adopt` or `cordwood remote release` share.
 struct FolderRequest {
     let consent: Consent
     let context: ControlContext
@@ -85,7 +87,8 @@ struct FolderRequest {
     let activity: ActivityMonitor
     let settings: PointSettings
 
-    /// Claims the folders of clusters that have stopped, and then commits a change.
+    /// Writes this cluster's ownership claim into the bucket folders of stopped clusters, and then
+    /// commits `change`.
     func claim(
         _ stopped: [ClusterActivity], committing change: OwnershipChange,
         then completion: @escaping Completion<Void>

@@ -6,14 +6,16 @@ internal import ClusterCore
 internal import Completions
 internal import Faults
 
-/// Compares the cluster's folder with the cluster state, and opens a dispute if another cluster
-/// uses the folder.
+/// Compares the cluster's bucket folder with the cluster state, and records a dispute if another
+/// cluster uses the folder.
 ///
-/// A point that the state does not know was written by a copy of this cluster, or before this
-/// cluster was rolled back. A claim was written by a cluster that considers this cluster lost.
+/// A restore point that the state does not know was written by a copy of this cluster, or before
+/// this cluster was rolled back. An ownership claim was written by a cluster that considers this
+/// cluster lost. A dispute stops uploads.
 struct FolderInspector {
     private struct Listing: Sendable {
         var points: [PointName]
+        /// The cluster that has claimed ownership of this cluster's folder, if any.
         var claimant: StoreID?
     }
 
@@ -22,7 +24,8 @@ struct FolderInspector {
 
     private var remote: RemoteState { context.state.remote }
 
-    /// Continues with the stored points, or fails with ``Faults/Fault/disputed``.
+    /// Lists the restore points in the cluster's bucket folder; fails with
+    /// ``Faults/Fault/disputed`` if another cluster uses or claims the folder.
     func inspect(then completion: @escaping Completion<[PointName]>) {
         let cluster = context.clusterID
         let wasDisputed = remote.isDisputed
@@ -32,12 +35,13 @@ struct FolderInspector {
                 points: try folder.points(), claimant: try folder.claims().last?.owner)
         }
         .then { listing, next in
-            // Catch up after the listing, which may include a point that a newer controller has
-            // written.
+            // Catch up with the metadata log after the listing, which may include a restore point
+            // that a newer controller has written.
             log.proposals.catchUp { next($0.map { listing }) }
         }
         .then { listing, next throws(Fault) in
-            // A concurrent adoption has removed the listed claims.
+            // If the dispute has ended meanwhile, `cordwood remote adopt` has removed the listed
+            // claims.
             if wasDisputed, !remote.isDisputed { throw .bucketChanged }
             detectDispute(listing, then: next)
         }
@@ -61,8 +65,8 @@ struct FolderInspector {
             .run { result in completion(.failure(result.failure ?? .disputed)) }
     }
 
-    /// Adds this cluster as an heir of every folder with its objects, so that no other cluster
-    /// deletes them.
+    /// Writes a marker into every bucket folder whose objects this cluster needs, so that no other
+    /// cluster deletes them.
     private func addHeirMarkers(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         let folders = [cluster] + remote.ancestors + (remote.restoration.map { [$0.source] } ?? [])
@@ -74,8 +78,10 @@ struct FolderInspector {
         .run(then: completion)
     }
 
-    /// Removes the cluster's own heir marker, which a concurrent adoption may have removed before
-    /// this inspection wrote it, and fails the inspection.
+    /// Fails an inspection that has raced with `cordwood remote adopt`, and removes the heir marker
+    /// that the inspection wrote into the cluster's own folder.
+    ///
+    /// The command may have tried to remove that marker before the inspection wrote it.
     private func yieldToAdoption(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         context.inBucket { bucket throws(BucketError) in
@@ -84,6 +90,7 @@ struct FolderInspector {
         .run { result in completion(.failure(result.failure ?? .bucketChanged)) }
     }
 
+    /// Commits that another cluster uses or claims this cluster's folder, which stops uploads.
     private func recordDispute(
         with claimant: StoreID?, at number: UInt64, then completion: @escaping Completion<Void>
     ) {
@@ -91,7 +98,8 @@ struct FolderInspector {
             context.log(
                 .error, "another cluster has claimed the objects of this one; uploads stop",
                 ["cluster": claimant.text])
-            // An adoption that commits first has removed the claim.
+            // If `cordwood remote adopt` commits first, it has removed the claim, so skip this
+            // change.
             let wasDisputed = remote.isDisputed
             return log.commit(
                 .taken(by: claimant), if: { $0.isDisputed || !wasDisputed }, then: completion)
@@ -103,10 +111,11 @@ struct FolderInspector {
         }
     }
 
-    /// Drops the oldest retained points from the state if they have vanished from the bucket.
+    /// Drops the oldest retained restore points from the cluster state if they have vanished from
+    /// the bucket.
     ///
-    /// Sweeps treat dropped points as expired. A missing point between two existing points stays in
-    /// the state, and is reported.
+    /// Dropped restore points count as expired. A restore point that is missing between two
+    /// existing restore points stays in the state, and is reported.
     private func dropVanished(
         besides stored: [PointName], then completion: @escaping Completion<Void>
     ) {
@@ -115,7 +124,8 @@ struct FolderInspector {
         let unlisted = Array(remote.points.lazy.map(\.name).prefix { !stored.contains($0) })
         guard !unlisted.isEmpty, log.isSupported else { return completion(.success(())) }
         context.inBucket { bucket throws(BucketError) -> UInt64? in
-            // Read each point: it may be newer than the listing, or the listing may be stale.
+            // Read each restore point: it may be newer than the listing, or the listing may be
+            // stale.
             let folder = ClusterFolder(of: cluster, in: bucket)
             var number: UInt64?
             for name in unlisted {

@@ -6,9 +6,15 @@ internal import ClusterCore
 internal import Completions
 internal import Faults
 
-/// The controller's background work on cluster folders: labels, heir markers and releases.
+/// The controller's background work on the cluster folders in the bucket.
+///
+/// It publishes this cluster's name and restore point interval, protects the objects that this
+/// cluster was restored from, and carries out `cordwood remote release` once that is due.
 final class FolderMaintenance {
-    /// The outcome of an attempt to carry out a release.
+    /// The outcome of an attempt to carry out a pending `cordwood remote release`.
+    ///
+    /// `refuted` means that the released cluster is still running, and `waiting` that another
+    /// cluster still needs its objects.
     private enum Progress: Sendable {
         case done, refuted, waiting
     }
@@ -16,7 +22,7 @@ final class FolderMaintenance {
     private let context: ControlContext
     private let log: OwnershipProposals
     private var isRunning = false
-    /// The token of the bucket into which this server has written the label.
+    /// The identity token of the bucket to which this server has written the cluster's label.
     private var labeledToken: UInt64?
 
     init(_ context: ControlContext, _ log: OwnershipProposals) {
@@ -26,11 +32,12 @@ final class FolderMaintenance {
 
     private var remote: RemoteState { context.state.remote }
 
-    /// Runs the work that is due.
+    /// Runs the maintenance that is due.
     ///
-    /// If the previous run is still going, returns without calling `completion`.
+    /// If the previous call is still in progress, returns without calling `completion`.
     ///
-    /// - Parameter points: The restore points in the cluster's folder, which must not be disputed.
+    /// - Parameter points: The restore points in the cluster's bucket folder, which no other
+    ///   cluster may be using.
     func run(after points: [PointName], then completion: @escaping Completion<Void>) {
         guard !isRunning else { return }
         isRunning = true
@@ -44,6 +51,7 @@ final class FolderMaintenance {
             }
     }
 
+    /// Publishes the cluster's name and restore point interval in its folder, once for each bucket.
     private func writeLabel(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         let token = remote.token
@@ -58,8 +66,8 @@ final class FolderMaintenance {
         .run(then: completion)
     }
 
-    /// Deletes the empty points that this cluster made before its restore, so that nobody mistakes
-    /// them for a backup.
+    /// Deletes the empty restore points that this cluster made before it was restored, so that
+    /// nobody mistakes them for a backup.
     private func deleteEmpty(among points: [PointName], then completion: @escaping Completion<Void>)
     {
         let cluster = context.clusterID
@@ -72,8 +80,10 @@ final class FolderMaintenance {
         .run(then: completion)
     }
 
-    /// Rewrites this cluster's missing heir markers, and cancels an adoption if an ancestor is
-    /// still running.
+    /// Maintains the bucket folders of the clusters that this cluster was restored from.
+    ///
+    /// Rewrites any missing marker that says that this cluster needs their objects. If one of those
+    /// clusters is still running, gives up the ownership of their folders.
     private func checkAncestors(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         let ancestors = remote.ancestors
@@ -103,6 +113,8 @@ final class FolderMaintenance {
         forEach(due, then: completion, run: carryOut)
     }
 
+    /// Stops keeping objects for a released cluster, and deletes its folder if the release says so;
+    /// does neither if that cluster is still running.
     private func carryOut(_ release: Ownership.Release, then completion: @escaping Completion<Void>)
     {
         let cluster = context.clusterID
@@ -120,7 +132,8 @@ final class FolderMaintenance {
         .run(then: completion)
     }
 
-    /// Ends a release that is done or refuted.
+    /// Removes a pending release from the cluster state once it has taken effect, or the released
+    /// cluster has turned out to be running.
     private func record(
         _ progress: Progress, of release: Ownership.Release,
         then completion: @escaping Completion<Void>

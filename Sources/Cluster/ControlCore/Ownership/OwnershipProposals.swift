@@ -17,7 +17,7 @@ struct OwnershipProposals {
         try gate.require(ClusterState.lastCopyLevel, for: feature, else: .invalidArgument)
     }
 
-    /// Commits a change, and continues once this server has applied it.
+    /// Commits an ownership change, and calls `completion` once this server has applied it.
     ///
     /// - Parameter condition: Must still hold when the change is proposed; otherwise the commit
     ///   fails.

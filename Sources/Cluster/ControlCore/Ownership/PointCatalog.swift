@@ -6,21 +6,22 @@ package import ClusterCore
 package import Completions
 internal import Faults
 
-/// The restore points and the heirs of one cluster in a bucket.
+/// The restore points of one cluster in a bucket, and the other clusters that use its objects.
 package struct PointListing: Sendable, Equatable {
     package var cluster: StoreID
     /// Whether this is the cluster that made the listing.
     package var isOwn = false
-    /// `cluster.name`; `nil` if the cluster has not stored it.
+    /// The cluster's `cluster.name` setting; `nil` if the cluster has not stored it in the bucket.
     package var name: String?
-    /// The number of stored points.
+    /// The number of stored restore points.
     package var count: Int
-    /// The newest readable points, newest first.
+    /// The newest readable restore points, newest first.
     package var points: [RemoteState.Point] = []
-    /// The clusters that use this cluster's objects, except the clusters that the listing cluster
-    /// has released.
+    /// The clusters that use this cluster's objects, except those for which
+    /// `cordwood remote release` is pending on the cluster that made the listing.
     package var heirs: [StoreID]
-    /// The cluster that has adopted or released this cluster.
+    /// The cluster that has claimed this cluster's folder with `cordwood remote adopt` or
+    /// `cordwood remote release`.
     package var claimant: StoreID?
 }
 
@@ -28,9 +29,10 @@ package struct PointListing: Sendable, Equatable {
 package struct PointCatalog {
     let context: ControlContext
 
-    /// Lists the clusters whose id or name is `wanted`, or all clusters for `nil`.
+    /// Lists the restore points of the clusters whose id or name is `wanted`, or of all clusters if
+    /// it is `nil`.
     ///
-    /// - Parameter limit: The most points of each cluster to read.
+    /// - Parameter limit: The maximum number of restore points to read for each cluster.
     package func list(
         _ wanted: String?, limit: Int, then completion: @escaping Completion<[PointListing]>
     ) {
@@ -74,7 +76,7 @@ package struct PointCatalog {
             heirs: try folder.heirs().filter { !released.contains($0) },
             claimant: try folder.claims().last?.owner)
         for name in names.suffix(max(0, limit)).reversed() {
-            // A point may have just expired, or be damaged.
+            // A restore point may have just expired, or be damaged.
             if let point = try folder.summary(of: name) { listing.points.append(point) }
         }
         return listing

@@ -16,7 +16,8 @@ struct ReplicaOffsets {
 
     init(_ holdings: [ArchiveHolding]) { logs = Dictionary(grouping: holdings, by: \.log) }
 
-    /// Asks all servers for the partitions of all topics.
+    /// Asks all reachable servers for the offsets and archive states of their replicas of all
+    /// topics.
     static func gather(
         _ context: ControlContext, then completion: @escaping Completion<ReplicaOffsets>
     ) {
@@ -31,13 +32,14 @@ struct ReplicaOffsets {
 
     /// The offset up to which this cluster has uploaded each log.
     ///
-    /// A cluster stops uploading when it sees another cluster's point, so both clusters have the
-    /// same records before these offsets. Later records can differ at equal offsets.
+    /// A cluster stops uploading when it finds another cluster's restore point in its folder, so
+    /// both clusters have the same records before these offsets. Later records can differ at equal
+    /// offsets.
     var uploadedEnds: [LogID: Offset] {
         logs.compactMapValues { $0.compactMap(\.state?.tailEnd.offset).max() }
     }
 
-    /// Whether a partition of a topic has an archive.
+    /// Whether any partition of a topic has an archive.
     func hasArchive(_ topic: ClusterState.Topic) -> Bool {
         (0..<topic.partitionCount).contains { number in
             replicas(of: topic, number).contains { $0.state != nil }
