@@ -8,15 +8,17 @@ package import Records
 /// Checks that the bucket has all objects of a log's archive state.
 ///
 /// ```
-/// read manifest and pages ─▶ list the folders ─▶ fill holes ─▶ check each object ─▶ find substitutes
+/// read the manifest and its pages ─▶ list the log's objects ─▶ add objects that the manifest lacks
+///   ─▶ check each object ─▶ find substitutes for lost objects
 /// ```
 ///
-/// An object counts as lost only if a read finds it missing or damaged. The listing only saves reads.
+/// An object counts as lost only if a read finds it missing or damaged. The bucket listing serves
+/// only to avoid reads.
 package struct ArchiveInspection: Sendable {
     /// Selects the objects whose content is read and verified in full.
     package struct Reading: Sendable {
         package var offsets: Range<Offset>
-        /// The number of bytes after which the inspection starts no further object.
+        /// The inspection starts reading no further object after this many bytes.
         package var sizeMax: UInt64
 
         package init(_ offsets: Range<Offset>, sizeMax: UInt64 = .max) {
@@ -34,6 +36,7 @@ package struct ArchiveInspection: Sendable {
         }
     }
 
+    /// A manifest entry whose object is missing or damaged, with the error message.
     private typealias LostRow = (row: Manifest.Row, reason: String)
 
     /// The number of blocks in one request to the bucket.
@@ -43,13 +46,17 @@ package struct ArchiveInspection: Sendable {
     private let state: ArchiveState
     private let clusters: [StoreID]
     private let now: Timestamp
+    /// The objects to read and verify in full; `nil` to check only that the objects exist.
     package var reading: Reading?
     /// The objects that earlier inspections found damaged, which are verified again.
     package var damaged: [ArchiveLoss.DamagedObject] = []
 
+    /// Prepares the inspection of one log's archive.
+    ///
     /// - Parameters:
     ///   - state: The archive state; records before its start are not checked.
-    ///   - clusters: The state's cluster and its ancestors, whose folders may contain the objects.
+    ///   - clusters: The clusters whose bucket folders may contain the objects: the log's cluster,
+    ///     and the clusters that it was restored from.
     package init(of log: LogID, _ state: ArchiveState, in clusters: [StoreID], now: Timestamp) {
         self.log = log
         self.state = state
@@ -73,8 +80,8 @@ package struct ArchiveInspection: Sendable {
             for row in try salvage.substitutes(for: lost.map(\.row), among: manifest.rows) {
                 inventory.manifest.rows.insertReplacingOverlaps(row)
             }
-            // Drop lost objects without records: no reader needs them, and no replica may have
-            // their entries.
+            // Drop lost objects that hold no records: no reader needs them, and it is possible that
+            // no replica still has their entries.
             let objects = Set(lost.map(\.row.object))
             inventory.manifest.rows.removeAll {
                 $0.first.offset == $0.end.offset && objects.contains($0.object)
@@ -91,8 +98,8 @@ package struct ArchiveInspection: Sendable {
         return inventory
     }
 
-    /// The ranges of entries in lost objects and in the manifest's holes, ascending; clipped to
-    /// `start`.
+    /// The ranges of entries that are in lost objects or in no listed object, ascending; offsets
+    /// before `start` are left out.
     private func gaps(
         in rows: [Manifest.Row], _ lost: [LostRow], _ holes: [Range<LogPosition>],
         from start: Offset
@@ -114,7 +121,8 @@ package struct ArchiveInspection: Sendable {
         return gaps.sorted { $0.entries.lowerBound < $1.entries.lowerBound }
     }
 
-    /// Reads the rows of the manifest and its pages into the inventory, skipping what is lost.
+    /// Reads the object lists of the manifest and of its pages into the inventory; a lost manifest
+    /// or page is noted and skipped.
     private func readManifest(into inventory: inout ArchiveInventory, from bucket: any Bucket)
         throws(BucketError)
     {
@@ -135,7 +143,8 @@ package struct ArchiveInspection: Sendable {
         }
     }
 
-    /// Returns the rows whose objects are lost.
+    /// Checks the objects that `rows` refer to, and returns the rows whose objects are missing or
+    /// damaged.
     private func check(
         _ rows: [Manifest.Row], _ kind: ObjectKeys.Kind, _ listing: FolderListing,
         in bucket: any Bucket, into inventory: inout ArchiveInventory
@@ -160,8 +169,8 @@ package struct ArchiveInspection: Sendable {
         return lost
     }
 
-    /// Whether to verify an object in full; records where the inspection stops once its byte limit
-    /// is reached.
+    /// Returns whether to verify an object in full; once the byte limit is reached, records the
+    /// offset at which verification stopped.
     private func admitToReading(of row: Manifest.Row, _ inventory: inout ArchiveInventory) -> Bool {
         guard let reading, reading.includes(row), inventory.unreadStart == nil else { return false }
         guard inventory.readSize >= reading.sizeMax, row.first.offset > reading.offsets.lowerBound

@@ -6,7 +6,7 @@ package import Records
 
 /// The result of an ``ArchiveInspection``: the intact and the lost objects of an archive state.
 package struct ArchiveInventory: Sendable {
-    /// A range of entries that is in no intact object.
+    /// A range of log entries that no intact object contains.
     package struct Gap: Sendable, Equatable {
         package var entries: Range<LogPosition>
         /// A one-line description, which names the lost object if it is known.
@@ -19,7 +19,8 @@ package struct ArchiveInventory: Sendable {
 
     package let log: LogID
     package let state: ArchiveState
-    /// All known objects, including lost objects; pages are expanded into their rows.
+    /// All known objects, including lost objects; each manifest page is replaced by the objects
+    /// that it lists.
     package internal(set) var manifest = Manifest()
     /// The reason why the stored manifest has to be replaced, whether or not any records are lost.
     package internal(set) var manifestDefect: String?
@@ -27,20 +28,24 @@ package struct ArchiveInventory: Sendable {
     package internal(set) var segmentGaps: [Gap] = []
     /// The entries that are missing from the tail objects; ascending.
     package internal(set) var tailGaps: [Gap] = []
+    /// The objects in which a block has failed its verification.
     package internal(set) var damaged: [ArchiveLoss.DamagedObject] = []
-    /// The bytes of the blocks that were read.
+    /// The total size of the blocks that were read, in bytes.
     package internal(set) var readSize: UInt64 = 0
     /// The offset at which verification stopped because of its byte limit; `nil` if it was complete.
     package internal(set) var unreadStart: Offset?
 
+    /// The number of segment objects and tail objects, plus one for the manifest.
     package var objectCount: Int { 1 + manifest.rows.count + manifest.tail.count }
 
     package var gaps: [Gap] { segmentGaps + tailGaps }
 
-    /// The first finding; `nil` if the archive is intact.
+    /// A description of the first problem that the inspection found; `nil` if the archive is
+    /// intact.
     package var flaw: String? { manifestDefect ?? gaps.first?.reason }
 
-    /// Checks that the manifest is well formed, and that each of its holes is reported as a gap.
+    /// Checks that the manifest is well formed, and that every range of entries which it does not
+    /// cover is reported as a gap.
     package func checkInvariants() {
         manifest.checkInvariants()
         precondition(!manifest.rows.contains(where: \.isPage), "an inventory lists a page")

@@ -4,10 +4,11 @@ internal import Buckets
 internal import ClusterCore
 internal import CommitLog
 
-/// The objects in the folders of one log.
+/// The objects that the bucket lists for one log, in the folders of one or more clusters.
 struct FolderListing {
     struct Entry {
-        /// Its size and checksum are unset, because a listing does not include them.
+        /// The object's reference, without the size and checksum of its footer, which a bucket
+        /// listing does not include.
         var object: ObjectReference
         var kind: ObjectKeys.Kind
         var size: Int
@@ -16,7 +17,7 @@ struct FolderListing {
     /// The entries, indexed by the random number in their keys.
     private var entries: [UInt64: Entry] = [:]
 
-    /// Lists the log's folder in each of the given clusters; blocks.
+    /// Lists a log's objects in the bucket folder of each of the given clusters; blocks.
     init(of log: LogID, in clusters: [StoreID], of bucket: any Bucket) throws(BucketError) {
         var found: [UInt64: Entry] = [:]
         for keys in clusters.map(ObjectKeys.init) {
@@ -42,7 +43,8 @@ struct FolderListing {
 
     func contains(_ object: ObjectReference) -> Bool { entries[object.random] != nil }
 
-    /// Whether the object of a row is listed with the size that the row implies.
+    /// Whether the bucket lists the object of a manifest entry, with the size that the entry
+    /// implies.
     func has(_ row: Manifest.Row) -> Bool {
         entries[row.object.random]?.size == Int(row.size) + row.object.size
     }

@@ -9,6 +9,7 @@ internal import Records
 // the abandoned history, only their content distinguishes them from the objects of the current
 // history.
 extension LogArchive {
+    /// A summary of the entries that an object has in a given range, for comparing two objects.
     private enum Content: Equatable {
         /// A checksum of the entries.
         case entries(UInt32)

@@ -5,15 +5,18 @@ internal import ClusterCore
 internal import CommitLog
 internal import Records
 
-/// Finds objects for the entries that a manifest does not list, for example because the manifest is
-/// lost.
+/// Finds objects in the bucket for the log entries that a manifest does not cover, for example
+/// because the manifest is lost.
 ///
 /// Objects contain only committed entries and describe themselves, so any object of the log's
-/// history can fill a hole. A ``Sweep`` deletes no object of a log while its manifest has holes.
+/// history can fill such a hole. A ``Sweep`` deletes no object of a log while its manifest has
+/// holes.
 struct ObjectSalvage {
-    /// The numbers of bytes to read from the end of an object, in turn, until they contain its footer.
+    /// How many bytes to read from the end of an object to find its footer; each size is tried in
+    /// turn.
     private static let footerSizes = [1 << 17, 1 << 22, ObjectReference.sizeMax]
-    /// The number of terms that a restore or a recovery skips, which separates two histories.
+    /// The number of Raft terms that a restore or a recovery skips; terms this far apart belong to
+    /// different histories of the log.
     private static let termGap: UInt64 = 1000
     /// The largest clock error in milliseconds; object stores reject requests with a larger error.
     private static let clockErrorMax: Int64 = 86_400_000
@@ -35,7 +38,7 @@ struct ObjectSalvage {
         self.now = now
     }
 
-    /// Fills the holes of a manifest with rows for the objects that exist; blocks.
+    /// Adds objects from the bucket to a manifest, for the entries that it does not cover; blocks.
     func fillHoles(of manifest: inout Manifest) throws(BucketError) {
         try fillHoles(of: &manifest.rows, as: .segment) {
             Manifest(rows: $0).segmentHoles(in: state)
@@ -43,8 +46,10 @@ struct ObjectSalvage {
         try fillHoles(of: &manifest.tail, as: .tail) { Manifest(tail: $0).tailHoles(in: state) }
     }
 
-    /// Leaves a hole where two objects contradict each other, since either may belong to an
-    /// abandoned history.
+    /// Adds objects of one kind to `rows`, for the entries that `rows` does not cover.
+    ///
+    /// If two objects have different entries at the same index, neither is added, since either may
+    /// date from before a rollback of the cluster.
     private func fillHoles(
         of rows: inout [Manifest.Row], as kind: ObjectKeys.Kind,
         holes: ([Manifest.Row]) -> [Range<LogPosition>]
@@ -66,16 +71,17 @@ struct ObjectSalvage {
         }
     }
 
-    /// Whether two objects may conflict: no restore or recovery separates their terms.
+    /// Whether two objects may have different entries at the same index: the same cluster wrote
+    /// both, with no restore or recovery between their terms.
     private static func mayConflict(_ left: ObjectReference, _ right: ObjectReference) -> Bool {
         let terms = [left.serial.term.rawValue, right.serial.term.rawValue].sorted()
         return left != right && left.cluster == right.cluster && terms[1] - terms[0] < termGap
     }
 
-    /// Returns rows that replace lost segment objects; blocks.
+    /// Returns manifest entries for objects that can replace lost segment objects; blocks.
     ///
-    /// A replacement is either a follower's rescue upload, or an object with the same footer from a
-    /// failed attempt of the same upload.
+    /// A replacement was either uploaded by a follower to rescue the lost records, or was left by a
+    /// failed attempt of the original upload and has the same footer.
     func substitutes(for lost: [Manifest.Row], among rows: [Manifest.Row]) throws(BucketError)
         -> [Manifest.Row]
     {
@@ -96,7 +102,8 @@ struct ObjectSalvage {
         return filled.filter { !known.contains($0.object) }
     }
 
-    /// The unreferenced objects that may belong to the state's history, newest first.
+    /// The objects in the bucket that `rows` does not list, and that may belong to the log's
+    /// current history; newest first.
     private func unreferencedObjects(_ kind: ObjectKeys.Kind, besides rows: [Manifest.Row])
         -> [FolderListing
         .Entry]
@@ -112,15 +119,15 @@ struct ObjectSalvage {
         }
     }
 
-    /// Adds rows until there are no holes or no more objects.
+    /// Adds candidates to `rows` until all entries are covered, or no candidate is left.
     private func fill(
         _ rows: inout [Manifest.Row], from candidates: [Manifest.Row],
         holes: ([Manifest.Row]) -> [Range<LogPosition>]
     ) {
         var remainingHoles = holes(rows)
         guard !remainingHoles.isEmpty else { return }
-        // Keep candidates that do not fit yet: an object may fit only after the following object
-        // was added.
+        // Keep candidates that do not fit yet: an object may fit only once its successor in the log
+        // has been added.
         var waiting: [Manifest.Row] = []
         for row in candidates where !remainingHoles.isEmpty {
             waiting.append(row)
@@ -138,10 +145,11 @@ struct ObjectSalvage {
         }
     }
 
-    /// The part of a row that fills a hole; `nil` if there is none.
+    /// Trims an object's manifest entry to a range that the manifest does not cover; `nil` if the
+    /// object fits no such range.
     ///
-    /// An object from before a restore or a recovery may extend into the abandoned history. It is
-    /// used only if the next object begins exactly at its end.
+    /// An object from before a restore or a recovery may end with entries that the log has since
+    /// abandoned. It is used only if the next object begins exactly at its end.
     private func part(
         of row: Manifest.Row, in holes: [Range<LogPosition>], between rows: [Manifest.Row]
     ) -> Manifest.Row? {
@@ -159,8 +167,8 @@ struct ObjectSalvage {
         return fits ? part : nil
     }
 
-    /// Rebuilds an object's row from its footer and last frames; `nil` if the object is damaged or
-    /// missing.
+    /// Rebuilds an object's manifest entry from its footer and last frames; `nil` if the object is
+    /// damaged or missing.
     private func rebuildRow(of entry: FolderListing.Entry) throws(BucketError) -> Manifest.Row? {
         let key = ObjectKeys.key(of: entry.object, entry.kind, in: log)
         do throws(BucketError) {
@@ -174,9 +182,9 @@ struct ObjectSalvage {
             guard extent.first < extent.end, size <= UInt32.max else { return nil }
             var object = entry.object
             object.describe(bytes)
-            // The upload time is unknown, so use the highest timestamp. Trust timestamps in the
-            // near future too: this clock may be behind, and an earlier time would let retention
-            // delete the records too soon.
+            // The upload time is unknown, so use the highest record timestamp. Trust timestamps in
+            // the near future too: this clock may be behind, and an earlier time would let
+            // retention delete the records too soon.
             let isDated =
                 extent.maxTimestamp > .none
                 && extent.maxTimestamp.milliseconds(since: now) <= Self.clockErrorMax

@@ -9,25 +9,25 @@ internal import Records
 /// Fills a ``CommitLog/SegmentDownload`` from the bucket, a few megabytes in each step.
 ///
 /// ```
-/// find the objects in the manifest ──▶ copy their entries ──▶ sync the store
+/// find the objects in the manifest ──▶ copy their entries ──▶ sync the segment to disk
 /// ```
 ///
 /// Each block and each entry is checked against its checksum.
 ///
-/// `@unchecked Sendable`: the owner does not use the download while a step runs.
+/// `@unchecked Sendable`: the caller does not use the download while a step runs.
 package final class Download: @unchecked Sendable {
     /// The reason for a failed step.
     package typealias Failure = Upload.Failure
 
     private enum Phase {
         case listing
-        /// The objects that remain to be copied; the next step opens the first.
+        /// The objects that remain to be copied; the next step opens the first object.
         case opening(ArraySlice<Manifest.Row>)
         case copying(SliceEntries, ObjectFile, then: ArraySlice<Manifest.Row>)
         case finished
     }
 
-    /// The bytes after which a step ends.
+    /// One step of the download ends after copying this many bytes.
     private static let stepSize = 8 << 20
 
     package private(set) var segment: SegmentDownload
@@ -42,7 +42,7 @@ package final class Download: @unchecked Sendable {
         archive = LogArchive(of: log, segment.archive, from: source)
     }
 
-    /// Whether the log can install the segment.
+    /// Whether the download is complete, so that the log can install the segment.
     package var isFinished: Bool { if case .finished = phase { true } else { false } }
 
     /// Runs the next step; blocks on the bucket and on the disk.
@@ -65,7 +65,8 @@ package final class Download: @unchecked Sendable {
         }
     }
 
-    /// The objects that precede the local log, back to the nearest object with records; ascending.
+    /// Finds the objects to download: the objects just before the local log, back to and including
+    /// the first that has records; ascending.
     private func findObjects() throws(BucketError) -> [Manifest.Row] {
         var found = [Manifest.Row]()
         var next = segment.end

@@ -18,14 +18,15 @@ package struct LogArchive: Sendable {
         self.source = source
     }
 
-    /// Reads the manifest, clipped to the state's bounds.
+    /// Reads the manifest, without the objects that lie outside the archive state's offsets.
     package func manifest() throws(BucketError) -> Manifest {
         let stored: Manifest = try source.description(
             ObjectPart(state.manifest, .manifest, in: log))
         return stored.clipped(by: state)
     }
 
-    /// Expands a page into its rows; returns any other row unchanged.
+    /// Reads the entries of the manifest page that `row` refers to; returns `[row]` if it refers to
+    /// any other object.
     package func rows(of row: Manifest.Row) throws(BucketError) -> [Manifest.Row] {
         guard row.isPage else { return [row] }
         let part = row.description(as: .page, in: log)
@@ -63,7 +64,8 @@ package struct LogArchive: Sendable {
         throw BucketError(.missingObject, "the manifest lists no object with offset \(next)")
     }
 
-    /// Passes each object that the state needs to `body`: the manifest, pages, segments and tails.
+    /// Passes each object that the archive state needs to `body`: the manifest, its pages, the
+    /// segment objects and the tail objects.
     package func forEachObject(
         _ body: (ObjectReference, ObjectKeys.Kind) throws(BucketError) -> Void
     ) throws(BucketError) {

@@ -5,38 +5,53 @@ internal import ClusterCore
 package import CommitLog
 package import Records
 
-/// The list of a log's objects, ascending.
+/// The list of a log's objects in the bucket, in log order, with one row for each object.
 ///
-/// Older segment objects are listed in pages, which are manifests without a tail. So uploads and
-/// readers handle only a few hundred rows, however long the log is.
+/// Older segment objects are listed in pages, which are separate objects in the format of a
+/// manifest without tail objects. So uploads and readers handle only a few hundred rows, however
+/// long the log is.
 ///
 /// ```
-///  0  4  magic "CWMF"       a row   0   1  1 for a page, else 0    57  16  first index and offset
-///  4  4  version = 1                1  48  object                  73  16  end index and offset
-///  8  …  list of rows              49   8  size                    89   8  last term
-///     …  list of tail rows                                         97  16  highest timestamp, newest time
+/// position  size  field of the manifest
+///        0     4  magic "CWMF"
+///        4     4  version = 1
+///        8     …  list of rows for pages and segment objects
+///              …  list of rows for tail objects
+///
+/// position  size  field of a row
+///        0     1  1 for a page, otherwise 0
+///        1    48  reference to the object
+///       49     8  size in bytes, without the footer
+///       57    16  index and offset of the first entry
+///       73    16  index and offset after the last entry
+///       89     8  term of the last record
+///       97     8  highest record timestamp
+///      105     8  time from which retention measures the age
 /// ```
 package struct Manifest: ObjectDescription, Equatable {
-    /// A reference to a segment object, a tail object or a page.
+    /// One entry of a manifest, which refers to a segment object, a tail object or a manifest page.
     package struct Row: Sendable, Equatable {
+        /// Whether the object is a manifest page, which lists older segment objects.
         package var isPage = false
         package var object: ObjectReference
-        /// The bytes before the footer; for a page, the sum over its rows.
+        /// The object's size in bytes without its footer; for a manifest page, the total size of
+        /// the objects that it lists.
         package var size: UInt64
         package var first: LogPosition
         package var end: LogPosition
         /// The term of the last record before `end`.
         package var lastTerm: Term
         package var maxTimestamp: Timestamp
-        /// The time from which retention measures the age.
+        /// The time from which retention measures the object's age.
         package var newestTime: Timestamp
     }
 
     private static let magicValue: UInt32 = 0x4357_4d46
     private static let versionValue: UInt32 = 1
 
-    /// The pages, followed by the segment objects that are in no page yet.
+    /// The manifest pages, followed by the segment objects that no page lists yet.
     package var rows: [Row] = []
+    /// The tail objects, which hold the log entries after the last segment object.
     package var tail: [Row] = []
 
     package init(rows: [Row] = [], tail: [Row] = []) {
@@ -44,9 +59,11 @@ package struct Manifest: ObjectDescription, Equatable {
         self.tail = tail
     }
 
-    /// The ranges of retained entries before the state's end that no row covers.
+    /// The ranges of retained log entries that should be in segment objects, but that the manifest
+    /// does not cover.
     ///
-    /// A hole at the log start begins at index 1, because the state does not store the start's index.
+    /// A range at the log start begins at index 1, because the archive state stores only the offset
+    /// of the log start.
     func segmentHoles(in state: ArchiveState) -> [Range<LogPosition>] {
         let start = LogPosition(index: LogIndex(1), offset: state.start)
         return rows.holes(from: start, to: state.end).filter {
@@ -54,19 +71,21 @@ package struct Manifest: ObjectDescription, Equatable {
         }
     }
 
-    /// The ranges of the state's tail that no row covers.
+    /// The ranges of log entries that should be in tail objects, but that the manifest does not
+    /// cover.
     func tailHoles(in state: ArchiveState) -> [Range<LogPosition>] {
         tail.holes(from: state.end, to: state.tailEnd)
     }
 
-    /// The manifest without the rows outside of a state's bounds.
+    /// Returns the manifest without the objects that lie outside an archive state's bounds.
     func clipped(by state: ArchiveState) -> Manifest {
         var manifest = Manifest(rows: rows.clipped(from: state.start, to: state.end))
         manifest.tail = tail.clipped(from: .zero, to: state.tailEnd).filter { $0.end > state.end }
         return manifest
     }
 
-    /// Checks that the rows are ascending and disjoint, and that the pages come first.
+    /// Checks that the listed objects are in log order and do not overlap, and that the manifest
+    /// pages come first.
     func checkInvariants() {
         for list in [rows, tail] {
             for row in list {
@@ -117,7 +136,7 @@ package struct Manifest: ObjectDescription, Equatable {
 }
 
 extension Manifest.Row {
-    /// The row of a page that lists `rows`, which must not be empty.
+    /// Creates the manifest entry for a page object that lists `rows`, which must not be empty.
     init(page object: ObjectReference, of rows: [Manifest.Row]) {
         self = rows[rows.count - 1]
         isPage = true
@@ -130,7 +149,8 @@ extension Manifest.Row {
         }
     }
 
-    /// The byte range of the object's description: its footer, or all of a page.
+    /// The byte range of the object's metadata: the footer of a segment or tail object, or the
+    /// whole of a manifest page.
     func description(as kind: ObjectKeys.Kind, in log: LogID) -> ObjectPart {
         ObjectPart(object, kind, in: log, at: isPage ? 0 : Int(size))
     }
@@ -162,7 +182,7 @@ extension Manifest.Row {
 }
 
 extension [Manifest.Row] {
-    /// Inserts a row in order, and trims or removes the rows that it overlaps.
+    /// Inserts a manifest entry in log order, and trims or removes the entries that it overlaps.
     mutating func insertReplacingOverlaps(_ row: Manifest.Row) {
         let first = partitionPoint { $0.end <= row.first }
         let indices = first..<Swift.max(first, partitionPoint { $0.first < row.end })
@@ -174,12 +194,13 @@ extension [Manifest.Row] {
             indices, with: [before, row, after].compactMap(\.self).filter { $0.first < $0.end })
     }
 
+    /// The ranges of log entries from `start` to `end` that no listed object covers.
     fileprivate func holes(from start: LogPosition, to end: LogPosition) -> [Range<LogPosition>] {
         zip([start] + map(\.end), map(\.first) + [end]).filter { $0 < $1 }.map { $0..<$1 }
     }
 
-    /// The rows with records from `start` up to `end`; if `start` is 0, also leading rows without
-    /// records.
+    /// The objects that have records from `start` up to `end`; if `start` is 0, also the leading
+    /// objects without records.
     func clipped(from start: Offset, to end: LogPosition) -> [Manifest.Row] {
         var rows = filter { ($0.end.offset > start || start == .zero) && $0.first < end }
         if let last = rows.indices.last { rows[last].end = Swift.min(rows[last].end, end) }
@@ -188,7 +209,7 @@ extension [Manifest.Row] {
 }
 
 extension ObjectPart {
-    /// The byte range of an object's description, which begins at `position`.
+    /// Creates the byte range of an object's manifest data or footer, which begins at `position`.
     init(_ object: ObjectReference, _ kind: ObjectKeys.Kind, in log: LogID, at position: Int = 0) {
         self.init(
             key: ObjectKeys.key(of: object, kind, in: log),

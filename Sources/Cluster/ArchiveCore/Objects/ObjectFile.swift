@@ -7,11 +7,13 @@ internal import Sharing
 
 extension SliceFooter: ObjectDescription {}
 
-/// The header and the frames of an object as a read-only file, in verified blocks.
+/// Presents an object, without its footer, as a read-only file whose blocks are verified as they
+/// are read.
 ///
-/// One thread uses it at a time.
+/// Only one thread uses it at a time.
 package final class ObjectFile: File {
     private struct State {
+        /// The block that was read last, which is cached.
         var last: (number: Int, bytes: [UInt8])?
         var failure: BucketError?
     }
@@ -48,7 +50,8 @@ package final class ObjectFile: File {
     /// The error of the last block that could not be read.
     var failure: BucketError? { state.with { $0.failure } }
 
-    /// The bucket error behind a failed read of this file; if there is none, the object is damaged.
+    /// Returns the bucket error that caused a failed read of this file, or else an error that
+    /// reports the object as damaged.
     package func cause(of error: LogError) -> BucketError {
         failure ?? .damaged(path, "\(error)")
     }

@@ -5,7 +5,7 @@ package import ClusterCore
 package import CommitLog
 internal import Records
 
-/// The keys of a cluster's objects.
+/// The keys of a cluster's objects in the bucket.
 ///
 /// ```
 /// CLUSTER/identity-TOKEN
@@ -28,14 +28,19 @@ package struct ObjectKeys: Sendable {
     package init(of cluster: StoreID) { self.cluster = cluster }
 
     var root: String { "\(cluster.text)/" }
+    /// The key of the object with the cluster's name and restore point interval.
     package var label: String { "\(cluster.text)/label" }
+    /// The key prefix of other clusters' ownership claims on this cluster's folder.
     package var claims: String { "\(cluster.text)/claims/" }
+    /// The key prefix of the restore points.
     package var points: String { "\(cluster.text)/points/" }
+    /// The key prefix of the markers by which clusters say that they need this cluster's objects.
     package var heirs: String { "\(cluster.text)/heirs/" }
     package var logs: String { "\(cluster.text)/logs/" }
 
-    /// The key of the identity object, which includes the token so that a deposed controller
-    /// overwrites nothing.
+    /// The key of the object by which the cluster recognizes its bucket.
+    ///
+    /// The key includes the random token, so that a deposed controller overwrites nothing.
     package func identity(_ token: UInt64) -> String {
         "\(cluster.text)/identity-\(Hexadecimal.text(token, digits: 16))"
     }
@@ -48,7 +53,7 @@ package struct ObjectKeys: Sendable {
         claims + claim.owner.text + "-" + Self.decimal(claim.lastNumber, digits: 20)
     }
 
-    /// Parses the key of a claim; `nil` for any other key.
+    /// Parses the key of another cluster's ownership claim; `nil` for any other key.
     func claim(at key: String) -> ClusterFolder.Claim? {
         let parts = key.dropFirst(claims.count).split(separator: "-")
         guard parts.count == 2, let owner = StoreID(text: String(parts[0])),
@@ -58,8 +63,10 @@ package struct ObjectKeys: Sendable {
         return self.key(of: claim) == key ? claim : nil
     }
 
+    /// The key of the marker that says that the cluster `heir` needs this cluster's objects.
     package func heir(_ heir: StoreID) -> String { heirs + heir.text }
 
+    /// The key of a restore point.
     package func point(_ name: PointName) -> String {
         points + Self.decimal(name.number, digits: 20) + "-"
             + Hexadecimal.text(name.random, digits: 16)
@@ -68,7 +75,8 @@ package struct ObjectKeys: Sendable {
     /// Parses the key of a restore point; `nil` for any other key.
     package func pointName(in key: String) -> PointName? {
         let parts = key.dropFirst(points.count).split(separator: "-")
-        // Limit the number, so that counting on from an adopted restore point cannot overflow.
+        // Limit the number: a cluster may continue numbering from a restore point that it finds in
+        // the bucket, and must not overflow.
         guard parts.count == 2, let number = UInt64(parts[0]), number < 1 << 62,
             let random = UInt64(parts[1], radix: 16)
         else { return nil }
@@ -76,6 +84,7 @@ package struct ObjectKeys: Sendable {
         return point(name) == key ? name : nil
     }
 
+    /// The key prefix of a log's objects.
     package func folder(of log: LogID) -> String { logs + log.text + "/" }
 
     /// The key of a log's object, in the folder of the cluster that wrote the object.
@@ -86,7 +95,7 @@ package struct ObjectKeys: Sendable {
             + Hexadecimal.text(object.random, digits: 16) + "." + kind.rawValue
     }
 
-    /// Parses a key in a log's folder; `nil` unless Cordwood writes such keys.
+    /// Parses the key of a log's object; `nil` for a key that Cordwood would not write.
     package func object(at key: String, in log: LogID) -> ObjectReference? {
         let parts = key.dropFirst(folder(of: log).count).split { $0 == "-" || $0 == "." }
         guard parts.count == 4, let term = UInt64(parts[0]), let sequence = UInt64(parts[1]),

@@ -3,7 +3,8 @@
 package import Buckets
 package import Bytes
 
-/// A range of an object with a known checksum: the unit in which an archive is read and cached.
+/// A byte range of an object with a known checksum: the unit in which an archive is read and
+/// cached.
 package struct ObjectPart: Sendable, Hashable {
     package let key: String
     package let range: Range<Int>
@@ -48,7 +49,8 @@ package struct ObjectPart: Sendable, Hashable {
     }
 }
 
-/// The part of an object that describes records: a manifest, a page or a footer.
+/// Metadata that is decoded from an object: a manifest, a manifest page, or the footer of a segment
+/// or tail object.
 package protocol ObjectDescription: Sendable {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed)
 }

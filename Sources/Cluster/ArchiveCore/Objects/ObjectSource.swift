@@ -4,10 +4,11 @@ package import Buckets
 
 /// Provides parts of objects, from a bucket or from a cache in front of it.
 package protocol ObjectSource: Sendable {
-    /// Returns verified bytes; blocks.
+    /// Returns the bytes of one block of an object, verified against its checksum; waits for the
+    /// bucket if necessary.
     func block(_ part: ObjectPart) throws(BucketError) -> [UInt8]
 
-    /// Returns a decoded description; blocks.
+    /// Returns a decoded manifest, manifest page or footer; waits for the bucket if necessary.
     func description<Value: ObjectDescription>(_ part: ObjectPart) throws(BucketError) -> Value
 
     /// The number of blocks that a sequential reader may prefetch.
@@ -16,11 +17,12 @@ package protocol ObjectSource: Sendable {
     /// Begins to load consecutive blocks of an object, as memory allows.
     func prefetch(blocks: [ObjectPart])
 
-    /// Returns a description if it is cached, and otherwise begins to load it.
+    /// Returns a manifest, manifest page or footer if it is cached, and otherwise begins to load
+    /// it.
     func prefetch<Value: ObjectDescription>(description part: ObjectPart) -> Value?
 }
 
-/// A source that reads each part from the bucket.
+/// An object source that reads every requested range from the bucket.
 package struct UncachedSource: ObjectSource {
     private let bucket: any Bucket
 

@@ -3,13 +3,15 @@
 package import Buckets
 package import ClusterCore
 
-// The label of a folder, the claims on it, and its removal.
+// The label of a cluster's bucket folder, other clusters' ownership claims on it, and its deletion.
 extension ClusterFolder {
-    /// A marker that another cluster has adopted or released the folder's cluster.
+    /// An object by which another cluster takes ownership of this folder, with
+    /// `cordwood remote adopt` or `cordwood remote release`.
     package struct Claim: Sendable, Equatable {
+        /// The cluster that has written the claim.
         package var owner: StoreID
-        /// The number of the newest restore point at the time of the claim; a later point voids the
-        /// claim.
+        /// The number of the folder's newest restore point at the time of the claim; a later
+        /// restore point voids the claim.
         package var lastNumber: UInt64
 
         package init(owner: StoreID, lastNumber: UInt64) {
@@ -20,7 +22,8 @@ extension ClusterFolder {
 
     // MARK: Label
 
-    /// Reads the label; `nil` if it is missing or damaged, or if an earlier release wrote the folder.
+    /// Reads the cluster's published name and restore point interval; `nil` if that object is
+    /// missing or damaged, or if the cluster ran an earlier Cordwood version.
     package func label() throws(BucketError) -> ClusterLabel? {
         do throws(BucketError) {
             return ClusterLabel(try bucket.get(keys.label, range: 0..<1024))
@@ -35,14 +38,14 @@ extension ClusterFolder {
 
     // MARK: Claims
 
-    /// Lists the claims, ascending by restore point number.
+    /// Lists other clusters' ownership claims on the folder, ascending by restore point number.
     package func claims() throws(BucketError) -> [Claim] {
         try bucket.names(in: keys.claims, folders: false, keys.claim(at:))
             .sorted { ($0.lastNumber, $0.owner) < ($1.lastNumber, $1.owner) }
     }
 
-    /// Claims the folder of a stopped cluster, and removes the heir marker by which that cluster
-    /// objected.
+    /// Claims ownership of a stopped cluster's folder, and removes the marker by which that cluster
+    /// may have disputed an earlier claim.
     package func add(_ claim: Claim) throws(BucketError) {
         try bucket.put(keys.key(of: claim), ObjectContent(Array("cordwood-claim-1\n".utf8)))
         try remove(heir: keys.cluster)
@@ -52,17 +55,18 @@ extension ClusterFolder {
         for claim in try claims() { try bucket.delete(keys.key(of: claim)) }
     }
 
-    /// Whether the folder's cluster has been inactive since `owner` claimed the folder.
+    /// Whether the folder's cluster has been inactive since the cluster `owner` claimed the folder.
     ///
-    /// A running cluster objects to a claim by adding itself as an heir. A cluster of an earlier
-    /// release ignores claims, but keeps writing restore points.
+    /// A running cluster disputes a claim by writing an heir marker for itself. A cluster that runs
+    /// an earlier Cordwood version ignores claims, but keeps writing restore points.
     package func yields(to owner: StoreID) throws(BucketError) -> Bool {
         let lastNumber = try claims().last { $0.owner == owner }?.lastNumber ?? 0
         guard try points().allSatisfy({ $0.number <= lastNumber }) else { return false }
         return try !heirs().contains(keys.cluster)
     }
 
-    /// Adds an heir's marker, unless the marker exists or the folder is deleted.
+    /// Writes the marker that says that the cluster `heir` needs the folder's objects, unless the
+    /// marker exists or the folder has been deleted.
     package func keep(for heir: StoreID) throws(BucketError) {
         guard try !heirs().contains(heir), try exists() else { return }
         try add(heir: heir)
@@ -73,7 +77,7 @@ extension ClusterFolder {
     /// Whether the bucket has anything in the folder.
     package func exists() throws(BucketError) -> Bool { try !entries().isEmpty }
 
-    /// The newest point that can be read.
+    /// The newest restore point that can be read.
     package func newestPoint() throws(BucketError) -> RestorePoint? {
         for name in try points().reversed() {
             if let point = try point(name) { return point }
@@ -81,7 +85,7 @@ extension ClusterFolder {
         return nil
     }
 
-    /// `nil` if the point is missing or damaged.
+    /// Reads a restore point; `nil` if it is missing or damaged.
     package func point(_ name: PointName) throws(BucketError) -> RestorePoint? {
         do throws(BucketError) {
             return try RestorePoint(name, of: keys.cluster, in: bucket)
@@ -90,7 +94,7 @@ extension ClusterFolder {
         }
     }
 
-    /// The header of a point; `nil` if it is missing or damaged.
+    /// Reads the header of a restore point; `nil` if it is missing or damaged.
     package func summary(of name: PointName) throws(BucketError) -> RemoteState.Point? {
         do throws(BucketError) {
             return try RestorePoint.header(name, of: keys.cluster, in: bucket)
@@ -99,27 +103,29 @@ extension ClusterFolder {
         }
     }
 
-    /// The logs that have a folder, ascending.
+    /// The logs that have objects in the cluster's folder, ascending.
     package func logs() throws(BucketError) -> [LogID] {
         try bucket.names(in: keys.logs, folders: true) {
             LogID(text: $0.dropFirst(keys.logs.count).dropLast())
         }.sorted()
     }
 
-    /// The keys and folders directly in the folder.
+    /// The keys and subfolders at the top level of the cluster's folder.
     private func entries() throws(BucketError) -> [String] {
         try bucket.names(in: keys.root, folders: true) { $0 }.sorted()
     }
 
     // MARK: Removal
 
-    /// Deletes the objects of a released cluster, and keeps the objects of other programs.
+    /// Deletes all of the cluster's objects, and keeps any objects that other programs have put
+    /// into its folder.
     ///
-    /// A restore adds an heir marker before it reads a restore point, and so does the folder's
-    /// cluster if it restarts. So the heirs are checked again before each log. The claims are
-    /// deleted last, so that an interrupted removal can be resumed.
+    /// A restore writes an heir marker, which says that it needs the objects, before it reads a
+    /// restore point. The folder's own cluster does so too if it restarts. So the markers are
+    /// checked again before each log. The ownership claims are deleted last, so that an interrupted
+    /// deletion can be resumed.
     ///
-    /// - Returns: `false` if the folder has an heir, and is not deleted.
+    /// - Returns: `false` if the deletion has stopped because a cluster needs the folder's objects.
     package func remove() throws(BucketError) -> Bool {
         guard try heirs().isEmpty else { return false }
         try delete(points())

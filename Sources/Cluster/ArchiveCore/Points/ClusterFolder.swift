@@ -3,7 +3,10 @@
 package import Buckets
 package import ClusterCore
 
-/// A cluster's folder in a bucket, with its identity, restore points and heirs; all methods block.
+/// A cluster's folder in a bucket, which is the key prefix of all its objects; all methods block.
+///
+/// Besides the logs, the folder holds the cluster's identity object, its restore points, and an
+/// heir marker for each cluster that needs the folder's objects.
 package struct ClusterFolder: Sendable {
     package let keys: ObjectKeys
     let bucket: any Bucket
@@ -20,6 +23,7 @@ package struct ClusterFolder: Sendable {
 
     // MARK: Identity
 
+    /// The content of the identity object, by which the cluster recognizes its bucket.
     private var identity: [UInt8] { Array("cordwood-bucket-1\n\(keys.cluster.text)\n".utf8) }
 
     package func writeIdentity(token: UInt64) throws(BucketError) {
@@ -43,7 +47,7 @@ package struct ClusterFolder: Sendable {
 
     // MARK: Points and heirs
 
-    /// The names of the stored points, ascending.
+    /// The names of the stored restore points, ascending.
     package func points() throws(BucketError) -> [PointName] {
         try bucket.names(in: keys.points, folders: false, keys.pointName)
             .sorted { ($0.number, $0.random) < ($1.number, $1.random) }
@@ -53,19 +57,23 @@ package struct ClusterFolder: Sendable {
         for name in points { try bucket.delete(keys.point(name)) }
     }
 
-    /// The clusters that depend on the folder's objects, ascending.
+    /// The clusters that have written a marker to say that they need the folder's objects,
+    /// ascending.
     ///
-    /// The folder's own cluster is listed while it objects to a claim or to a running copy of itself.
+    /// These are usually clusters that were restored from the folder. The folder's own cluster is
+    /// listed while it disputes the folder with another cluster or with a running copy of itself.
     package func heirs() throws(BucketError) -> [StoreID] {
         try bucket.names(in: keys.heirs, folders: false) {
             StoreID(text: String($0.dropFirst(keys.heirs.count)))
         }.sorted()
     }
 
+    /// Writes the marker that says that the cluster `heir` needs the folder's objects.
     package func add(heir: StoreID) throws(BucketError) {
         try bucket.put(keys.heir(heir), ObjectContent(Array("cordwood-heir-1\n".utf8)))
     }
 
+    /// Deletes the marker that says that the cluster `heir` needs the folder's objects.
     package func remove(heir: StoreID) throws(BucketError) { try bucket.delete(keys.heir(heir)) }
 }
 

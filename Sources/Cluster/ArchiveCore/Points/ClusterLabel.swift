@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The settings that a cluster publishes in its folder for other clusters.
+/// The settings that a cluster publishes in its bucket folder for other clusters to read.
 package struct ClusterLabel: Sendable, Equatable {
-    /// `cluster.name`.
+    /// The value of the `cluster.name` setting.
     package var name: String
-    /// `remote.point.interval`, in milliseconds.
+    /// The time between two restore points (`remote.point.interval`), in milliseconds.
     package var interval: Int64
 
     /// The accepted intervals, a superset of the values that `remote.point.interval` allows.

@@ -8,15 +8,16 @@ package import Records
 /// The state of one log in a restore point.
 package struct PointRow: Sendable, Equatable {
     package var log: LogID
-    /// `nil` if the log has no archive.
+    /// The state of the log's archive; `nil` if the log has no archive.
     package var state: ArchiveState?
-    /// The log start offset, which may have risen since the state was appended.
+    /// The log start offset, which may have risen since the archive state was appended to the log.
     package var start = Offset.zero
     /// The highest known term of the log's Raft group.
     package var term: Term
     /// The term of the last archived entry.
     package var lastTerm = Term.zero
-    /// The time up to which the archive has all committed records; `.none` if the log is not uploaded.
+    /// The time up to which the archive has all committed records; `.none` if the log is not
+    /// tiered.
     ///
     /// It is 0 until the first upload has finished.
     package var time = Timestamp.none
@@ -30,8 +31,15 @@ package struct PointRow: Sendable, Equatable {
     /// The offset after the records that a restore brings back.
     package var end: Offset { state?.tailEnd.offset ?? .zero }
 
-    /// Reads: topic id, u32 partition, u64 term, u64 last term, i64 time, i64 start, u8 1 and the
-    /// state, or 0.
+    /// Decodes the state of one log.
+    ///
+    /// The fields, in order:
+    /// - the topic id, and the partition (u32)
+    /// - `term` (u64)
+    /// - `lastTerm` (u64)
+    /// - `time` (i64)
+    /// - `start` (i64)
+    /// - 1 (u8) followed by the archive state, or 0 (u8) if the log has no archive
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         log = try LogID(&reader)
         term = Term(try reader.integer(UInt64.self))

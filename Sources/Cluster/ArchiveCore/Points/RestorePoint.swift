@@ -8,13 +8,23 @@ package import Records
 /// A snapshot of a cluster's metadata and archive states, from which a new cluster can be restored.
 ///
 /// ```
-///  0   4  magic "CWRP"            40   8  time (ms)          60  …  list of rows: offsets
-///  4   4  version = 1             48   8  oldest time (ms)       …  list of rows: transactions
-///  8  16  cluster                 56   4  CRC32C of 0..<56       …  list of rows: partitions
-/// 24  16  number, random                                         …  the state; 4, CRC32C of all before
+/// position  size  field
+///        0     4  magic "CWRP"
+///        4     4  version = 1
+///        8    16  cluster id
+///       24     8  restore point number
+///       32     8  random suffix of the restore point's name
+///       40     8  `time`, in milliseconds since 1970
+///       48     8  earliest time up to which a tiered log is complete, in milliseconds
+///       56     4  CRC32C of the preceding 56 bytes
+///       60     …  `offsets`: a list with the state of each consumer group log
+///              …  `transactions`: a list with a later state of each consumer group log
+///              …  `partitions`: a list with the state of each partition
+///              …  cluster state
+///              4  CRC32C of all preceding bytes
 /// ```
 package struct RestorePoint: Sendable, Equatable {
-    /// The largest restore point, in bytes.
+    /// The maximum size of an encoded restore point, in bytes.
     static let sizeMax = 128 << 20
     private static let headerSize = 60
     private static let magicValue: UInt32 = 0x4357_5250
@@ -22,14 +32,14 @@ package struct RestorePoint: Sendable, Equatable {
 
     package var cluster: StoreID
     package var name: PointName
-    /// The time at which the controller began to collect the rows.
+    /// The time at which the controller began to collect the states of the logs.
     package var time: Timestamp
-    /// The logs of consumer groups, from which offsets are restored.
+    /// The states of the consumer group logs, from which committed offsets are restored.
     package var offsets: [PointRow] = []
-    /// The logs of consumer groups again, captured after `offsets`, from which ending transactions
-    /// are restored.
+    /// The states of the consumer group logs, captured again after `offsets`, from which the
+    /// transactions that were being committed or aborted are restored.
     package var transactions: [PointRow] = []
-    /// The partitions of all other topics, captured after `transactions`.
+    /// The states of the partitions of all user topics, captured after `transactions`.
     package var partitions: [PointRow] = []
     package var state = ClusterState()
 
@@ -39,6 +49,7 @@ package struct RestorePoint: Sendable, Equatable {
         self.time = time
     }
 
+    /// All log states in the restore point, in the order in which they were captured.
     package var rows: [PointRow] { offsets + transactions + partitions }
 
     /// The summary that the metadata log stores.
@@ -64,7 +75,7 @@ package struct RestorePoint: Sendable, Equatable {
         return bytes
     }
 
-    /// Stores the point; blocks.
+    /// Stores the restore point in the bucket; blocks.
     package func write(to bucket: any Bucket) throws(BucketError) {
         let bytes = encoded
         guard bytes.count <= Self.sizeMax else {
@@ -73,7 +84,7 @@ package struct RestorePoint: Sendable, Equatable {
         try bucket.put(ObjectKeys(of: cluster).point(name), ObjectContent(bytes))
     }
 
-    /// Reads a point; blocks.
+    /// Reads a restore point from the bucket; blocks.
     package init(_ name: PointName, of cluster: StoreID, in bucket: any Bucket) throws(BucketError)
     {
         let key = ObjectKeys(of: cluster).point(name)
@@ -95,7 +106,7 @@ package struct RestorePoint: Sendable, Equatable {
         }
     }
 
-    /// Reads the header of a point; blocks.
+    /// Reads only the header of a restore point from the bucket; blocks.
     package static func header(_ name: PointName, of cluster: StoreID, in bucket: any Bucket)
         throws(BucketError) -> RemoteState.Point
     {

@@ -5,29 +5,34 @@ package import ClusterCore
 package import CommitLog
 internal import Records
 
-/// Deletes the objects that no kept restore point references, and that no later point can reference.
+/// Deletes the objects that no retained restore point references, and that no later restore point
+/// can reference.
 ///
 /// A missing object never causes a deletion. The list of restore points comes from the metadata
-/// log, and an unreadable point or manifest stops the deletions that depend on it.
+/// log, and an unreadable restore point or manifest stops the deletions that depend on it.
 package struct Sweep: Sendable {
-    /// A log's archive states with the lowest and the highest manifest serial among the kept
-    /// restore points.
+    /// The oldest and the newest archive state of one log among the retained restore points, by
+    /// manifest serial.
     package struct Bounds: Sendable, Equatable {
         package var lowest: ArchiveState
         var highest: ArchiveState
-        /// The lowest log start, which may have risen since these states were appended.
+        /// The lowest log start offset in the restore points; it may be higher than the start in
+        /// the archive states.
         var start: Offset
     }
 
-    /// The clusters whose folders are swept: this cluster first, then the ancestors that it has
-    /// adopted.
+    /// The clusters in whose bucket folders objects are deleted: this cluster first, then the
+    /// clusters that it was restored from, if it has taken over their folders.
     package let clusters: [StoreID]
-    /// This cluster and all its ancestors, whose heir markers in each other's folders do not stop
-    /// the sweep.
+    /// This cluster and all clusters that it was restored from.
+    ///
+    /// The markers by which these clusters need each other's objects do not stop the sweep.
     private let lineage: [StoreID]
+    /// The retained restore points, oldest first.
     private let points: [PointName]
+    /// The oldest and the newest retained archive state of each log; set by `readPoints(in:)`.
     package private(set) var bounds: [LogID: Bounds] = [:]
-    /// The topics of the kept points.
+    /// The topics in the retained restore points.
     package private(set) var topics: Set<TopicID> = []
 
     package init(of cluster: StoreID, _ remote: RemoteState) {
@@ -36,7 +41,8 @@ package struct Sweep: Sendable {
         points = remote.points.map(\.name)
     }
 
-    /// Whether the cluster still owns the folders, and may delete in them.
+    /// Whether the cluster still owns the bucket folders that the sweep covers, and may delete
+    /// objects in them.
     package func mayContinue(in remote: RemoteState) -> Bool {
         !remote.isDisputed && !remote.isHolding && (remote.ownsAncestors || clusters.count == 1)
     }
@@ -44,12 +50,14 @@ package struct Sweep: Sendable {
     /// The number of the newest restore point that the sweep knows.
     package var newestNumber: UInt64 { points.last?.number ?? 0 }
 
-    /// Deletes the restore points that are no longer kept, unless other clusters depend on the folders.
+    /// Deletes the restore points that are no longer retained, unless other clusters need objects
+    /// in the swept folders.
     ///
-    /// The heirs are listed before and after the deletion. A restore writes its heir marker before
-    /// it reads a point, so it either finds the point deleted or appears in the second listing.
+    /// A cluster that needs the objects has written an heir marker. The markers are listed before
+    /// and after the deletion. A restore writes its marker before it reads a restore point, so it
+    /// either finds the restore point deleted or appears in the second listing.
     ///
-    /// - Returns: The dependent clusters; the sweep must end if there are any.
+    /// - Returns: The clusters that need the objects; the sweep must end if there are any.
     package func expirePoints(in bucket: any Bucket) throws(BucketError) -> [StoreID] {
         let heirs = try heirs(in: bucket)
         guard heirs.isEmpty, let oldest = points.first else { return heirs }
@@ -60,25 +68,28 @@ package struct Sweep: Sendable {
             try folder.delete(
                 folder.points().filter { name in
                     cluster != clusters[0] || name.number < oldest.number
-                        // A controller wrote this point, but failed before recording it.
+                        // A controller uploaded this restore point, but failed before recording it.
                         || name.number < newest && !kept.contains(name)
                 })
         }
         return try self.heirs(in: bucket)
     }
 
+    /// The clusters that still need objects in the swept folders, ascending.
     private func heirs(in bucket: any Bucket) throws(BucketError) -> [StoreID] {
         var found: Set<StoreID> = []
         for cluster in clusters {
             let folder = ClusterFolder(of: cluster, in: bucket)
             found.formUnion(try folder.heirs().filter { $0 == cluster || !lineage.contains($0) })
-            // An ancestor that runs again needs its own objects.
+            // If a cluster that this cluster was restored from is running again, it needs its own
+            // objects.
             if cluster != clusters[0], try !folder.yields(to: clusters[0]) { found.insert(cluster) }
         }
         return found.sorted()
     }
 
-    /// Reads all kept points.
+    /// Reads all retained restore points, and collects their topics and the archive states of their
+    /// logs.
     package mutating func readPoints(in bucket: any Bucket) throws(BucketError) {
         for name in points {
             let point = try RestorePoint(name, of: clusters[0], in: bucket)
@@ -95,7 +106,7 @@ package struct Sweep: Sendable {
         }
     }
 
-    /// The logs that have a folder, ascending.
+    /// The logs that have objects in the swept folders, ascending.
     package func logs(in bucket: any Bucket) throws(BucketError) -> [LogID] {
         var logs: Set<LogID> = []
         for keys in clusters.map(ObjectKeys.init) {
@@ -107,14 +118,15 @@ package struct Sweep: Sendable {
         return logs.sorted()
     }
 
-    /// Deletes a log's unreferenced objects, up to the serial of its lowest kept manifest.
+    /// Deletes a log's unreferenced objects that are no newer than its oldest retained manifest.
     ///
-    /// The objects of the highest manifest are kept too: after `cluster recover` it may descend
-    /// from an older manifest. Nothing is deleted while an object of the highest manifest is
-    /// missing or either manifest has a hole, because an unreferenced object may then be the last
-    /// copy of some records.
+    /// The objects of the newest retained manifest are kept too: after `cluster recover`, that
+    /// manifest may descend from a manifest older than the oldest retained. Nothing is deleted
+    /// while an object of the newest manifest is missing, or while either manifest has a hole in
+    /// its offsets, because an unreferenced object may then be the last copy of some records.
     ///
-    /// - Returns: The number of deleted objects; `nil` if a missing object or a hole prevents deletion.
+    /// - Returns: The number of deleted objects; `nil` if a missing object or a hole prevents
+    ///   deletion.
     package func clean(_ log: LogID, in bucket: any Bucket) throws(BucketError) -> Int? {
         guard let bounds = bounds[log] else { return 0 }
         guard let lowest = try objects(of: log, bounds.lowest, from: bounds.start, in: bucket),
@@ -135,7 +147,8 @@ package struct Sweep: Sendable {
         return garbage.count
     }
 
-    /// The objects that a state references; `nil` if its manifest has a hole at or after `start`.
+    /// The objects that an archive state references; `nil` if its manifest has a hole in the
+    /// offsets at or after `start`.
     private func objects(
         of log: LogID, _ state: ArchiveState, from start: Offset, in bucket: any Bucket
     )

@@ -7,7 +7,8 @@ internal import Records
 
 /// Reads the entries in an archive's tail objects, for a restore; blocks.
 ///
-/// The entries of lost objects are replaced by skip entries, up to the last intact object.
+/// Lost objects before the last intact object are replaced by skip entries, which cover their
+/// offsets but hold no records.
 package struct TailReader {
     private let archive: LogArchive
     private var rows: ArraySlice<Manifest.Row>

@@ -15,8 +15,8 @@ extension WholeLog {
         var newestTime: Timestamp
     }
 
-    /// The records that retention would delete under other limits; blocks on the bucket if records
-    /// were evicted.
+    /// Predicts which records retention would delete under `limits`; blocks on the bucket if
+    /// records were evicted from the disk.
     ///
     /// Retention deletes whole segments. A segment without usable timestamps counts as expired.
     package func forecast(under limits: RetentionForecast.Limits, now: Timestamp)

@@ -9,17 +9,20 @@ package import Records
 /// A snapshot of a log together with its archive, which answers queries for all retained records.
 ///
 /// The methods mirror those of ``CommitLog/LogSnapshot``. They block on the bucket only if they
-/// need evicted records, and read one object at a time.
+/// need records that were evicted from the disk, and they read one object at a time.
 package struct WholeLog: Sendable {
     package typealias Match = (offset: Offset, timestamp: Timestamp)
 
-    /// The smallest read that triggers prefetching, in bytes; smaller reads are taken for lookups.
+    /// The smallest read that triggers prefetching, in bytes; smaller reads are assumed to be
+    /// lookups.
     private static let sequentialSize = 128 << 10
 
     package private(set) var snapshot: LogSnapshot
     private let log: LogID
     private let source: (any ObjectSource)?
 
+    /// Combines a snapshot of the local log with the source of its archived objects.
+    ///
     /// - Parameter source: `nil` to fail every call that needs the bucket.
     package init(_ snapshot: LogSnapshot, of log: LogID, from source: (any ObjectSource)?) {
         self.snapshot = snapshot
@@ -31,12 +34,12 @@ package struct WholeLog: Sendable {
     package var logStartOffset: Offset { snapshot.logStartOffset }
     package var highWatermark: Offset { snapshot.highWatermark }
 
-    /// The log as a reader with an isolation level sees it.
+    /// Returns the part of the log that is visible at an isolation level.
     package func limited(to isolation: Isolation) -> WholeLog {
         WholeLog(snapshot.limited(to: isolation), of: log, from: source)
     }
 
-    /// The offset after the records that are read from the archive.
+    /// The offset before which records are read from the archive instead of the disk.
     private var end: Offset { min(snapshot.localStart, snapshot.highWatermark) }
 
     // MARK: Records
@@ -113,8 +116,8 @@ package struct WholeLog: Sendable {
         guard let highest = evictedTimestampMax, mayBeBest(logStartOffset, highest) else {
             return best
         }
-        // A row's highest timestamp is only an upper bound: it may belong to a marker or a deleted
-        // record.
+        // An object's highest timestamp is only an upper bound: it may belong to a transaction
+        // marker or a deleted record.
         var candidates = try inArchive { archive throws(BucketError) in try archive.manifest().rows
         }
         while true {
@@ -168,7 +171,8 @@ package struct WholeLog: Sendable {
 
     // MARK: Objects
 
-    /// The segment objects that contain retained, evicted records; ascending.
+    /// The segment objects with records that are still retained but were evicted from the disk;
+    /// ascending.
     func evictedObjects() throws(WholeLogError) -> [Manifest.Row] {
         guard snapshot.isArchived(logStartOffset) else { return [] }
         let isEvicted = { (row: Manifest.Row) in
@@ -180,7 +184,7 @@ package struct WholeLog: Sendable {
         return objects
     }
 
-    /// The row of the segment object that contains an evicted offset.
+    /// The manifest entry of the segment object that contains an evicted offset.
     private func row(of offset: Offset) throws(WholeLogError) -> Manifest.Row {
         let row = try firstListedRow(from: offset) { _ in true }
         if let row, row.first.offset <= offset { return row }
@@ -199,7 +203,8 @@ package struct WholeLog: Sendable {
 
     /// The first segment object that has records at or after an offset and satisfies a condition.
     ///
-    /// - Parameter matches: Must hold for a page if it holds for any row of the page.
+    /// - Parameter matches: Must hold for a manifest page if it holds for any object that the page
+    ///   lists.
     private func firstListedRow(from offset: Offset, where matches: (Manifest.Row) -> Bool)
         throws(WholeLogError) -> Manifest.Row?
     {
@@ -213,7 +218,8 @@ package struct WholeLog: Sendable {
         return nil
     }
 
-    /// Expands a page into its rows; a lost page is reported with only its own offsets.
+    /// Reads the entries of a manifest page; if the page is lost, the error names only the offsets
+    /// that it covers.
     private func rows(of row: Manifest.Row) throws(WholeLogError) -> [Manifest.Row] {
         try inArchive(max(row.first.offset, logStartOffset)..<row.end.offset) {
             archive throws(BucketError) in try archive.rows(of: row)

@@ -2,7 +2,8 @@
 
 package import CommitLog
 
-/// An error of a ``WholeLog``, which tells the failures of the disk from those of the bucket.
+/// An error of a ``WholeLog``, which distinguishes failures of the disk from failures of the
+/// bucket.
 package enum WholeLogError: Error, Equatable {
     /// The local log has failed, or has refused the request.
     case local(LogError)
@@ -10,12 +11,12 @@ package enum WholeLogError: Error, Equatable {
     case needsBucket
     /// The bucket cannot be used at present; a retry may succeed.
     ///
-    /// - Parameter reason: Completes a sentence whose subject is the bucket.
+    /// - Parameter reason: The rest of a message that begins with "the bucket".
     case bucketUnavailable(reason: String)
-    /// An object is missing or damaged; the damage has the offsets that cannot be read.
+    /// An object is missing or damaged; the associated value names the offsets that cannot be read.
     case objectLost(Damage)
 
-    /// The reason why the bucket was not read, unless the error is local or an object is lost.
+    /// The reason why the bucket could not be read; `nil` for a local error or a lost object.
     package var bucketFailure: String? {
         switch self {
         case .needsBucket: Self.missingBucketReason

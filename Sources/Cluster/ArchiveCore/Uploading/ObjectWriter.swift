@@ -10,6 +10,7 @@ internal import Records
 struct ObjectWriter: Sendable {
     let log: LogID
     let cluster: StoreID
+    /// The term and the sequence number of the upload, which appear in the keys of its objects.
     let serial: ObjectReference.Serial
     var random: SplitMix64
 
@@ -20,7 +21,9 @@ struct ObjectWriter: Sendable {
         return try put(ObjectContent(bytes), kind, describedBy: bytes, in: bucket)
     }
 
-    /// - Parameter term: The last term of the preceding row.
+    /// Uploads a slice of the local log as one object, and returns its manifest entry.
+    ///
+    /// - Parameter term: The last term of the preceding object.
     mutating func put(
         _ slice: StoreSlice, _ kind: ObjectKeys.Kind, after term: Term, in bucket: any Bucket
     ) throws(Upload.Failure) -> Manifest.Row {
@@ -43,7 +46,8 @@ struct ObjectWriter: Sendable {
             newestTime: slice.newestTime)
     }
 
-    /// Puts a segment object without records.
+    /// Uploads a segment object that covers a range of entries but holds no records, and returns
+    /// its manifest entry.
     mutating func putEmpty(_ entries: Range<LogPosition>, after term: Term, in bucket: any Bucket)
         throws(BucketError) -> Manifest.Row
     {

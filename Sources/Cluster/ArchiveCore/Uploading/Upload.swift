@@ -6,15 +6,17 @@ package import ClusterCore
 package import CommitLog
 internal import Records
 
-/// Carries out an ``CommitLog/UploadPlan``, one object in each step.
+/// Carries out an ``CommitLog/UploadPlan`` by writing one object to the bucket in each step.
 ///
 /// ```
-/// read the manifest ──▶ put segments ──▶ put the tail ──▶ put a page, if one is full ──▶ put the manifest
+/// read the previous manifest ─▶ write segment objects ─▶ write tail objects
+///   ─▶ write a manifest page, if one is full ─▶ write the new manifest
 /// ```
 ///
-/// Invariant: the new manifest lists only objects of the base's manifest, objects of this upload,
-/// and replacements for lost objects. So if a committed manifest has no losses, an object that it
-/// does not list and whose serial is no higher will never be referenced again.
+/// Invariant: the new manifest lists only objects of the previous manifest, objects of this upload,
+/// and replacements for lost objects. So once a manifest without lost objects is committed, any
+/// object that it does not list, and whose serial is no higher than its own, will never be
+/// referenced again.
 package struct Upload: Sendable {
     /// The reason for a failed step.
     package enum Failure: Error {
@@ -22,17 +24,17 @@ package struct Upload: Sendable {
         case bucket(BucketError)
     }
 
-    /// The reason for an upload, which decides the rows that the new manifest starts with.
+    /// The reason for an upload, which decides the objects that the new manifest lists at first.
     package enum Purpose: Sendable {
-        /// Starts with the base's manifest, and appends the plan's entries.
+        /// Starts with the previous manifest, and appends the plan's entries.
         case continuing
-        /// Inspects the base, and replaces its lost objects with the plan's entries.
+        /// Inspects the existing archive, and replaces its lost objects with the plan's entries.
         case mending(ArchiveInspection)
-        /// Starts with an inventory of the base, and replaces its lost segment objects with empty
-        /// objects.
+        /// Starts with an inventory of the existing archive, and replaces its lost segment objects
+        /// with empty objects.
         case skipping(ArchiveInventory)
-        /// Writes a follower's segments without a manifest; the leader's next mending upload finds
-        /// them.
+        /// Writes a follower's segments without a manifest; the leader finds them when it next
+        /// replaces lost objects.
         case rescuing
     }
 
@@ -40,30 +42,35 @@ package struct Upload: Sendable {
         case running
         /// The upload is complete; the leader appends this state to its log.
         case done(ArchiveState)
-        /// The upload is complete without a new state: it was a rescue, or it found nothing to mend.
+        /// The upload is complete without a new archive state: a follower has uploaded segments for
+        /// the leader to find, or no lost object was found.
         case unchanged
     }
 
-    /// The number of rows in a page.
+    /// The number of segment objects that one manifest page lists.
     package static let pageCount = 256
 
     package let log: LogID
     package let purpose: Purpose
     package private(set) var plan: UploadPlan
     package private(set) var progress = Progress.running
-    /// Whether a mending upload has reached its size limit, so that another upload must follow.
+    /// Whether an upload that replaces lost objects has reached its size limit, so that another
+    /// upload must follow.
     package private(set) var isPartial = false
     private let pageCount: Int
     private var writer: ObjectWriter
-    /// The new manifest so far; `nil` until the base's manifest has been read.
+    /// The new manifest so far; `nil` until the previous manifest has been read.
     private var manifest: Manifest?
+    /// The ranges of lost entries that still have to be covered with empty objects.
     private var gaps: ArraySlice<Range<LogPosition>> = []
+    /// The slices of the log that still have to be uploaded as segment objects.
     private var segments: ArraySlice<StoreSlice> = []
+    /// The slices of the log that still have to be uploaded as tail objects.
     private var tail: ArraySlice<StoreSlice> = []
 
-    /// An upload by the leader of a term.
+    /// Creates an upload in the Raft term `term`.
     ///
-    /// - Parameter seed: The seed of the objects' names, which must differ for each upload.
+    /// - Parameter seed: The random seed for the objects' keys, which must differ for each upload.
     package init(
         _ plan: UploadPlan, for purpose: Purpose = .continuing, of log: LogID, in cluster: StoreID,
         term: UInt64, seed: UInt64, pageCount: Int = Self.pageCount
@@ -80,6 +87,7 @@ package struct Upload: Sendable {
         if case .continuing = purpose, !plan.needsManifest { begin(with: Manifest()) }
     }
 
+    /// Whether a follower uploads its own copy of records that the bucket has lost.
     package var isRescue: Bool { writer.serial.isRescue }
 
     /// Runs the next step; blocks on the disk and on the bucket.
@@ -105,6 +113,7 @@ package struct Upload: Sendable {
         self.manifest = manifest
     }
 
+    /// Reads or inspects the existing archive, and begins the new manifest from it.
     private mutating func readBase(in bucket: any Bucket) throws(BucketError) {
         switch purpose {
         case .continuing:
@@ -113,8 +122,8 @@ package struct Upload: Sendable {
             begin(with: try LogArchive(of: log, base, from: UncachedSource(bucket)).manifest())
         case .mending(let inspection):
             let inventory = try inspection.run(bucket)
-            // Rewrite the tail of a lost manifest too: it may have been longer than the objects
-            // that were found.
+            // If the manifest is lost, upload the tail again too: the tail may have been longer
+            // than the objects that were found.
             let replacesTail = !inventory.tailGaps.isEmpty || inventory.manifestDefect != nil
             isPartial = plan.narrow(
                 to: inventory.segmentGaps.map(\.entries), replacesTail: replacesTail)
@@ -136,7 +145,8 @@ package struct Upload: Sendable {
         tail = plan.tail[...]
     }
 
-    /// Writes the next object without records: an empty object for a gap, a full page, or the manifest.
+    /// Writes the next object that holds no records: an empty object in place of lost entries, a
+    /// full manifest page, or finally the manifest.
     private mutating func putDescription(of manifest: inout Manifest, in bucket: any Bucket)
         throws(BucketError)
     {
@@ -167,14 +177,15 @@ package struct Upload: Sendable {
         do throws(BucketError) {
             rows = try LogArchive(of: log, state, from: UncachedSource(bucket)).rows(of: first)
         } catch  where error.isLoss {
-            // Continue without the lost page's rows; retention then deletes the page as a whole.
+            // Go on without the list in the lost manifest page; retention then deletes the page's
+            // objects all at once.
         }
         state.prefixes = Self.prefixes(of: rows + manifest.rows.dropFirst())
         return state
     }
 
-    /// The prefixes of 1, 4, 16… rows and of all rows, so that retention reaches any offset in a
-    /// few uploads.
+    /// Summarizes the first 1, 4, 16… objects and all objects, so that retention can advance the
+    /// log start to any offset within a few uploads.
     private static func prefixes(of rows: [Manifest.Row]) -> [ArchiveState.Prefix] {
         var prefixes: [ArchiveState.Prefix] = []
         var sum = ArchiveState.Prefix(end: .zero, newestTime: .none, size: 0)
