@@ -7,7 +7,8 @@ package import Records
 
 /// The records of one share partition that wait to be written to the dead-letter topic (KIP-1191).
 package struct DeadLetters: Sendable {
-    /// The largest batch with a copy of a record, in bytes.
+    /// The maximum size of a dead-letter batch that includes a copy of the original record, in
+    /// bytes.
     private static let copySizeMax = 8 << 20
     /// The size in bytes at which a batch of dead letters is full.
     private static let batchSize = 256 << 10
@@ -15,9 +16,11 @@ package struct DeadLetters: Sendable {
     package let key: ShareKey
     /// The name of the dead-letter topic.
     package let target: String
+    /// The name of the topic that the records come from.
     let source: String
+    /// Whether each dead letter includes the key and the value of the original record.
     let copiesRecords: Bool
-    /// The records that need dead letters; ascending, and not empty.
+    /// The offset ranges of the records that need dead letters; ascending, and not empty.
     let spans: [ShareState.Span]
 
     /// A batch of dead letters, and the offset after the last source record that it covers.
@@ -26,7 +29,8 @@ package struct DeadLetters: Sendable {
         package var end: Int64
     }
 
-    /// The memory in bytes for building a batch: the read, the copied records, the batch and its call.
+    /// The bytes of memory needed to build a batch of dead letters: for the log read, the copied
+    /// records, the batch itself and the request that carries it.
     package func footprint(sizeMax: Int) -> Int {
         guard !copiesRecords else { return 4 * min(sizeMax, Self.copySizeMax) }
         return 3 * min(Self.batchSize, spans.reduce(0) { $0 + $1.offsets.count } * letterOverhead)
@@ -76,7 +80,7 @@ package struct DeadLetters: Sendable {
             end: end)
     }
 
-    // Applications match on these messages, so they equal Kafka's.
+    // These messages are the same as Kafka's, because applications match on them.
     private static let rejectedMessage = "Offset rejected by client."
     private static let exhaustedMessage = "Offset delivery count exceeded the threshold."
 
@@ -91,7 +95,10 @@ package struct DeadLetters: Sendable {
 
     // MARK: Copies
 
-    /// The source records to copy; a record before `end` that is absent was deleted or compacted away.
+    /// The original records to copy into dead letters.
+    ///
+    /// An offset before `end` that is neither in `records` nor oversized was deleted or compacted
+    /// away.
     private struct SourceRecords {
         /// The offset after the range that was read; `nil` if the records are not copied.
         var end: Int64?

@@ -7,7 +7,8 @@ internal import Faults
 internal import GroupCore
 internal import Records
 
-/// Runs a ``SharePartition`` for one state epoch: loads it, stores it and writes its dead letters.
+/// The leader of one share partition for one state epoch: it loads and stores the
+/// ``SharePartition``, and writes its dead letters.
 ///
 /// ```
 /// loading ──▶ ready ◀──▶ reading         every phase ──▶ ended
@@ -16,53 +17,59 @@ internal import Records
 /// loadFailed
 /// ```
 ///
-/// The leader ends when the term ends, when a write is fenced, and when it has no sessions and no work.
-/// The next fetch then opens a new leader.
+/// This object ends when the partition's Raft term ends, when the coordinator fences a state write,
+/// or when it has no sessions and no work. The next fetch then creates a new `ShareLeader`.
 final class ShareLeader {
     private enum Phase {
         case loading
-        /// Fetches get the fault until the leader ends, which delays the next attempt to load.
+        /// Loading the state has failed; fetches get the error until the given time, and only then
+        /// is loading tried again.
         case loadFailed(Fault, until: Int64)
-        /// A session may begin a read.
+        /// A session may begin to read records from the log.
         case ready
-        /// A session is reading the offered records, so no other session gets an offer.
+        /// A session is reading the next deliverable records, so no other session may read.
         case reading
-        /// The last read has failed; without a fault, it has got no memory.
+        /// The last log read has failed, and reads wait until the given time; a `nil` error means
+        /// that the read got no memory.
         case paused(Fault?, until: Int64)
         case ended
     }
 
     private enum DeadLetterPhase {
         case idle
-        /// A write is in flight, and is reported as blocked from the given time on.
+        /// A write of dead letters is in flight; it is reported as blocked from the given time on.
         case writing(blockedAt: Int64)
-        /// The last write has failed.
+        /// The last write of dead letters has failed.
         case failed(retryAt: Int64)
     }
 
-    /// The estimated memory of a record in flight in bytes, assuming that it has its own span.
+    /// The estimated memory of an in-flight record in bytes, assuming that its state differs from
+    /// that of its neighbours.
     private static let recordSize = 96
-    /// The number of records that may be in flight even if the node's memory is used up.
+    /// The number of records that may be in flight even if the server's memory for share groups is
+    /// used up.
     private static let reservedCount = 16
     /// Milliseconds before a failed load or read is retried.
     private static let retryDelay: Int64 = 250
     /// Milliseconds before storing a change that no client waits for, and before retrying dead letters.
     private static let idleDelay: Int64 = 1000
-    /// Milliseconds after which a write of dead letters is reported as blocked; above its call's
-    /// timeout.
+    /// Milliseconds after which a write of dead letters is reported as blocked; longer than the
+    /// timeout of a ``DeadLettersCall``.
     private static let deadLetterTimeout: Int64 = 15_000
 
     let key: ShareKey
+    /// This leader's id in the scheduler.
     private(set) var id: UInt64 = 0
     /// The sessions that consume the partition, in the order in which they are offered records.
     var sessions: [ShareSession] = [] { didSet { wake() } }
 
     private unowned let context: ShareContext
     private var log: ShareLog
-    /// `nil` until the state is loaded.
+    /// The delivery state of the partition's records; `nil` until the state is loaded.
     private var records: SharePartition?
     private var writer = StateWriter()
-    /// This leader's part of ``ShareContext/recordFootprint``.
+    /// The estimated memory of this leader's in-flight records, which counts towards
+    /// ``ShareContext/recordFootprint``.
     private(set) var recordFootprint = 0
     private var phase = Phase.loading
     private var deadLetterPhase = DeadLetterPhase.idle
@@ -81,7 +88,7 @@ final class ShareLeader {
 
     var hasEnded: Bool { if case .ended = phase { true } else { false } }
 
-    /// The fault of the last load or read, until the leader may retry.
+    /// The error of the last state load or log read, until the leader may retry.
     var fault: Fault? {
         switch phase {
         case .loadFailed(let fault, _): fault
@@ -90,7 +97,8 @@ final class ShareLeader {
         }
     }
 
-    /// The memory of a leader in bytes, including its reserved records.
+    /// The estimated memory of a leader in bytes, including the in-flight records that it is always
+    /// allowed.
     static func baseSize(of key: ShareKey) -> Int {
         1024 + key.group.utf8.count + reservedCount * recordSize
     }
@@ -108,6 +116,7 @@ final class ShareLeader {
         wake()
     }
 
+    /// Schedules this leader to do its due work.
     func wake() { context.agenda.wake(id) }
 
     // MARK: Loading
@@ -173,7 +182,10 @@ final class ShareLeader {
         }
     }
 
-    /// Reloads the log's term and bounds; returns `false` if the leader has ended.
+    /// Reloads the partition's term and offsets, and ends this share partition leader if the
+    /// partition's leadership has changed.
+    ///
+    /// - Returns: `false` if this share partition leader has ended.
     private func refreshLog() -> Bool {
         guard !hasEnded else { return false }
         do throws(Fault) {
@@ -189,6 +201,8 @@ final class ShareLeader {
         return !hasEnded
     }
 
+    /// Expires locks, skips deleted records, starts the writes that are due, and answers the
+    /// callers that waited for a state write.
     private func maintain(at now: Int64) {
         if records?.expire(at: now) == true { writer.request(at: now) }
         if records?.skip(0..<log.bounds.lowerBound.rawValue) == true {
@@ -236,7 +250,8 @@ final class ShareLeader {
         for session in sessions { context.agenda.wake(session.id) }
     }
 
-    /// Drops all locks, and fails the acknowledgements that are not durable yet.
+    /// Ends this share partition leader: drops all acquisition locks, and fails the
+    /// acknowledgements that are not durable yet.
     func end(because fault: Fault) {
         guard !hasEnded else { return }
         phase = .ended
@@ -262,9 +277,10 @@ final class ShareLeader {
         }
     }
 
-    /// Writes dead letters for the records that the durable state marks as archiving.
+    /// Writes dead letters for the records whose archiving status the coordinator has stored.
     ///
-    /// The mark must be durable first, or a new leader could redeliver a record that has a dead letter.
+    /// That status must be durable first, or a new leader could redeliver a record that has a dead
+    /// letter.
     private func writeDeadLetters() {
         guard let current = records else { return }
         let spans = writer.durable.spans.lazy.filter(\.status.isArchiving).flatMap { span in
@@ -285,6 +301,8 @@ final class ShareLeader {
         context.host.write(letters) { [self] in endDeadLetterWrite(of: due, $0) }
     }
 
+    /// Finishes the records whose dead letters were written, or schedules a retry after a failure.
+    ///
     /// - Parameter result: The offset after the last record whose dead letter was written.
     private func endDeadLetterWrite(of spans: [ShareState.Span], _ result: Result<Int64, Fault>) {
         guard !hasEnded else { return }
@@ -294,12 +312,14 @@ final class ShareLeader {
         case .failure(let fault):
             context.deadLetterErrors[key] = fault.message
             deadLetterPhase = .failed(retryAt: context.now + Self.idleDelay)
-            // Write the state too: only its response reveals that the group was deleted.
+            // Write the share state too: only the coordinator's response reveals whether the group
+            // was deleted.
             writer.request(at: context.now + 5 * Self.idleDelay)
         }
         wake()
     }
 
+    /// Finishes records that were waiting for their dead letters, and requests a state write.
     private func archive(_ ranges: [Range<Int64>], hasDeadLetters: Bool) {
         for offsets in ranges { records?.archive(offsets, hasDeadLetters: hasDeadLetters) }
         context.deadLetterErrors[key] = nil
@@ -319,12 +339,12 @@ final class ShareLeader {
 
     func isDurable(_ sequence: UInt64) -> Bool { sequence <= writer.durable.sequence }
 
-    /// The limit of records in flight, from the group's setting and the node's free memory.
+    /// The maximum number of records in flight, given the group's setting and the free memory.
     private var countMax: Int {
         // Deliver no new records while state writes fail: members could not acknowledge them.
         guard let records, !writer.hasFailed else { return 0 }
         let room = context.freeRecordBytes / Self.recordSize
-        // Take only half of the free memory, so that other partitions get a share.
+        // Take only half of the free memory, so that some is left for other partitions.
         return min(
             records.settings.inFlightLimit,
             max(Self.reservedCount, records.spans.recordCount + room / 2))
@@ -338,24 +358,26 @@ final class ShareLeader {
         }
     }
 
-    /// The records that a session may read now.
+    /// The offsets that a session may read and acquire now; `nil` if there are none.
     var offer: SharePartition.Offer? {
         guard mayBeginRead, let isolation = records?.settings.isolation else { return nil }
         let end = isolation == .committed ? log.lastStableOffset : log.bounds.upperBound
         return records?.offer(before: end.rawValue, countMax: countMax)
     }
 
-    /// Reserves the offer, so that no other session reads the same records.
+    /// Reserves the next deliverable records for a session's log read, so that no other session
+    /// reads the same records.
     func beginRead(by session: ShareSession) {
         precondition(mayBeginRead, "a read of \(key) begins in the phase \(phase)")
         phase = .reading
-        // Move the session to the back, so that the sessions take turns.
+        // Move the session to the back of the list, so that the sessions get records in turn.
         if let index = sessions.firstIndex(where: { $0 === session }) {
             sessions.append(sessions.remove(at: index))
         }
     }
 
-    /// Locks the records that a read has returned, and returns the batches that contain them.
+    /// Acquires the records that a log read has returned, and returns the batches that contain
+    /// them.
     func endRead(
         _ read: ShareRead, _ result: Result<FetchedBatches, Fault>,
         into acquisition: inout Acquisition
@@ -420,7 +442,8 @@ final class ShareLeader {
         return kept.isEmpty ? nil : found.keeping(kept)
     }
 
-    /// Applies acknowledgements, and calls back once they are durable; never before returning.
+    /// Applies a session's acknowledgements, and calls `callback` once they are durable or have
+    /// failed; never calls it before returning.
     func acknowledge(
         _ runs: [Acknowledgement.Run], by owner: UInt64,
         then callback: @escaping StateWriter.Callback
@@ -436,10 +459,12 @@ final class ShareLeader {
         records?.spans.all.contains { $0.state.owner == owner } ?? false
     }
 
+    /// Releases the records that a session has acquired, which counts as a delivery.
     func release(of owner: UInt64) {
         if records?.release(of: owner, at: context.now) == true { _ = verifyEpoch() }
     }
 
+    /// Makes a session's acquired records available again without increasing their delivery count.
     func unlock(of owner: UInt64) {
         records?.unlock(of: owner)
         wake()
@@ -447,7 +472,8 @@ final class ShareLeader {
 
     // MARK: Invariants
 
-    /// Checks the invariants that hold after each turn, given the ids of the node's open sessions.
+    /// Checks the invariants that hold after ``ShareNode/endTurn()``, given the ids of the open
+    /// share sessions.
     func checkInvariants(openSessions: Set<UInt64>) {
         switch phase {
         case .loading, .loadFailed:

@@ -8,10 +8,12 @@ internal import Faults
 internal import GroupCore
 internal import Records
 
-/// Loads the state of a share partition for the leader of a term.
+/// Loads the state of a share partition from the group's coordinator, for the partition's leader in
+/// one term.
 ///
 /// ```
-/// catch up with the metadata ─▶ find the start ─▶ fence and load ─▶ find the end of the stored term
+/// catch up with the metadata ─▶ find the start offset ─▶ load the state, fencing earlier leaders
+///   ─▶ find the offset at which the stored state's term ends in the log
 /// ```
 ///
 /// The metadata comes first: with stale settings, a leader would start at a wrong offset or drop
@@ -55,7 +57,8 @@ struct StateLoader {
             }, then: completion)
     }
 
-    /// Loads the state, which fences the writes of earlier leaders.
+    /// Loads the state from the coordinator, which from then on rejects the writes of earlier
+    /// leaders.
     private func load(
         start: Offset, then completion: @escaping Completion<ShareStateRequest.Answer>
     ) {
@@ -63,7 +66,8 @@ struct StateLoader {
             ShareStateCall(key: key, step: .load(term, start: start.rawValue)), then: completion)
     }
 
-    /// Finds where the stored state stops being valid: a truncated log reuses offsets in a later term.
+    /// Finds the offset from which the stored state is no longer valid, because a truncated log
+    /// reuses offsets in a later term.
     private func findCut(
         _ answer: ShareStateRequest.Answer, then completion: @escaping Completion<LoadedState>
     ) throws(Fault) {

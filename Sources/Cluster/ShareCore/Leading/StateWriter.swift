@@ -5,7 +5,8 @@ internal import DequeModule
 internal import Faults
 internal import GroupCore
 
-/// Orders the writes of a share partition's state, and the callers that wait for them.
+/// Schedules the writes of a share partition's state to the coordinator, and tracks the callers
+/// that wait for those writes.
 ///
 /// At most one write is in flight, and later changes are batched into the next write. Each write
 /// contains the whole state, so a successful write also covers earlier failed writes.
@@ -19,6 +20,7 @@ struct StateWriter {
     var durable = ShareState(start: 0)
     /// Whether the last write has failed.
     private(set) var hasFailed = false
+    /// The sequence number of the last write that has begun.
     private var sequence: UInt64 = 0
     private var isWriting = false
     /// The time at which the next write is due; `nil` if none is requested.
@@ -43,20 +45,21 @@ struct StateWriter {
         return max(dueTime, pauseEnd ?? dueTime)
     }
 
-    /// Requests a write by a deadline, and returns the sequence number of the first write that
-    /// covers it.
+    /// Requests a state write that begins by `time`, and returns the sequence number that the write
+    /// will have.
     @discardableResult
     mutating func request(at time: Int64) -> UInt64 {
         dueTime = min(dueTime ?? time, time)
         return sequence + 1
     }
 
-    /// Calls back once all changes so far are durable, or with a fault if their outcome is unknown.
+    /// Calls `callback` once all changes so far are durable, or with an error if it is unknown
+    /// whether they were stored.
     mutating func wait(at now: Int64, then callback: @escaping Callback) {
         waiters.append((request(at: now), now + Self.waitMax, callback))
     }
 
-    /// Returns the state to write, if a write is due.
+    /// Begins a write if one is due, and returns the state to send to the coordinator.
     mutating func begin(_ records: SharePartition, at now: Int64) -> ShareState? {
         guard let nextWriteTime, nextWriteTime <= now else { return nil }
         isWriting = true
@@ -69,7 +72,8 @@ struct StateWriter {
         return state
     }
 
-    /// Ends the write in flight; `written` is `nil` if it has failed or its outcome is unknown.
+    /// Ends the write in flight; `written` is the stored state, or `nil` if the write has failed or
+    /// its outcome is unknown.
     mutating func end(_ written: ShareState?, at now: Int64) {
         precondition(isWriting, "no write of the share state is in flight")
         precondition(
@@ -85,13 +89,14 @@ struct StateWriter {
         }
     }
 
-    /// Removes the oldest waiter if its changes are durable or its wait has timed out.
+    /// Removes and returns the oldest waiting caller if its changes are durable or its wait has
+    /// timed out.
     mutating func takeFinishedWaiter(at now: Int64) -> (callback: Callback, isDurable: Bool)? {
         guard let first = waiters.first else { return nil }
         return first.sequence <= durable.sequence || first.deadline <= now ? takeWaiter() : nil
     }
 
-    /// Removes the oldest waiter.
+    /// Removes and returns the oldest waiting caller.
     mutating func takeWaiter() -> (callback: Callback, isDurable: Bool)? {
         waiters.popFirst().map { ($0.callback, $0.sequence <= durable.sequence) }
     }

@@ -3,51 +3,60 @@
 package import Completions
 internal import DequeModule
 
-/// Limits how many calls of a ``ShareHost`` run at a time; the other calls wait in order of arrival.
+/// Limits how many calls of a ``ShareHost`` run at a time; the other calls wait in order of
+/// arrival.
 ///
-/// Each lane has its own limit and queue, so a slow server or topic delays only its own calls.
+/// Calls are grouped by destination into lanes. Each lane has its own limit and queue, so a slow
+/// server or topic delays only its own calls.
 ///
-/// The node's thread owns it.
+/// Only the thread of the ``ShareNode`` uses this class.
 package final class CallLanes {
-    /// The calls that share one limit.
+    /// A class of calls that share one concurrency limit and one queue.
     package enum Lane: Hashable, Sendable {
         /// Calls to one server.
         case server(UInt32)
-        /// Searches in logs, and waits for the metadata.
+        /// Offset searches in logs, and waits for this server to catch up with the metadata.
         case lookups
         /// Appends to one dead-letter topic.
         case deadLetters(topic: String)
     }
 
-    /// The most calls that run at a time in each kind of lane.
+    /// The maximum number of concurrent calls for each kind of destination.
     package struct Limits: Sendable {
-        /// A server accepts 256 calls from each peer, and must keep room for other kinds of call.
+        /// The limit for calls to one server, which accepts 256 calls from each peer and must keep
+        /// room for other kinds of calls.
         package var server = 64
+        /// The limit for offset searches and waits for the metadata.
         package var lookups = 16
+        /// The limit for appends to one dead-letter topic.
         package var deadLetters = 4
-        /// The number of waiting calls at which a lane drops reminders.
+        /// Once this many calls are queued for a server, further reminders to load a share
+        /// partition are dropped.
         package var reminderBacklog = 10_000
 
         package init() {}
     }
 
-    /// Begins a call, whose completion runs once, in a later turn of the node.
+    /// A function that begins an asynchronous call; its completion runs exactly once, after the
+    /// function has returned.
     package typealias Call<Value> = (@escaping Completion<Value>) -> Void
 
-    /// The calls of one lane; calls wait only while the lane is at its limit.
+    /// The running and the queued calls for one destination; calls are queued only while the limit
+    /// is reached.
     private struct Calls {
         var runningCount = 0
         var waiting: Deque<() -> Void> = []
     }
 
     private let limits: Limits
-    /// The lanes with a running call; their order differs in each process, and must not matter.
+    /// The destinations that have a running call; the iteration order differs between processes,
+    /// and must not matter.
     private var lanes: [Lane: Calls] = [:]
 
-    /// Creates empty lanes, which must outlive the completions of their calls.
+    /// Creates a limiter without calls, which must outlive the completions of its calls.
     package init(_ limits: Limits = Limits()) { self.limits = limits }
 
-    /// Begins a call now, or once the earlier calls of its lane have made room.
+    /// Begins a call now, or queues it if its destination is at the concurrency limit.
     package func run<Value>(
         in lane: Lane, then completion: @escaping Completion<Value>, _ call: @escaping Call<Value>
     ) {
@@ -65,7 +74,8 @@ package final class CallLanes {
         begin()
     }
 
-    /// Runs a call that reminds a server of a share partition, unless too many calls wait for the server.
+    /// Runs a call that reminds a server to load a share partition, unless too many calls are
+    /// queued for that server.
     ///
     /// The coordinator repeats reminders, so a dropped or failed reminder needs no handling.
     package func remind<Value>(_ server: UInt32, _ call: @escaping Call<Value>) {
@@ -73,10 +83,10 @@ package final class CallLanes {
         run(in: .server(server), then: { _ in }, call)
     }
 
-    /// Drops the waiting calls and their completions, once the node has stopped.
+    /// Drops the queued calls and their completions; called once the share node has stopped.
     package func stop() { lanes = lanes.mapValues { Calls(runningCount: $0.runningCount) } }
 
-    /// Passes the room of a finished call to the first waiting call.
+    /// Starts the first queued call in place of a call that has finished.
     private func finishCall(in lane: Lane) {
         guard let runningCount = lanes[lane]?.runningCount else {
             preconditionFailure("a call has finished in the idle lane \(lane)")

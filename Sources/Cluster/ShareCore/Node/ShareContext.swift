@@ -5,21 +5,26 @@ internal import Completions
 internal import Faults
 internal import GroupCore
 
-/// The state that the sessions and leaders of a node share: host, timers, memory, loaded partitions.
+/// The state that all share sessions and share partition leaders of a server have in common: the
+/// host, the timers, the memory budget and the loaded share partitions.
 final class ShareContext {
     unowned let host: any ShareHost
+    /// The scheduler that runs a session or a share partition leader when it is woken or its timer
+    /// expires.
     let agenda = Agenda()
+    /// The memory limit for sessions, share partition leaders and in-flight records together, in
+    /// bytes.
     let footprintMax: Int
-    /// An estimate of the memory of all sessions and leaders, in bytes.
+    /// The estimated memory of all sessions and share partition leaders, in bytes.
     var footprint = 0
     /// An estimate of the memory of all records in flight, in bytes; they have a separate budget.
     var recordFootprint = 0
     /// The share partitions whose dead letters cannot be written, with the reasons.
     var deadLetterErrors: [ShareKey: String] = [:]
     private var configs = GroupConfigs()
-    /// Rises with each change of a group's settings.
+    /// A counter that increases whenever the settings of any group change.
     private(set) var configsVersion = 0
-    /// The share leaders of each partition, one per group, oldest first.
+    /// For each partition, the leaders of its share partitions: one per share group, oldest first.
     private var leaders: [GroupPartition: [ShareLeader]] = [:]
 
     init(_ host: any ShareHost, footprintMax: Int) {
@@ -29,7 +34,7 @@ final class ShareContext {
 
     var now: Int64 { host.time.milliseconds }
 
-    /// Whether sessions and leaders may take more memory.
+    /// Whether sessions and share partition leaders may take `bytes` more bytes of memory.
     func admits(_ bytes: Int) -> Bool {
         bytes <= 0 || bytes <= ShareNode.admissionLimit(of: footprintMax) - footprint
     }
@@ -43,11 +48,12 @@ final class ShareContext {
 
     func settings(of group: String) -> ShareSettings { ShareSettings(of: group, in: configs) }
 
-    /// Passes changed settings on to the leaders.
+    /// Reads the groups' current settings, and passes any change on to the share partition leaders.
     func refreshSettings() {
         let current = host.groupConfigs
         let hasChanged = current != configs
-        // Assign even an equal value: the next comparison is then a fast check for identical storage.
+        // Assign even an equal value: both copies then share their storage, which makes the next
+        // comparison fast.
         configs = current
         guard hasChanged else { return }
         configsVersion += 1
@@ -66,8 +72,8 @@ final class ShareContext {
         leaders[key.partition]?.first { $0.key == key }
     }
 
-    /// Returns the leader of a share partition; creates it and begins to load its state if there is
-    /// none.
+    /// Returns the leader of a share partition; if none exists, creates the leader, which begins to
+    /// load its state.
     func open(_ key: ShareKey) throws(Fault) -> ShareLeader {
         if let leader = leader(of: key) { return leader }
         let log = try host.log(of: key.partition)

@@ -10,16 +10,17 @@ package import Records
 
 /// The interface through which a ``ShareNode`` uses its server's clocks, metadata, logs and peers.
 ///
-/// The host runs each completion once, on the node's thread, after the call has returned. It calls
-/// ``ShareNode/endTurn()`` afterwards.
+/// The host runs each completion once, on the share node's thread, after the call has returned. It
+/// calls ``ShareNode/endTurn()`` afterwards.
 package protocol ShareHost: AnyObject {
     var time: GroupTime { get }
     /// The settings of all groups, as far as this server has applied the metadata.
     var groupConfigs: GroupConfigs { get }
 
-    /// The state of a partition; throws unless this server leads it.
+    /// Returns the term and the offsets of a partition; throws unless this server leads it.
     func log(of partition: GroupPartition) throws(Fault) -> ShareLog
-    /// Starts or stops calling ``ShareNode/noteChange(of:)`` when the state of a partition changes.
+    /// Starts or stops calling ``ShareNode/noteChange(of:)`` when the term or the offsets of a
+    /// partition change.
     func watch(_ partition: GroupPartition, _ isWatched: Bool)
 
     /// Waits until this server has applied all metadata changes that were acknowledged before the call.
@@ -28,22 +29,25 @@ package protocol ShareHost: AnyObject {
     func confirmLeadership(
         of partition: GroupPartition, then completion: @escaping Completion<Void>)
 
-    /// Reads batches, including markers and aborted batches.
+    /// Reads batches from logs, including transaction markers and aborted batches.
     ///
     /// If memory is short, all reads but one may return no batches.
     func read(
         _ reads: [ShareRead], then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void)
-    /// Finds an offset in a log, with a query that may block and decompress.
+    /// Finds an offset in a partition's log by running `query`, which may block and decompress
+    /// batches.
     func find(
         in partition: GroupPartition,
         _ query:
             @escaping @Sendable (WholeLog, _ inflatedSizeMax: Int) throws(WholeLogError) -> Offset,
         then completion: @escaping Completion<Offset>)
 
-    /// Calls the coordinator of a group.
+    /// Asks the group's coordinator to load or write the state of a share partition.
     func call(
         _ call: ShareStateCall, then completion: @escaping Completion<ShareStateRequest.Answer>)
-    /// Validates the dead-letter topic and appends one batch; the result is ``DeadLetters/Batch/end``.
+    /// Validates the dead-letter topic, and appends one batch of dead letters to it.
+    ///
+    /// `completion` gets the offset after the last source record that the batch covers.
     func write(_ letters: DeadLetters, then completion: @escaping Completion<Int64>)
 }
 
@@ -51,7 +55,7 @@ package protocol ShareHost: AnyObject {
 package struct ShareLog: Sendable {
     let topic: String
     let term: Term
-    /// From the log start to the high watermark.
+    /// The offsets from the log start offset to the high watermark.
     let bounds: Range<Offset>
     let lastStableOffset: Offset
 

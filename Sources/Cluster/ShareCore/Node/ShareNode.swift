@@ -16,20 +16,21 @@ package final class ShareNode {
         var principal: HashedID
     }
 
-    /// The longest id of a group or a member, in bytes.
+    /// The maximum length of a group id or a member id, in bytes.
     private static let idSizeMax = 1024
 
     private let context: ShareContext
     // Never iterate over these dictionaries unsorted: their order differs between processes.
     private var sessions: [SessionKey: ShareSession] = [:]
-    /// The sessions that each connection has opened; other connections may acknowledge in them, but
-    /// not fetch.
+    /// The sessions that each connection has opened; other connections may send acknowledgements in
+    /// these sessions, but may not fetch.
     private var sessionKeysByConnection: [UInt64: [SessionKey]] = [:]
 
-    /// Creates a node; the host must outlive the node, and the node must outlive the host's
-    /// completions.
+    /// Creates a server's share node.
     ///
-    /// - Parameter footprintMax: The limit of ``footprint``.
+    /// The host must outlive the node, and the node must outlive the host's completions.
+    ///
+    /// - Parameter footprintMax: The limit of the node's estimated memory, in bytes.
     package init(_ host: any ShareHost, footprintMax: Int) {
         context = ShareContext(host, footprintMax: footprintMax)
     }
@@ -37,13 +38,15 @@ package final class ShareNode {
     /// An estimate of the memory of all sessions, states and locks, in bytes.
     package var footprint: Int { context.footprint + context.recordFootprint }
 
-    /// The part of ``footprint`` that sessions and leaders take, without the records in flight.
+    /// The estimated memory of the sessions and share partition leaders, without the records in
+    /// flight, in bytes.
     package var admittedFootprint: Int { context.footprint }
 
-    /// The limit of ``admittedFootprint``; the rest is left to records in flight.
+    /// The memory limit for sessions and share partition leaders; the rest of `footprintMax` is
+    /// left to records in flight.
     package static func admissionLimit(of footprintMax: Int) -> Int { footprintMax / 4 * 3 }
 
-    /// The monotonic time of the next timer; `nil` if none runs.
+    /// When the next timer expires, on the monotonic clock; `nil` if no timer is set.
     package var nextDeadline: Int64? { context.agenda.nextDeadline }
 
     /// The groups whose dead letters cannot be written, ascending, with one reason each.
@@ -55,6 +58,8 @@ package final class ShareNode {
         .sorted { $0.key < $1.key }.map { DeadLetterFailure(group: $0.key, reason: $0.value) }
     }
 
+    /// Applies changed settings, and runs the sessions and share partition leaders that have work
+    /// due.
     package func endTurn() {
         context.refreshSettings()
         context.agenda.run(at: context.now)
@@ -62,7 +67,7 @@ package final class ShareNode {
 
     // MARK: Clients
 
-    /// Handles a request, and responds once.
+    /// Handles a ShareFetch or ShareAcknowledge request, and calls `respond` exactly once.
     package func receive(_ request: ShareRequest, then respond: @escaping (ShareResponse) -> Void) {
         context.refreshSettings()
         let key = SessionKey(
@@ -109,8 +114,8 @@ package final class ShareNode {
         for key in sessionKeysByConnection.removeValue(forKey: connection) ?? [] { close(key) }
     }
 
-    /// Closes the sessions of a connection that the server has closed, without counting their
-    /// deliveries.
+    /// Closes the sessions of a connection that the server itself has closed, and makes their
+    /// records available without increasing the delivery counts.
     package func dismiss(_ connection: UInt64) {
         for key in sessionKeysByConnection[connection] ?? [] { sessions[key]?.unlock() }
         disconnect(connection)
@@ -129,12 +134,13 @@ package final class ShareNode {
         for connection in sessionKeysByConnection.keys.sorted() { disconnect(connection) }
     }
 
-    /// Notes that ``ShareHost/log(of:)`` of a watched partition has changed.
+    /// Wakes the share partition leaders of a partition whose term or offsets have changed.
     package func noteChange(of partition: GroupPartition) {
         for leader in context.leaders(of: partition) { leader.wake() }
     }
 
-    /// Loads a share partition or verifies its state epoch, at the request of its coordinator.
+    /// Handles a coordinator's reminder: loads the share partition if necessary, and verifies that
+    /// its state epoch is still current.
     package func resume(_ key: ShareKey) {
         // The error can be dropped: the coordinator retries.
         _ = try? context.open(key).verifyEpoch()

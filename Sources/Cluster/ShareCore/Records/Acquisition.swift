@@ -1,19 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Consecutive offsets that a member has locked.
+/// A range of consecutive offsets that a share group member has acquired.
 package struct AcquiredRecords: Sendable, Equatable {
     package var offsets: Range<Int64>
-    /// The number of this delivery, from 1.
+    /// How often the records have been delivered, including this delivery.
     package var deliveryCount: Int16
 }
 
-/// The records that one response acquires, across all its partitions.
+/// The records that one ShareFetch response acquires, across all its partitions.
 struct Acquisition {
+    /// The id of the share session that acquires the records.
     let owner: UInt64
+    /// When the acquisition locks expire, in milliseconds of the monotonic clock.
     let lockEnd: Int64
     var recordsMax: Int
     /// Whether ``recordsMax`` is a strict limit, rather than rounded up to whole batches.
     let isExact: Bool
+    /// The number of bytes that still fit into the response.
     var bytesLeft: Int
     var recordCount = 0
     /// The records acquired in the current partition.

@@ -4,10 +4,11 @@ internal import CommitLog
 internal import Records
 
 extension FetchedBatches {
-    /// The most bytes that the node's thread decompresses for a batch.
+    /// The maximum decompressed size of a batch that the share node's thread reads, in bytes.
     private static let inflatedSizeMax = 8 << 20
 
-    /// The ranges of offsets that have records; `nil` if a batch is too large to decompress.
+    /// The ranges of consecutive offsets that have records; `nil` if a batch is too large to
+    /// decompress.
     var recordRuns: [Range<Int64>]? {
         var runs: [Range<Int64>] = []
         func extendRuns(_ offset: Offset, size: Int) -> Bool {
@@ -21,8 +22,8 @@ extension FetchedBatches {
             }
             return runs
         } catch {
-            // The caller then delivers all offsets, and clients acknowledge the removed offsets as
-            // gaps.
+            // The caller then delivers all offsets of the batch, and clients acknowledge the
+            // compacted offsets as gaps.
             return nil
         }
     }

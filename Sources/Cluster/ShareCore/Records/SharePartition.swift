@@ -3,7 +3,7 @@
 internal import ClusterCore
 internal import GroupCore
 
-/// The records of a partition as one share group sees them.
+/// The delivery state of a partition's records for one share group.
 ///
 /// ```
 ///         ┌──── backoff ends ──── delayed ◀── released, or the lock expires
@@ -13,10 +13,11 @@ internal import GroupCore
 ///               rejected, or the last delivery  └──▶ archiving ────────┘ dead letter
 /// ```
 ///
-/// Only the records in flight are stored, so their limit bounds the memory. Invariant: an offset
-/// below ``end`` that is in no span is finished, and never enters a span again.
+/// Only the records in flight are stored, so the limit on their number bounds the memory.
+/// Invariant: an offset below ``end`` that is not in ``spans`` is finished, and is never in flight
+/// again.
 struct SharePartition: Sendable {
-    /// Offsets that a read should cover.
+    /// The offsets that are ready for delivery, which a share session reads from the log next.
     struct Offer {
         var offsets: Range<Int64>
         /// Whether the record must be delivered in a response of its own.
@@ -29,10 +30,13 @@ struct SharePartition: Sendable {
     private(set) var settings: ShareSettings
     /// The first offset that was never delivered or skipped.
     private(set) var end: Int64
+    /// The records in flight, with their states.
     private(set) var spans = SpanList()
+    /// The total numbers of rejected records, of records that reached the delivery limit, and of
+    /// dead letters.
     private(set) var counts: ShareState.Counts
 
-    /// Restores a stored state, and restarts its backoffs.
+    /// Creates the partition from its stored state, and restarts the redelivery backoffs.
     ///
     /// - Parameter cut: The offset from which the log may have been truncated since the state was
     ///   stored.
@@ -49,7 +53,7 @@ struct SharePartition: Sendable {
         }
     }
 
-    /// Copies the durable part of the state, which excludes locks.
+    /// Copies the durable part of the state, which excludes acquisition locks, into `state`.
     func store(in state: inout ShareState) {
         state.end = end
         state.counts = counts
@@ -58,7 +62,7 @@ struct SharePartition: Sendable {
         }
     }
 
-    /// Applies new settings; a lower backoff also shortens the running backoffs.
+    /// Applies new settings; a shorter redelivery backoff also shortens the running backoffs.
     mutating func apply(_ settings: ShareSettings, at now: Int64) {
         guard settings != self.settings else { return }
         self.settings = settings
@@ -73,7 +77,7 @@ struct SharePartition: Sendable {
         }
     }
 
-    /// The earliest end of a lock or a backoff.
+    /// The earliest time at which an acquisition lock or a redelivery backoff expires.
     var deadline: Int64? { spans.all.lazy.compactMap(\.state.deadline).min() }
 
     // MARK: Acquiring
@@ -81,8 +85,8 @@ struct SharePartition: Sendable {
     /// The next records to deliver; `nil` if there are none.
     ///
     /// - Parameters:
-    ///   - readEnd: The end of the readable records.
-    ///   - countMax: The most records that may be in flight.
+    ///   - readEnd: The offset after the last readable record.
+    ///   - countMax: The maximum number of records in flight.
     func offer(before readEnd: Int64, countMax: Int) -> Offer? {
         let returned = spans.all.lazy.filter {
             $0.state.isDeliverable && $0.offsets.lowerBound < readEnd
@@ -99,14 +103,18 @@ struct SharePartition: Sendable {
         return count > 0 ? Offer(offsets: end..<(end + count)) : nil
     }
 
-    /// Whether a record is in its last two deliveries, which are isolated so that a poison record
-    /// fails alone.
+    /// Whether a record is within two deliveries of the delivery limit, and so is delivered alone.
+    ///
+    /// A poison record then cannot make other records fail.
     private func needsIsolation(_ state: SpanList.State) -> Bool {
         state.deliveries > 0 && state.deliveries >= settings.deliveryLimit - 2
     }
 
-    /// Finishes offsets without a deliverable record, such as gaps; keeps acquired and archiving
-    /// records.
+    /// Marks offsets that have no deliverable record, such as compaction gaps, as finished.
+    ///
+    /// Acquired records, and records that wait for their dead letter, stay in flight.
+    ///
+    /// - Returns: Whether the state has changed.
     @discardableResult
     mutating func skip(_ offsets: Range<Int64>) -> Bool {
         let movesEnd = offsets.contains(end)
@@ -117,10 +125,11 @@ struct SharePartition: Sendable {
         return hasChanged || movesEnd
     }
 
-    /// Locks consecutive records of one batch.
+    /// Acquires the deliverable records among consecutive offsets of one batch, as far as the
+    /// limits allow.
     mutating func acquire(_ batch: Range<Int64>, countMax: Int, into acquisition: inout Acquisition)
     {
-        // Unless the limit is strict, a response takes the whole batch.
+        // Unless the fetch's record limit is strict, the response acquires the whole batch.
         let wanted = acquisition.isExact ? acquisition.recordsMax : .max
         func lock(_ offsets: Range<Int64>, deliveries: Int16) -> SpanList.State {
             acquisition.add(offsets, deliveryCount: deliveries + 1)
@@ -147,7 +156,7 @@ struct SharePartition: Sendable {
 
     // MARK: Ending deliveries
 
-    /// Applies all acknowledgements of a session, or none.
+    /// Applies a session's acknowledgements; if any is invalid, throws and applies none.
     mutating func acknowledge(_ runs: [Acknowledgement.Run], by owner: UInt64, at now: Int64)
         throws(ShareError)
     {
@@ -167,17 +176,19 @@ struct SharePartition: Sendable {
         for run in runs { endLocks(run.offsets, as: run.kind, at: now) { $0.owner == owner } }
     }
 
-    /// Releases the records of a session; returns whether it had any.
+    /// Releases the records that a session has acquired; returns whether it had any.
     mutating func release(of owner: UInt64, at now: Int64) -> Bool {
         endLocks(0..<end, as: .release, at: now) { $0.owner == owner }
     }
 
-    /// Makes the records of a session available without counting their delivery, as a failover does.
+    /// Makes a session's acquired records available again without increasing their delivery count,
+    /// as a leader failover does.
     mutating func unlock(of owner: UInt64) {
         spans.update { $0.state.owner == owner ? .init(deliveries: $0.state.deliveries) : $0.state }
     }
 
-    /// Ends the expired locks and backoffs; returns whether there were any.
+    /// Ends the acquisition locks and redelivery backoffs that have expired; returns whether there
+    /// were any.
     mutating func expire(at now: Int64) -> Bool {
         guard let deadline, deadline <= now else { return false }
         endLocks(0..<end, as: .release, at: now) { $0.owner != nil && $0.hasExpired(at: now) }
@@ -217,7 +228,9 @@ struct SharePartition: Sendable {
         }
     }
 
-    /// Finishes the archiving records in a range of offsets.
+    /// Finishes the records in a range that were waiting for their dead letters.
+    ///
+    /// - Parameter hasDeadLetters: Whether the dead letters were written, and so are counted.
     mutating func archive(_ offsets: Range<Int64>, hasDeadLetters: Bool) {
         let before = spans.recordCount
         spans.update(offsets) { $0.state.status.isArchiving ? nil : $0.state }

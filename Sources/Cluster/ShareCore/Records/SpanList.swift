@@ -3,7 +3,8 @@
 internal import Bytes
 internal import GroupCore
 
-/// The records in flight of a share partition, as ranges of offsets with one state each.
+/// The in-flight records of a share partition, as a list of spans: offset ranges whose records have
+/// the same state.
 ///
 /// Invariant: the spans are ascending and not empty, and adjacent spans have different states.
 struct SpanList: Sendable {
@@ -11,9 +12,10 @@ struct SpanList: Sendable {
         var status = ShareState.Status.available
         /// The number of completed deliveries.
         var deliveries: Int16 = 0
-        /// The session that has acquired the records.
+        /// The id of the share session that has acquired the records.
         var owner: UInt64?
-        /// The end of the lock or of the backoff; `nil` if the records have neither.
+        /// When the acquisition lock or the redelivery backoff expires; `nil` if the records have
+        /// neither.
         var deadline: Int64?
 
         var isDeliverable: Bool { status == .available && owner == nil }
@@ -21,6 +23,7 @@ struct SpanList: Sendable {
         func hasExpired(at now: Int64) -> Bool { deadline.map { $0 <= now } ?? false }
     }
 
+    /// A range of offsets whose records have the same delivery state.
     struct Span: Sendable {
         var offsets: Range<Int64>
         var state: State

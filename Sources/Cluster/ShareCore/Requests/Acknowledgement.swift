@@ -2,9 +2,9 @@
 
 internal import ClusterCore
 
-/// The outcomes of consecutive records, as a member reports them.
+/// A share group member's acknowledgement of a range of consecutive offsets.
 package struct Acknowledgement: Sendable, Equatable {
-    /// The outcomes, with Kafka's numbers.
+    /// The acknowledgement types, numbered as in Kafka's protocol.
     package enum Kind: Int8, Sendable {
         /// Compaction has removed the record from its batch.
         case gap = 0
@@ -14,7 +14,7 @@ package struct Acknowledgement: Sendable, Equatable {
         case renew = 4
     }
 
-    /// A validated range of offsets with one outcome.
+    /// A validated range of offsets with one acknowledgement type.
     struct Run: Equatable {
         var offsets: Range<Int64>
         var kind: Kind
@@ -26,7 +26,8 @@ package struct Acknowledgement: Sendable, Equatable {
 
     /// Stores the fields of a request without validating them.
     ///
-    /// - Parameter kinds: One ``Kind`` for all offsets, or one per offset.
+    /// - Parameter kinds: Either a single ``Kind`` that applies to all offsets, or one for each
+    ///   offset.
     package init(first: Int64, last: Int64, kinds: [Int8]) {
         self.first = first
         self.last = last
@@ -34,10 +35,10 @@ package struct Acknowledgement: Sendable, Equatable {
     }
 
     /// Validates the acknowledgements of a partition, and merges adjacent offsets with the same
-    /// outcome.
+    /// acknowledgement type.
     static func runs(of all: [Acknowledgement], mayRenew: Bool) throws(ShareError) -> [Run] {
         var runs: [Run] = []
-        // Some clients list gaps after all other offsets.
+        // Sort first: some clients list the gap acknowledgements after all other offsets.
         for batch in all.sorted(by: { $0.first < $1.first }) {
             guard batch.first >= runs.last?.offsets.upperBound ?? 0, batch.first <= batch.last,
                 batch.last < .max

@@ -5,8 +5,11 @@ package import Completions
 package import GroupCore
 internal import Records
 
-/// Loads or writes a state at the group's coordinator: the key, then 1, a u64 term and an i64 start
-/// offset; or 2 and the state.
+/// Asks the group's coordinator to load or write the state of a share partition.
+///
+/// The request is the share partition's key, followed by one of:
+/// - to load: 1 (u8), the leader's term (u64), the start offset (i64)
+/// - to write: 2 (u8), the state
 package struct ShareStateCall: PeerCall, Equatable {
     package typealias Response = ShareStateRequest.Answer
 
@@ -46,7 +49,9 @@ extension ShareStateCall {
     }
 }
 
-/// Kafka's error code as an i16, and after a load the state.
+/// The coordinator's response to a ``ShareStateCall``.
+///
+/// It is encoded as Kafka's error code (i16), followed by the state if the call has loaded it.
 extension ShareStateRequest.Answer: PeerPayload {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         let code = try reader.integer(Int16.self)
@@ -61,7 +66,9 @@ extension ShareStateRequest.Answer: PeerPayload {
     }
 }
 
-/// Asks a partition's leader for ``ShareNode/resume(_:)``: the key.
+/// Asks a partition's leader to load a share partition, or to verify its state epoch.
+///
+/// The request is the share partition's key. The leader calls ``ShareNode/resume(_:)``.
 package struct ResumeShareCall: PeerCall, Equatable {
     package static let kind = PeerCallKind.resumeShare
     package static let timeout = Duration.seconds(2)
@@ -76,7 +83,12 @@ package struct ResumeShareCall: PeerCall, Equatable {
     package func append(to bytes: inout [UInt8]) { key.append(to: &bytes) }
 }
 
-/// Appends dead letters at the leader of their partition: a u128 topic id, an i32 partition, the batch.
+/// Asks the leader of a partition of the dead-letter topic to append a batch.
+///
+/// The fields of the request, in order:
+/// - the topic id (u128)
+/// - the partition (i32)
+/// - the record batch
 package struct DeadLettersCall: PeerCall, Equatable {
     package static let kind = PeerCallKind.deadLetters
     package static let timeout = Duration.seconds(10)

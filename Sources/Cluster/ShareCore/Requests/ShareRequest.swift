@@ -13,7 +13,8 @@ package struct ShareRequest: Sendable {
 
     /// The limits of a ShareFetch request.
     package struct Fetch: Sendable {
-        /// The most records to acquire; with 0, the request only acknowledges and updates the session.
+        /// The maximum number of records to acquire; with 0, the request only acknowledges records
+        /// and updates the session.
         package var recordsMax: Int
         /// Milliseconds to wait for records.
         package var waitMax: Int64
@@ -21,10 +22,10 @@ package struct ShareRequest: Sendable {
         package var delay: Int64 = 0
         /// Whether ``recordsMax`` is a strict limit, rather than rounded up to whole batches.
         package var isExact = false
-        /// The fetch waits until an estimated number of bytes is available.
+        /// The fetch waits until this many bytes are estimated to be available.
         package var bytesMin = 1
         package var bytesMax = 1 << 20
-        /// The partitions that leave the session.
+        /// The partitions to remove from the session.
         package var forgotten: Set<GroupPartition> = []
 
         package init(recordsMax: Int, waitMax: Int64) {
@@ -35,13 +36,16 @@ package struct ShareRequest: Sendable {
 
     package var group: String
     package var member: String
+    /// The share session epoch.
     package var epoch: Int32
     package var connection: UInt64
     /// The client's principal; part of the session's key, so that other users cannot use the session.
     package var principal = ""
     /// The partitions in the request, with their acknowledgements; a fetch adds them to its session.
     package var partitions: [GroupPartition: [Acknowledgement]] = [:]
+    /// Whether the request may contain acknowledgements that renew a lock.
     package var mayRenew = false
+    /// The limits of a ShareFetch request; `nil` for a ShareAcknowledge request.
     package var fetch: Fetch?
     /// Throws if the client may not consume a partition; called before each fetch and acknowledgement.
     package var authorize: @Sendable (GroupPartition) throws(Fault) -> Void = { _ in }
@@ -58,7 +62,9 @@ package struct ShareRequest: Sendable {
 package struct ShareResponse: Sendable {
     /// The response for one partition.
     package struct Row: Sendable {
-        /// `nil` if the acknowledgements are durable; after a fault their outcome may be unknown.
+        /// The error of the partition's acknowledgements; `nil` if they are durable.
+        ///
+        /// After ``ShareError/fault(_:)``, they may or may not have taken effect.
         package var acknowledgementError: ShareError?
         package var fetchFault: Fault?
         package var acquired: [AcquiredRecords] = []
@@ -66,13 +72,14 @@ package struct ShareResponse: Sendable {
         package var batches: FetchedBatches?
     }
 
-    /// An error of the whole request; the response then has no rows.
+    /// An error of the whole request; the response then has no results for partitions.
     package var error: ShareError?
-    /// The duration of the group's locks in milliseconds.
+    /// The duration of the group's acquisition locks, in milliseconds.
     package var lockDuration: Int64 = 0
     /// Milliseconds for which the request has waited for records.
     package var waited: Int64 = 0
-    /// The results for the partitions in the request, and for other partitions with records or a fault.
+    /// The results for the partitions in the request, and for the session's other partitions that
+    /// have records or an error.
     package var rows: [GroupPartition: Row] = [:]
 
     package init(error: ShareError? = nil) { self.error = error }

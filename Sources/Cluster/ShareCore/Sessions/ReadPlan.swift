@@ -5,7 +5,7 @@ internal import Faults
 internal import GroupCore
 internal import Records
 
-/// The log reads for one response, sized to the limits of its fetch.
+/// The log reads for one ShareFetch response, sized to the request's limits.
 struct ReadPlan {
     private let fetch: ShareRequest.Fetch
     private let isolation: Isolation
@@ -23,7 +23,8 @@ struct ReadPlan {
     var isFull: Bool { recordCount >= fetch.recordsMax || size >= fetch.bytesMax }
     var hasEnoughRecords: Bool { isFull || hasRedeliveries || size >= fetch.bytesMin }
 
-    /// Adds a read for an offer; returns `false` if the offer needs a response of its own.
+    /// Adds a read for a partition's deliverable records; returns `false` if they must be delivered
+    /// in a response of their own.
     mutating func add(_ offer: SharePartition.Offer, of leader: ShareLeader) -> Bool {
         guard reads.isEmpty || !offer.isIsolated else { return false }
         let count = min(offer.offsets.count, fetch.recordsMax - recordCount)
@@ -42,9 +43,10 @@ struct ReadPlan {
         return true
     }
 
-    /// Confirms that this server still leads the partitions, and then reads.
+    /// Confirms that this server still leads the partitions, and then reads their logs.
     ///
-    /// Otherwise a deposed leader could deliver records that were acknowledged at the new leader.
+    /// Without the confirmation, a deposed leader could deliver records that were acknowledged at
+    /// the new leader.
     func run(
         on host: any ShareHost, then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void
     ) {
@@ -58,7 +60,8 @@ struct ReadPlan {
         }
     }
 
-    /// Starts all confirmations at once, so that a fetch waits for one round trip however many it needs.
+    /// Confirms the leadership of all partitions concurrently, so that a fetch waits for only one
+    /// round trip.
     private func confirmLeaderships(
         on host: any ShareHost, then completion: @escaping ([Result<Void, Fault>]) -> Void
     ) {

@@ -10,19 +10,22 @@ internal import Records
 /// One member's share session at this server, with its partitions and its locks.
 ///
 /// ```
-/// request ─▶ acknowledge ─▶ durable ─▶ wait for offers ─▶ confirm leadership ─▶ read ─▶ lock ─▶ response
+/// request ─▶ apply the acknowledgements ─▶ wait until they are durable ─▶ wait for records
+///   ─▶ confirm leadership ─▶ read the logs ─▶ acquire the records ─▶ response
 /// ```
 ///
-/// A fetch acquires records only after its acknowledgements are durable. Otherwise it would hold
-/// locks during the write, while another member could process these records.
+/// A fetch acquires records only after its acknowledgements are durable. Otherwise it would keep
+/// records locked during the state write, when another member could be processing them.
 final class ShareSession {
     private struct SessionPartition {
         var partition: GroupPartition
         weak var leader: ShareLeader?
-        /// The sequence number of the write that verifies the leader's state epoch for this session.
+        /// The sequence number of the state write that must be durable before this session gets
+        /// records; that write verifies the leader's state epoch.
         var epochSequence: UInt64 = 0
-        /// Whether the last fetch got a fault; only the first fault ends a fetch early, or clients
-        /// would spin.
+        /// Whether the last fetch reported an error for the partition.
+        ///
+        /// Only the first error ends a fetch early; otherwise clients would retry in a busy loop.
         var hasReportedFault = false
     }
 
@@ -31,7 +34,8 @@ final class ShareSession {
         let request: ShareRequest
         let respond: (ShareResponse) -> Void
         var response = ShareResponse()
-        /// The time from which the request may acquire records.
+        /// The time from which the request may acquire records, once any quota throttling has
+        /// ended.
         let start: Int64
         /// The end of the wait for records.
         var deadline: Int64
@@ -48,25 +52,30 @@ final class ShareSession {
         }
     }
 
-    /// The memory of a partition in a session in bytes, including its part of a request and a response.
+    /// The estimated memory of a partition in a session in bytes, including its part of a request
+    /// and a response.
     private static let rowSize = 256
-    /// Milliseconds after its deadline at which a fetch stops waiting for its reads.
+    /// A fetch stops waiting for its log reads this many milliseconds after its deadline.
     private static let readTimeout: Int64 = 5000
 
     let connection: UInt64
+    /// This session's id in the scheduler, which also identifies it as the holder of locks.
     private(set) var id: UInt64 = 0
 
     private unowned let context: ShareContext
     private let group: String
     private let baseSize: Int
-    /// This session's part of ``ShareContext/footprint``.
+    /// The estimated memory of this session, which counts towards ``ShareContext/footprint``.
     private(set) var footprint = 0
     private var nextEpoch = ShareRequest.openingEpoch
+    /// The partitions of the session, in the order in which they were added.
     private var rows: [SessionPartition] = []
     private var partitions: Set<GroupPartition> = []
-    /// Forgotten partitions in which the session may have locks.
+    /// The partitions that the client has removed from the session, but in which the session may
+    /// still hold locks.
     private var forgotten: [GroupPartition] = []
-    /// The index of the partition that the next fetch tries first, so that partitions take turns.
+    /// The index of the partition that the next fetch tries first, so that partitions are served in
+    /// turn.
     private var firstIndex = 0
     private var currentFetch: PendingRequest?
     private var isReading = false
@@ -83,7 +92,7 @@ final class ShareSession {
         id = context.agenda.add { [self] in advanceFetch() }
     }
 
-    /// Whether a fetch waits for offers.
+    /// Whether a fetch is waiting for records to become deliverable.
     var isWaiting: Bool { currentFetch?.pendingWriteCount == 0 && !isReading }
 
     // MARK: Requests
@@ -178,14 +187,15 @@ final class ShareSession {
         pending.respond(pending.response)
     }
 
-    /// Ends the current fetch, which responds as soon as its acknowledgements have an outcome.
+    /// Ends the current fetch, which responds as soon as its acknowledgements are durable or have
+    /// failed.
     func endFetch() {
         guard let pending = currentFetch.take() else { return }
         pending.response.waited = pending.waitStart.map { context.now - $0 } ?? 0
         completeIfDurable(pending)
     }
 
-    /// Releases the records of the session.
+    /// Closes the session, and releases the records that it has acquired.
     func close() {
         endFetch()
         forget(partitions)
@@ -194,20 +204,23 @@ final class ShareSession {
         context.footprint -= footprint
     }
 
-    /// Gives up the records of the session without counting their delivery.
+    /// Makes the session's acquired records available again without increasing their delivery
+    /// count.
     func unlock() {
         for partition in rows.map(\.partition) + forgotten { leader(of: partition)?.unlock(of: id) }
     }
 
     // MARK: Fetching
 
-    /// Tells a waiting fetch that a leader has records; it may take them before other sessions do.
+    /// Tells a waiting fetch that a partition has deliverable records; the fetch may take them
+    /// before other sessions do.
     func offerRecords() {
-        // Defer a fetch that waits for its minimum size, so that it checks all partitions only once.
+        // If the fetch is waiting for its minimum size, schedule it instead of running it now, so
+        // that it scans its partitions only once for several notifications.
         if isBelowMinimumSize { context.agenda.wake(id) } else { advanceFetch() }
     }
 
-    /// Advances the current fetch: reads the offered records, responds, or keeps waiting.
+    /// Advances the current fetch: reads the deliverable records, responds, or keeps waiting.
     func advanceFetch() {
         guard let pending = currentFetch, let fetch = pending.request.fetch,
             pending.pendingWriteCount == 0
@@ -248,7 +261,8 @@ final class ShareSession {
         if now >= pending.deadline { endFetch() }
     }
 
-    /// The offer of a partition's leader; adds the partition's fault to the response if there is one.
+    /// Returns a partition's deliverable records and its share partition leader; if the partition
+    /// has an error, adds the error to the response instead.
     private func offer(at index: Int, _ pending: PendingRequest) -> (
         ShareLeader, SharePartition.Offer
     )? {
@@ -272,6 +286,8 @@ final class ShareSession {
         }
     }
 
+    /// Returns the share partition leader of a partition, and first registers this session with it
+    /// if necessary.
     private func attachedLeader(at index: Int, _ pending: PendingRequest) throws(Fault)
         -> ShareLeader
     {
@@ -285,6 +301,7 @@ final class ShareSession {
         return leader
     }
 
+    /// Acquires the records that the log reads have returned, and responds if there are any.
     private func deliver(
         _ results: [Result<FetchedBatches, Fault>], of plan: ReadPlan, _ pending: PendingRequest,
         _ fetch: ShareRequest.Fetch
