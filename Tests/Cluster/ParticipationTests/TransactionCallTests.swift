@@ -18,6 +18,10 @@ struct TransactionCallTests {
             "01 \(producer) \(partition) 01 0000000000000004"
         ),
         (
+            .admit(transaction.claim(adds: false), question: 4),
+            "01 \(producer) \(partition) 00 0000000000000004"
+        ),
+        (
             .end(transaction, .commit, .group([0x67])),
             "02 \(producer) 0000000000000009 01 02 0001 67"
         ),

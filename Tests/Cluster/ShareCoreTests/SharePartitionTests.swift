@@ -102,6 +102,16 @@ struct SharePartitionTests {
         check(ShareStateCall(key: key, step: .write(state)), "000167", partition, "02", stored)
         check(ShareStateRequest.Answer(error: nil, state: state), "0000", stored)
         check(ShareStateRequest.Answer(error: .fencedState), "0016")
+        // A state after a reset has no term; only its coordinator sets epoch and leader's term.
+        let reset = """
+            0000 0000000000000001 0000000000000002 0000000000000003 0000000000000000 0000000000000009
+            0000000000000005 0000000000000006 0000000000000007 0000
+            """
+        let answer = ShareStateRequest.Answer(decoding: GoldenPayload(reset).bytes)
+        #expect(answer?.encoded == GoldenPayload(reset).bytes)
+        #expect(answer?.state?.epoch == 1 && answer?.state?.leaderTerm == Term(2))
+        #expect(answer?.state?.term == nil)
+        #expect(answer?.state?.counts.rejected == 5 && answer?.state?.counts.exhausted == 6)
         check(ResumeShareCall(key: key), "000167", partition)
         check(DeadLettersCall(target: key.partition, batch: [1]), partition, "01")
         #expect(

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Bytes
 import ClusterCore
 import Testing
 
@@ -136,6 +137,26 @@ struct ServerReportTests {
         #expect(ServerReport(later.encoded) == later)
         #expect(ServerReport(earlier) == report)
         #expect(ServerReport(Array(later.encoded.dropLast())) == nil)
+    }
+
+    @Test("has refused copies, failures of compaction, delayed purges and blocked dead letters")
+    func laterLists() {
+        var later = report
+        later.copies = [.init(name: "f", reason: "g")]
+        later.cleaningFailures = [.init(topic: TopicID(high: 0, low: 1), partition: 2, reason: "h")]
+        later.delayedPurges = [.init(topic: TopicID(high: 0, low: 3), partition: 4, servers: [5])]
+        later.deadLetterFailures = [.init(group: "i", reason: "j")]
+        let golden = """
+            00000001 0001 66 0001 67
+            00000001 \(idHex(1)) 00000002 0001 68
+            00000001 \(idHex(3)) 00000004 00000001 00000005
+            00000000 00000000
+            00000001 0001 69 0001 6a
+            00 00000000
+            """
+        let earlierSize = report.encoded.count - 29
+        #expect(Array(later.encoded.dropFirst(earlierSize)) == Hexadecimal.bytes(golden))
+        #expect(ServerReport(later.encoded) == later)
     }
 
     @Test("has the failures of mirrors, which an earlier release omits")

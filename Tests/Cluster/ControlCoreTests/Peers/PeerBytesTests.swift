@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArchiveCore
+import Bytes
 import ClusterCore
+import CommitLog
 import Completions
+import Faults
 import HostCore
 import RaftCore
 import Records
@@ -88,6 +91,44 @@ struct PeerBytesTests {
         )
     }
 
+    @Test("responses that carry the state of an archive keep their wire format")
+    func rowsAndHoldingsWithAnArchive() {
+        var manifest = ObjectReference(
+            serial: .init(term: Term(1), sequence: 2), cluster: 9, random: 3)
+        manifest.size = 4
+        let end = LogPosition(index: LogIndex(6), offset: 7)
+        let state = ArchiveState(manifest: manifest, start: 5, end: end, tailEnd: end)
+        let stateHex = """
+            01 0000000000000001 0000000000000002 \(store) 0000000000000003 00000004 00000000
+            0000000000000005 0000000000000006 0000000000000007 0000000000000006 0000000000000007
+            0000000000000000 ffffffffffffffff 00
+            """
+        let log = LogID(topic: TopicID(high: 1, low: .max), partition: 7)
+        var row = PointRow(log: log, state: state, term: Term(3))
+        row.lastTerm = Term(2)
+        row.time = Timestamp(milliseconds: 4)
+        row.start = 6
+        check(
+            ArchiveCall.Response(rows: [row]),
+            """
+            \(narrowGroup) 0000000000000003 0000000000000002 0000000000000004 0000000000000006
+            01 \(stateHex)
+            """)
+        let holding = ArchiveHolding(
+            log: log, leads: false, offsets: Offset(5)..<Offset(6), state: state)
+        check(
+            ArchiveStatesCall.Response(holdings: [holding]),
+            "\(narrowGroup) 00 0000000000000005 0000000000000006 01 \(stateHex)")
+    }
+
+    @Test("the call that asks whether a server reaches the bucket keeps its wire format")
+    func bucketUse() {
+        #expect(BucketUseCall.kind.rawValue == 36)
+        check(BucketUseCall(), "")
+        check(BucketUseCall.Response(isInUse: true), "01")
+        check(BucketUseCall.Response(isInUse: false), "00")
+    }
+
     @Test("the call that admits a server to the cluster keeps its wire format")
     func admit() {
         let start = ServerStart(
@@ -118,6 +159,11 @@ struct PeerBytesTests {
                 event: .server(.takeProducerIDs(2, count: 1000))),
             "0000000000000000 0000000000000005 0115 00000002 000003e8")
         check(ChangeCall.Response(end: 8, outcome: .done), "0000000000000008 00")
+        check(ChangeCall.Response(end: 8, outcome: .server(2)), "0000000000000008 01 00000002")
+        let code = ErrorCode.invalidArgument
+        check(
+            ChangeCall.Response(end: 8, outcome: .refused(Fault(code, "m"))),
+            "0000000000000008 03 \(Hexadecimal.text(UInt16(code.rawValue), digits: 4)) 00016d")
         check(
             ChangeCall.Response(end: 8, outcome: .producerIDs(1..<3)),
             "0000000000000008 02 0000000000000001 0000000000000003")
@@ -195,6 +241,22 @@ struct PeerBytesTests {
         expected.replaceSubrange(64..<72, with: [0, 0, 0, 7, 0, 0, 0, 9])
         #expect(bytes == expected)
         #expect(RemainsCall.Response(decoding: bytes)?.replicas == archived)
+    }
+
+    @Test("each property of a remaining replica has its own flag", arguments: [1, 2, 4])
+    func remainsFlags(flag: Int) {
+        var survivor = Survivor(
+            id: ReplicaID(node: 3, life: 5), lastIndex: LogIndex(9), lastTerm: Term(2),
+            term: Term(6), configuration: Configuration(voters: [], outgoing: [], learners: []),
+            votes: flag == 1, canLead: flag == 2)
+        survivor.isLeaving = flag == 4
+        check(
+            RemainsCall.Response(replicas: [.init(group: group, survivor: survivor, end: 17)]),
+            """
+            \(wideGroup) 0000000000000003 0000000000000005
+            0000000000000009 0000000000000002 0000000000000006 000000000000000\(flag) 0000000000000011
+            0000000000000000 0000000000000000 0000000000000000
+            """)
     }
 
     @Test("the call that restores Raft groups from surviving replicas keeps its wire format")

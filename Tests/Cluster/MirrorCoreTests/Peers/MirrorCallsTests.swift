@@ -55,6 +55,38 @@ struct MirrorCallsTests {
         check(EndImportsCall.Response(offsets: [7]), "00000001 0000000000000007")
     }
 
+    @Test("mirror calls keep their wire format when optional parts are absent")
+    func callsWithoutOptionalParts() {
+        check(RefreshCall(mirror: "m", readsTopics: false), "0001 6d 00 00000000 00000000")
+        let entry = GroupOffsets.Entry(topic: id, partition: 3, offset: Offset(-1), metadata: "")
+        check(
+            ImportCall.Response(groups: [GroupOffsets(group: "g", entries: [entry])]),
+            "00000001 0001 67 00000001 \(idHex) 00000003 ffffffffffffffff 0000 0000")
+        let row = MirrorReport.Row(
+            group: GroupID(topic: id, partition: 3), term: Term(4), start: 5, lastStableOffset: 6,
+            end: 7, missed: 1..<2, sourceEnd: nil, lag: 9, isSealed: false, failure: "")
+        check(
+            MirrorReport(rows: [row]),
+            """
+            00000001 \(idHex) 00000003 0000000000000004 00000005 0000000000000005 0000000000000006
+            0000000000000007 0000000000000001 0000000000000002 0000000000000009 00 0000 00000000
+            """)
+    }
+
+    @Test(
+        "a report keeps each kind of note",
+        arguments: [
+            "00 0001 6d 0000 0001 78 0000000000000000",
+            "01 0001 6d 0001 74 0001 78 0000000000000000",
+            "02 0001 6d 0001 74 0001 78 0000000000000000",
+            "03 0001 6d 0001 74 0000 0000000000000007",
+            "04 0001 6d 0000 0000 0000000000000008", "05 0001 6d 0000 0000 0000000000000009",
+        ])
+    func notes(hex: String) {
+        let bytes = GoldenPayload("00000000 00000001" + hex).bytes
+        #expect(MirrorReport(decoding: bytes)?.encoded == bytes)
+    }
+
     @Test("a server's report on its mirrored partitions keeps its wire format")
     func report() {
         check(MirrorReportCall(topics: [id]), "00000001 \(idHex)")

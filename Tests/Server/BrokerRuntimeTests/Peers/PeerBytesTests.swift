@@ -119,6 +119,15 @@ struct PeerBytesTests {
             0000000000000002 0000000000000007 0000000000000001 0000000000000009 0000000000000064
             0000000000000002 0000000000000001 0000000000000000 0000000000000005
             """)
+        var tiered = compacted
+        tiered.tiers = .init(localStart: 3, tieredEnd: 4, uploadedEnd: 6, remoteBytes: 8)
+        check(
+            DescribeCall.Response(partitions: [tiered]),
+            """
+            0000000000000003 0000000000000007 0000000000000001 0000000000000009 0000000000000064
+            0000000000000002 0000000000000001 0000000000000000 0000000000000005
+            0000000000000003 0000000000000004 0000000000000006 0000000000000008
+            """)
         #expect(
             PartitionState.allCases.map(\.rawValue) == [
                 "online", "read-only", "failed", "elsewhere",
@@ -140,6 +149,9 @@ struct PeerBytesTests {
                 kind: 7, FindCall(group: group, query: query), wideGroup + hex, .init(found: found),
                 "0000000000000003 0000000000000001 0000000000000009 0000000000000005")
         }
+        let untimed = FoundOffset(offset: 3, timestamp: nil, logStartOffset: 1, highWatermark: 9)
+        check(
+            FindCall.Response(found: untimed), "0000000000000003 0000000000000001 0000000000000009")
     }
 
     private func checkBacklog() {
@@ -149,6 +161,10 @@ struct PeerBytesTests {
             .init(
                 backlog: Backlog(logStartOffset: 1, highWatermark: 9, records: 8, milliseconds: 5)),
             "0000000000000001 0000000000000009 0000000000000008 0000000000000005")
+        let ageless = Backlog(logStartOffset: 1, highWatermark: 9, records: 8, milliseconds: nil)
+        check(
+            BacklogCall.Response(backlog: ageless),
+            "0000000000000001 0000000000000009 0000000000000008")
     }
 
     private func checkForecast() {
@@ -159,6 +175,10 @@ struct PeerBytesTests {
             .init(forecasts: [RetentionForecast(recordCount: 9, deletedCount: 4, deletedBytes: 2)]),
             "01 0000000000000009 0000000000000004 0000000000000002")
         check(ForecastCall.Response(forecasts: [nil]), "00")
+        let size = RetentionForecast.Limits(milliseconds: nil, bytes: 6, deletesEvicted: false)
+        check(
+            ForecastCall(questions: [.init(group: group, limits: size)]),
+            "0000000000000001 ffffffffffffffff 00000007 ffffffffffffffff 0000000000000006 00")
     }
 
     private func checkClients() {
