@@ -4,6 +4,7 @@
 //
 // `BigEndian` and `Varint` read and write raw memory without allocating. `Checksum` is CRC32C, in
 // hardware where available. `SplitMix64` is the generator for everything that must be reproducible.
+// `ByteCodable` is the protocol of the control plane's events and payloads, and of their fields.
 // `Text/` has base64, hexadecimal digits, JSON and RFC 3339 times, which need no Foundation here.
 //
 // This module knows no formats of Cordwood. Callers check bounds where the documentation says so; all
