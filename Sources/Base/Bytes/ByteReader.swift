@@ -80,14 +80,3 @@ public struct ByteReader {
         return elements
     }
 }
-
-extension ByteReader {
-    /// Reads a code of one byte; refuses those that this version does not know.
-    package mutating func code<Code: RawRepresentable<UInt8>>() throws(Malformed) -> Code {
-        guard let code = Code(rawValue: try integer()) else { throw Malformed() }
-        return code
-    }
-
-    /// Reads a byte that is true unless it is 0.
-    package mutating func flag() throws(Malformed) -> Bool { try integer(UInt8.self) != 0 }
-}

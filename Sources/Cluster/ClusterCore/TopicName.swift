@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 public import Faults
 
 /// The rules for topic names: those of Kafka, so that every client can name every topic.
@@ -104,5 +104,17 @@ public struct TopicID: Hashable, Sendable, Comparable {
         var bytes: [UInt8] = []
         for word in [high, low, UInt64(partition)] { bytes.appendBigEndian(word) }
         return FNV1a.hash(bytes)
+    }
+}
+
+extension TopicID: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        high = try reader.read()
+        low = try reader.read()
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(high)
+        bytes.write(low)
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 public import Faults
 
 /// A setting that was set for one topic.
@@ -47,5 +48,29 @@ extension [TopicOverride] {
             result.append(override)
         }
         return result.sorted { $0.name < $1.name }
+    }
+}
+
+// MARK: - Bytes
+
+// A list of settings has a u16 count. `TopicOverride` is not `ByteCodable`, so that such a list cannot
+// be written with the usual u32 count by mistake.
+
+extension ByteReader {
+    /// Reads a u16 count and as many pairs of texts: name, value.
+    mutating func readSettings() throws(Malformed) -> [TopicOverride] {
+        try list(UInt16.self) { reader throws(Malformed) in
+            TopicOverride(name: try reader.read(), value: try reader.read())
+        }
+    }
+}
+
+extension [UInt8] {
+    mutating func write(settings: [TopicOverride]) {
+        write(UInt16(settings.count))
+        for setting in settings {
+            write(setting.name)
+            write(setting.value)
+        }
     }
 }

@@ -43,41 +43,14 @@ package enum PeerCallKind: UInt16, CaseIterable, Sendable {
     case forecast = 38
 }
 
-/// The request or the response of a call between servers.
-package protocol PeerPayload: Sendable {
-    /// Reads the payload; bytes that are left over make it malformed.
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed)
-
-    func append(to bytes: inout [UInt8])
-}
-
 /// A request to another server.
 ///
 /// Its type names the kind, the response and the timeout.
-package protocol PeerCall: PeerPayload {
-    associatedtype Response: PeerPayload = NoContent
+package protocol PeerCall: ByteCodable {
+    associatedtype Response: ByteCodable = NoContent
 
     static var kind: PeerCallKind { get }
     static var timeout: Duration { get }
-}
-
-extension PeerPayload {
-    package var encoded: [UInt8] {
-        var bytes: [UInt8] = []
-        append(to: &bytes)
-        return bytes
-    }
-
-    /// Decodes a whole payload; `nil` if it is malformed.
-    package init?(decoding bytes: [UInt8]) {
-        var reader = ByteReader(bytes)
-        do throws(ByteReader.Malformed) {
-            try self.init(&reader)
-            try reader.expectEnd()
-        } catch {
-            return nil
-        }
-    }
 }
 
 extension PeerCall {
@@ -100,7 +73,7 @@ extension PeerCall {
 }
 
 /// A payload without bytes.
-package protocol EmptyPayload: PeerPayload {
+package protocol EmptyPayload: ByteCodable {
     init()
 }
 
@@ -160,13 +133,5 @@ package struct PeerHandlers {
             return completion(.failure(fault))
         }
         handler(payload, caller, completion)
-    }
-}
-
-extension ByteReader {
-    /// Reads an i64 that is not negative.
-    package mutating func size() throws(Malformed) -> UInt64 {
-        guard let size = UInt64(exactly: try integer(Int64.self)) else { throw Malformed() }
-        return size
     }
 }

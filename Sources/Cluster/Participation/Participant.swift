@@ -38,29 +38,33 @@ package enum Participant: Hashable, Comparable, Sendable, CustomStringConvertibl
         return "partition \(number) of the topic with the id "
             + halves.map { Hexadecimal.text($0, digits: 16) }.joined()
     }
+}
 
-    /// Reads 1, a topic id and an i32 partition; or 2, a u16 length and a group's id.
+/// Kind 1, a topic id and an i32 partition; or kind 2 and the text of a group's id.
+extension Participant: ByteCodable {
+    private enum Kind: UInt8, ByteCodable {
+        case partition = 1
+        case group = 2
+    }
+
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        let kind = try reader.integer(UInt8.self)
-        if kind == 1 {
-            self = .partition(topic: try reader.integer(), try reader.integer())
-        } else if kind == 2, let group = Participant(group: try reader.text()) {
-            self = group
-        } else {
-            throw ByteReader.Malformed()
+        switch try reader.read(Kind.self) {
+        case .partition:
+            self = .partition(topic: try reader.read(), try reader.read())
+        case .group:
+            self = try Participant(group: reader.read()).orMalformed()
         }
     }
 
     package func append(to bytes: inout [UInt8]) {
         switch self {
         case .partition(let topic, let number):
-            bytes.append(1)
-            bytes.appendBigEndian(topic)
-            bytes.appendBigEndian(number)
+            bytes.write(Kind.partition)
+            bytes.write(topic)
+            bytes.write(number)
         case .group(let id):
-            bytes.append(2)
-            bytes.appendBigEndian(UInt16(id.count))
-            bytes += id
+            bytes.write(Kind.group)
+            bytes.write(id, countedBy: UInt16.self)
         }
     }
 }

@@ -55,51 +55,67 @@ package enum TransactionCall: Hashable, Sendable {
         case .admit, .inquire, .abort: .coordinator(of: id.text)
         }
     }
+}
 
-    /// Reads a kind from 1 to 4, and its fields in order; a missing ticket is 0.
+/// The kind, and the case's fields in order; a missing ticket is 0.
+extension TransactionCall: ByteCodable {
+    private enum Kind: UInt8, ByteCodable {
+        case admit = 1
+        case end = 2
+        case inquire = 3
+        case abort = 4
+    }
+
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        switch try reader.integer(UInt8.self) {
-        case 1:
-            let claim = Claim(
-                id: try TransactionalID(&reader), producer: try ProducerIdentity(&reader),
-                participant: try Participant(&reader), adds: try reader.integer(UInt8.self) != 0)
-            self = .admit(claim, question: try reader.integer())
-        case 2:
-            self = .end(
-                try TransactionIdentity(&reader), try TransactionOutcome(&reader),
-                try Participant(&reader))
-        case 3: self = .inquire(try TransactionIdentity(&reader), try Participant(&reader))
-        case 4:
-            let (id, ticket) = (
-                try TransactionalID(&reader), TransactionTicket(try reader.integer())
-            )
+        switch try reader.read(Kind.self) {
+        case .admit:
+            self = .admit(try reader.read(), question: try reader.read())
+        case .end:
+            self = .end(try reader.read(), try reader.read(), try reader.read())
+        case .inquire:
+            self = .inquire(try reader.read(), try reader.read())
+        case .abort:
+            let id = try reader.read(TransactionalID.self)
+            let ticket = try reader.read(TransactionTicket.self)
             self = .abort(id, ticket == .unknown ? nil : ticket)
-        default: throw ByteReader.Malformed()
         }
     }
 
     package func append(to bytes: inout [UInt8]) {
         switch self {
         case .admit(let claim, let question):
-            bytes.append(1)
-            claim.id.append(to: &bytes)
-            claim.producer.append(to: &bytes)
-            claim.participant.append(to: &bytes)
-            bytes.append(claim.adds ? 1 : 0)
-            bytes.appendBigEndian(question)
+            bytes.write(Kind.admit)
+            bytes.write(claim)
+            bytes.write(question)
         case .end(let transaction, let outcome, let participant):
-            bytes.append(2)
-            transaction.append(to: &bytes)
-            bytes.append(outcome.rawValue)
-            participant.append(to: &bytes)
+            bytes.write(Kind.end)
+            bytes.write(transaction)
+            bytes.write(outcome)
+            bytes.write(participant)
         case .inquire(let transaction, let participant):
-            bytes.append(3)
-            transaction.append(to: &bytes)
-            participant.append(to: &bytes)
+            bytes.write(Kind.inquire)
+            bytes.write(transaction)
+            bytes.write(participant)
         case .abort(let id, let ticket):
-            bytes.append(4)
-            id.append(to: &bytes)
-            bytes.appendBigEndian(ticket?.rawValue ?? 0)
+            bytes.write(Kind.abort)
+            bytes.write(id)
+            bytes.write(ticket ?? .unknown)
         }
+    }
+}
+
+extension Claim: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        id = try reader.read()
+        producer = try reader.read()
+        participant = try reader.read()
+        adds = try reader.read()
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(id)
+        bytes.write(producer)
+        bytes.write(participant)
+        bytes.write(adds)
     }
 }

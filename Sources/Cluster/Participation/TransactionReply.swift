@@ -17,31 +17,49 @@ package enum TransactionReply: Hashable, Sendable {
     package var error: TransactionError? {
         if case .refused(let error) = self { error } else { nil }
     }
+}
 
-    /// Reads a kind from 1 to 5, and its field.
+/// The kind, and the case's field.
+extension TransactionReply: ByteCodable {
+    private enum Kind: UInt8, ByteCodable {
+        case done = 1
+        case closed = 2
+        case granted = 3
+        case producer = 4
+        case refused = 5
+    }
+
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        switch try reader.integer(UInt8.self) {
-        case 1: self = .done
-        case 2: self = .closed
-        case 3: self = .granted(TransactionTicket(try reader.integer()))
-        case 4: self = .producer(try ProducerIdentity(&reader))
-        // An error of a later release is worth another attempt.
-        case 5: self = .refused(TransactionError(rawValue: try reader.integer()) ?? .unavailable)
-        default: throw ByteReader.Malformed()
+        switch try reader.read(Kind.self) {
+        case .done:
+            self = .done
+        case .closed:
+            self = .closed
+        case .granted:
+            self = .granted(try reader.read())
+        case .producer:
+            self = .producer(try reader.read())
+        case .refused:
+            // An error of a later release is worth another attempt.
+            self = .refused(TransactionError(rawValue: try reader.read()) ?? .unavailable)
         }
     }
 
     package func append(to bytes: inout [UInt8]) {
         switch self {
-        case .done: bytes.append(1)
-        case .closed: bytes.append(2)
+        case .done:
+            bytes.write(Kind.done)
+        case .closed:
+            bytes.write(Kind.closed)
         case .granted(let ticket):
-            bytes.append(3)
-            bytes.appendBigEndian(ticket.rawValue)
+            bytes.write(Kind.granted)
+            bytes.write(ticket)
         case .producer(let producer):
-            bytes.append(4)
-            producer.append(to: &bytes)
-        case .refused(let error): bytes += [5, error.rawValue]
+            bytes.write(Kind.producer)
+            bytes.write(producer)
+        case .refused(let error):
+            bytes.write(Kind.refused)
+            bytes.write(error.rawValue)
         }
     }
 }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import Bytes
+
 /// The permanent id of a Raft group: a topic's id and a partition number.
 public struct GroupID: Hashable, Comparable, Sendable {
     /// The upper half of the topic's id.
@@ -30,5 +32,20 @@ public struct GroupID: Hashable, Comparable, Sendable {
     @inlinable
     public static func < (left: GroupID, right: GroupID) -> Bool {
         (left.high, left.low, left.partition) < (right.high, right.low, right.partition)
+    }
+}
+
+/// The topic id and the u32 partition.
+extension GroupID: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        high = try reader.read()
+        low = try reader.read()
+        partition = try reader.read()
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(high)
+        bytes.write(low)
+        bytes.write(partition)
     }
 }

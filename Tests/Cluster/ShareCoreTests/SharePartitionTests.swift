@@ -81,7 +81,7 @@ struct SharePartitionTests {
 
     @Test("the calls between servers about share groups keep their wire format")
     func bytes() {
-        func check<Payload: PeerPayload>(_ value: Payload, _ hex: String...) {
+        func check<Payload: ByteCodable>(_ value: Payload, _ hex: String...) {
             let faults = GoldenPayload(hex.joined()).mismatches(of: value.encoded) {
                 Payload(decoding: $0)?.encoded
             }

@@ -3,7 +3,7 @@
 package import Bytes
 
 /// A producer id with an epoch.
-package struct ProducerIdentity: Hashable, Sendable {
+package struct ProducerIdentity: Hashable, ByteCodable {
     package var id: Int64
     package var epoch: Int16
 
@@ -24,17 +24,23 @@ package struct ProducerIdentity: Hashable, Sendable {
 }
 
 /// A random number that tells a transaction from the others of its producer.
-package struct TransactionTicket: Hashable, Sendable {
+package struct TransactionTicket: Hashable, ByteCodable {
     package var rawValue: UInt64
 
     package init(_ value: UInt64) { rawValue = value }
+
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        rawValue = try reader.read()
+    }
+
+    package func append(to bytes: inout [UInt8]) { bytes.write(rawValue) }
 
     /// The ticket of a transaction whose beginning a log lacks; no coordinator issues it.
     package static let unknown = TransactionTicket(0)
 }
 
 /// One transaction, as its participants know it.
-package struct TransactionIdentity: Hashable, Sendable {
+package struct TransactionIdentity: Hashable, ByteCodable {
     /// The largest encoded size in bytes.
     package static let sizeMax = 20 + TransactionalID.sizeMax
 

@@ -1,19 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Bytes
+internal import Bytes
 
 /// The way in which a transaction ends; the raw value is the type of Kafka's control record.
-package enum TransactionOutcome: UInt8, Sendable {
+package enum TransactionOutcome: UInt8, ByteCodable {
     case abort = 0
     case commit = 1
-
-    /// Reads one byte.
-    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        guard let outcome = Self(rawValue: try reader.integer()) else {
-            throw ByteReader.Malformed()
-        }
-        self = outcome
-    }
 
     /// Encodes the marker: the control batch that ends a producer's transaction in a log (KIP-98).
     ///

@@ -5,7 +5,7 @@ package import Bytes
 /// The name under which the instances of a transactional producer succeed each other.
 ///
 /// Ids are compared byte by byte, as in Kafka.
-package struct TransactionalID: Hashable, Comparable, Sendable, CustomStringConvertible {
+package struct TransactionalID: Hashable, Comparable, ByteCodable, CustomStringConvertible {
     /// The longest id, in bytes of UTF-8.
     package static let sizeMax = 1024
 

@@ -28,7 +28,7 @@ package import Records
 ///       97     8  highest record timestamp
 ///      105     8  time from which retention measures the age
 /// ```
-package struct Manifest: ObjectDescription, Equatable {
+package struct Manifest: ObjectDescription, Equatable, ByteCodable {
     /// One entry of a manifest, which refers to a segment object, a tail object or a manifest page.
     package struct Row: Sendable, Equatable {
         /// Whether the object is a manifest page, which lists older segment objects.
@@ -107,21 +107,18 @@ package struct Manifest: ObjectDescription, Equatable {
         precondition(!tail.contains(where: \.isPage), "the tail lists a page")
     }
 
-    var encoded: [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.appendBigEndian(Self.magicValue)
-        bytes.appendBigEndian(Self.versionValue)
-        for list in [rows, tail] { bytes.appendList(list) { $0.append(to: &$1) } }
-        return bytes
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(Self.magicValue)
+        bytes.write(Self.versionValue)
+        bytes.write(rows)
+        bytes.write(tail)
     }
 
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        guard try reader.integer() == Self.magicValue, try reader.integer() == Self.versionValue
-        else {
-            throw ByteReader.Malformed()
-        }
-        rows = try reader.list(of: Row.init)
-        tail = try reader.list(of: Row.init)
+        try reader.expect(Self.magicValue)
+        try reader.expect(Self.versionValue)
+        rows = try reader.read()
+        tail = try reader.read()
         for list in [rows, tail] {
             var size: UInt64 = 0
             for (index, row) in list.enumerated() {
@@ -154,30 +151,32 @@ extension Manifest.Row {
     func description(as kind: ObjectKeys.Kind, in log: LogID) -> ObjectPart {
         ObjectPart(object, kind, in: log, at: isPage ? 0 : Int(size))
     }
+}
 
-    fileprivate init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        isPage = try reader.integer(UInt8.self) != 0
-        object = try ObjectReference(&reader)
-        size = try reader.integer()
-        first = try LogPosition(&reader)
-        end = try LogPosition(&reader)
-        lastTerm = Term(try reader.integer(UInt64.self))
-        maxTimestamp = Timestamp(rawValue: try reader.integer())
-        newestTime = Timestamp(rawValue: try reader.integer())
+extension Manifest.Row: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        isPage = try reader.read()
+        object = try reader.read()
+        size = try reader.read()
+        first = try reader.read()
+        end = try reader.read()
+        lastTerm = try reader.read()
+        maxTimestamp = try reader.read()
+        newestTime = try reader.read()
         guard first < end, first.offset <= end.offset, lastTerm <= .max,
             size <= (isPage ? ArchiveState.sizeMax : UInt64(UInt32.max))
         else { throw ByteReader.Malformed() }
     }
 
-    fileprivate func append(to bytes: inout [UInt8]) {
-        bytes.append(isPage ? 1 : 0)
-        object.append(to: &bytes)
-        bytes.appendBigEndian(size)
-        first.append(to: &bytes)
-        end.append(to: &bytes)
-        bytes.appendBigEndian(lastTerm.rawValue)
-        bytes.appendBigEndian(maxTimestamp.rawValue)
-        bytes.appendBigEndian(newestTime.rawValue)
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(isPage)
+        bytes.write(object)
+        bytes.write(size)
+        bytes.write(first)
+        bytes.write(end)
+        bytes.write(lastTerm)
+        bytes.write(maxTimestamp)
+        bytes.write(newestTime)
     }
 }
 

@@ -30,35 +30,34 @@ package struct PointRow: Sendable, Equatable {
 
     /// The offset after the records that a restore brings back.
     package var end: Offset { state?.tailEnd.offset ?? .zero }
+}
 
-    /// Decodes the state of one log.
-    ///
-    /// The fields, in order:
-    /// - the topic id, and the partition (u32)
-    /// - `term` (u64)
-    /// - `lastTerm` (u64)
-    /// - `time` (i64)
-    /// - `start` (i64)
-    /// - 1 (u8) followed by the archive state, or 0 (u8) if the log has no archive
+/// The bytes of the state of one log.
+///
+/// The fields, in order:
+/// - the topic id, and the partition (u32)
+/// - `term` (u64)
+/// - `lastTerm` (u64)
+/// - `time` (i64)
+/// - `start` (i64)
+/// - 1 (u8) followed by the archive state, or 0 (u8) if the log has no archive
+extension PointRow: ByteCodable {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        log = try LogID(&reader)
-        term = Term(try reader.integer(UInt64.self))
-        lastTerm = Term(try reader.integer(UInt64.self))
-        time = Timestamp(rawValue: try reader.integer())
-        start = Offset(try reader.integer(Int64.self))
-        state = try reader.integer(UInt8.self) == 0 ? nil : try ArchiveState(&reader)
-        guard term <= .max, lastTerm <= .max, start >= .zero, start <= end else {
-            throw ByteReader.Malformed()
-        }
+        log = try reader.read()
+        term = try reader.read()
+        lastTerm = try reader.read()
+        time = try reader.read()
+        start = try reader.read()
+        state = try reader.read()
+        guard term <= .max, lastTerm <= .max, start <= end else { throw ByteReader.Malformed() }
     }
 
     package func append(to bytes: inout [UInt8]) {
-        log.append(to: &bytes)
-        bytes.appendBigEndian(term.rawValue)
-        bytes.appendBigEndian(lastTerm.rawValue)
-        bytes.appendBigEndian(time.rawValue)
-        bytes.appendBigEndian(start.rawValue)
-        bytes.append(state == nil ? 0 : 1)
-        bytes += state?.payload ?? []
+        bytes.write(log)
+        bytes.write(term)
+        bytes.write(lastTerm)
+        bytes.write(time)
+        bytes.write(start)
+        bytes.write(state)
     }
 }

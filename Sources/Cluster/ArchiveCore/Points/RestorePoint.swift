@@ -60,18 +60,18 @@ package struct RestorePoint: Sendable, Equatable {
 
     package var encoded: [UInt8] {
         var bytes: [UInt8] = []
-        bytes.appendBigEndian(Self.magicValue)
-        bytes.appendBigEndian(Self.versionValue)
-        bytes.appendBigEndian(cluster.rawValue)
-        name.append(to: &bytes)
-        bytes.appendBigEndian(time.rawValue)
-        bytes.appendBigEndian(summary.oldestTime)
-        bytes.appendBigEndian(CRC32C.checksum(bytes))
-        for list in [offsets, transactions, partitions] {
-            bytes.appendList(list) { $0.append(to: &$1) }
-        }
-        bytes += ClusterEvent.state(state).encoded
-        bytes.appendBigEndian(CRC32C.checksum(bytes))
+        bytes.write(Self.magicValue)
+        bytes.write(Self.versionValue)
+        bytes.write(cluster)
+        bytes.write(name)
+        bytes.write(time)
+        bytes.write(summary.oldestTime)
+        bytes.write(CRC32C.checksum(bytes))
+        bytes.write(offsets)
+        bytes.write(transactions)
+        bytes.write(partitions)
+        bytes.write(ClusterEvent.state(state))
+        bytes.write(CRC32C.checksum(bytes))
         return bytes
     }
 
@@ -94,9 +94,9 @@ package struct RestorePoint: Sendable, Equatable {
         var reader = ByteReader(bytes)
         do throws(ByteReader.Malformed) {
             _ = try reader.fixed(Self.headerSize)
-            offsets = try reader.list(of: PointRow.init)
-            transactions = try reader.list(of: PointRow.init)
-            partitions = try reader.list(of: PointRow.init)
+            offsets = try reader.read()
+            transactions = try reader.read()
+            partitions = try reader.read()
             guard case .state(let state) = ClusterEvent(reader.rest()) else {
                 throw ByteReader.Malformed()
             }
@@ -120,11 +120,12 @@ package struct RestorePoint: Sendable, Equatable {
         let key = ObjectKeys(of: cluster).point(name)
         var reader = ByteReader(try verifyingChecksum(bytes, of: key))
         do throws(ByteReader.Malformed) {
-            guard try reader.integer() == magicValue, try reader.integer() == versionValue,
-                try reader.storeID() == cluster, try PointName(&reader) == name
-            else { throw ByteReader.Malformed() }
+            try reader.expect(magicValue)
+            try reader.expect(versionValue)
+            try reader.expect(cluster)
+            try reader.expect(name)
             return RemoteState.Point(
-                name: name, time: try reader.integer(), oldestTime: try reader.integer())
+                name: name, time: try reader.read(), oldestTime: try reader.read())
         } catch {
             throw .damaged(key, "it has another name, or a format that is unknown to this release")
         }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import AccessCore
-internal import Bytes
+package import Bytes
 
-/// The bytes of a report, which a server answers another one with.
+/// The bytes of a report that one server sends to another.
 ///
 /// ```
 /// u8 version = 1
@@ -14,61 +14,82 @@ internal import Bytes
 /// ```
 ///
 /// Later versions append fields.
-extension ClientReport {
+extension ClientReport: ByteCodable {
     private static let version: UInt8 = 1
 
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        guard try reader.read(UInt8.self) >= Self.version else { throw ByteReader.Malformed() }
+        connections = try reader.read()
+        refusals = try reader.read()
+        // Skip the fields of later releases.
+        _ = reader.rest()
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(Self.version)
+        bytes.write(connections)
+        bytes.write(refusals)
+    }
+}
+
+extension ClientReport {
     /// The report's bytes.
     public var encoded: [UInt8] {
-        var bytes: [UInt8] = [Self.version]
-        bytes.appendList(connections) { connection, bytes in
-            bytes.append(connection.language.rawValue)
-            bytes.appendText(connection.address.shortened)
-            bytes.appendText(connection.principal.name.shortened)
-            bytes.append(connection.principal.proof.rawValue)
-            bytes.appendText(connection.tlsVersion.shortened)
-            bytes.appendText(connection.software.shortened)
-            bytes.appendBigEndian(connection.start)
-            bytes.appendBigEndian(connection.receivedBytes)
-            bytes.appendBigEndian(connection.sentBytes)
-            bytes.appendBigEndian(connection.certificateEnd)
-        }
-        bytes.appendList(refusals) { refusal, bytes in
-            bytes.appendText(refusal.host.shortened)
-            bytes.appendText(refusal.principal.shortened)
-            bytes.appendText(refusal.reason.shortened)
-            bytes.appendBigEndian(refusal.count)
-            bytes.appendBigEndian(refusal.time)
-        }
+        var bytes: [UInt8] = []
+        append(to: &bytes)
         return bytes
     }
 
     /// Decodes a report; `nil` if it is malformed.
-    public init?(_ bytes: [UInt8]) {
-        var reader = ByteReader(bytes)
-        do throws(ByteReader.Malformed) {
-            guard try reader.integer(UInt8.self) >= Self.version else { return nil }
-            connections = try reader.list { reader throws(ByteReader.Malformed) in
-                guard let language = Language(rawValue: try reader.integer()) else {
-                    throw ByteReader.Malformed()
-                }
-                return Connection(
-                    language, from: try reader.text(),
-                    of: Principal(
-                        name: try reader.text(),
-                        // A newer server may know more proofs.
-                        proof: Principal.Proof(rawValue: try reader.integer()) ?? .nothing),
-                    tlsVersion: try reader.text(), software: try reader.text(),
-                    start: try reader.integer(), receivedBytes: try reader.integer(),
-                    sentBytes: try reader.integer(), certificateEnd: try reader.integer())
-            }
-            refusals = try reader.list { reader throws(ByteReader.Malformed) in
-                Refusal(
-                    host: try reader.text(), principal: try reader.text(),
-                    reason: try reader.text(), count: try reader.integer(),
-                    time: try reader.integer())
-            }
-        } catch {
-            return nil
-        }
+    public init?(_ bytes: [UInt8]) { self.init(decoding: bytes) }
+}
+
+extension ClientReport.Language: ByteCodable {}
+
+extension ClientReport.Connection: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        language = try reader.read()
+        address = try reader.read()
+        let name = try reader.read(String.self)
+        // A later release may know more proofs.
+        let proof = Principal.Proof(rawValue: try reader.read()) ?? .nothing
+        principal = Principal(name: name, proof: proof)
+        tlsVersion = try reader.read()
+        software = try reader.read()
+        start = try reader.read()
+        receivedBytes = try reader.read()
+        sentBytes = try reader.read()
+        certificateEnd = try reader.read()
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(language)
+        bytes.write(address.shortened)
+        bytes.write(principal.name.shortened)
+        bytes.write(principal.proof.rawValue)
+        bytes.write(tlsVersion.shortened)
+        bytes.write(software.shortened)
+        bytes.write(start)
+        bytes.write(receivedBytes)
+        bytes.write(sentBytes)
+        bytes.write(certificateEnd)
+    }
+}
+
+extension ClientReport.Refusal: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        host = try reader.read()
+        principal = try reader.read()
+        reason = try reader.read()
+        count = try reader.read()
+        time = try reader.read()
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(host.shortened)
+        bytes.write(principal.shortened)
+        bytes.write(reason.shortened)
+        bytes.write(count)
+        bytes.write(time)
     }
 }

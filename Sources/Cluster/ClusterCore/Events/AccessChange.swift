@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import AccessCore
-internal import Bytes
+package import Bytes
 
 /// A request to change who may use the cluster.
 ///
@@ -14,7 +14,7 @@ internal import Bytes
 ///  68  remove credentials: text user, u8 mechanism, 0 for all
 ///  69  refuse a key: 32 bytes fingerprint, text note
 ///  70  accept a key: 32 bytes fingerprint
-///  71  set quotas: list of quotas; those with the limit 0 are removed
+///  71  set quotas: list of quotas; a limit of 0 removes the quota
 ///
 /// rule:       u8 effect, text principal, u8 operation, u8 kind of resource, u8 1 for a prefix
 ///             plus 2 for a group's rule, text name, text host
@@ -24,183 +24,206 @@ internal import Bytes
 ///             u8 kind, u64 limit
 /// ```
 public enum AccessChange: Sendable, Equatable {
-    /// Adds rules; those that exist already are no error.
+    /// Adds rules; a rule that already exists is ignored.
     case addRules([AccessRule])
-    /// Removes rules; unknown ones are ignored.
+    /// Removes rules; an unknown rule is ignored.
     case removeRules([AccessRule])
     case setMode(AccessRules.Mode)
-    /// Sets the credentials of a user for some mechanisms, and keeps those for the others.
+    /// Sets the credentials of a user for some mechanisms; other mechanisms are unchanged.
     ///
     /// `secret` becomes the state's ``AccessState/decoySecret`` unless it has one.
     case setCredentials(user: String, [ScramCredential], secret: [UInt8])
-    /// Removes a user's credential for a mechanism, or all of them and so the user.
+    /// Removes a user's credential for a mechanism; without a mechanism, removes the user.
     case removeCredentials(user: String, ScramMechanism?)
     /// Refuses a key on all ports.
     case refuseKey(AccessState.RefusedKey)
     /// Accepts a key again.
     case acceptKey([UInt8])
-    /// Sets quotas, and removes those with the limit 0; unknown ones are ignored.
+    /// Sets quotas; a limit of 0 removes the quota, if it exists.
     case setQuotas([ClientQuota])
+}
 
-    static let kinds: ClosedRange<UInt8> = 64...71
+extension AccessChange: ByteCodable {
+    enum Kind: UInt8, ByteCodable {
+        case addRules = 64
+        case removeRules = 65
+        case setMode = 66
+        case setCredentials = 67
+        case removeCredentials = 68
+        case refuseKey = 69
+        case acceptKey = 70
+        case setQuotas = 71
+    }
 
-    func append(to bytes: inout [UInt8]) {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        switch try reader.read(Kind.self) {
+        case .addRules:
+            self = .addRules(try reader.read())
+        case .removeRules:
+            self = .removeRules(try reader.read())
+        case .setMode:
+            self = .setMode(try reader.read())
+        case .setCredentials:
+            let user = try reader.read(String.self)
+            let secret = try reader.fixed(AccessState.secretSize)
+            self = .setCredentials(
+                user: user, try reader.read(countedBy: UInt8.self), secret: secret)
+        case .removeCredentials:
+            let user = try reader.read(String.self)
+            let code = try reader.read(UInt8.self)
+            let mechanism = code == 0 ? nil : try ScramMechanism(rawValue: code).orMalformed()
+            self = .removeCredentials(user: user, mechanism)
+        case .refuseKey:
+            self = .refuseKey(try reader.read())
+        case .acceptKey:
+            self = .acceptKey(try reader.fixed(AccessState.RefusedKey.fingerprintSize))
+        case .setQuotas:
+            self = .setQuotas(try reader.read())
+        }
+    }
+
+    package func append(to bytes: inout [UInt8]) {
         switch self {
         case .addRules(let rules):
-            bytes.append(64)
-            bytes.appendList(rules) { $0.append(to: &$1) }
+            bytes.write(Kind.addRules)
+            bytes.write(rules)
         case .removeRules(let rules):
-            bytes.append(65)
-            bytes.appendList(rules) { $0.append(to: &$1) }
+            bytes.write(Kind.removeRules)
+            bytes.write(rules)
         case .setMode(let mode):
-            bytes.append(66)
-            bytes.append(mode.rawValue)
+            bytes.write(Kind.setMode)
+            bytes.write(mode)
         case .setCredentials(let user, let credentials, let secret):
-            bytes.append(67)
-            bytes.appendText(user)
-            bytes.appendFixed(secret, size: AccessState.secretSize)
-            bytes.appendCredentials(credentials)
+            bytes.write(Kind.setCredentials)
+            bytes.write(user)
+            bytes.write(secret, fixedSize: AccessState.secretSize)
+            bytes.write(credentials, countedBy: UInt8.self)
         case .removeCredentials(let user, let mechanism):
-            bytes.append(68)
-            bytes.appendText(user)
-            bytes.append(mechanism?.rawValue ?? 0)
+            bytes.write(Kind.removeCredentials)
+            bytes.write(user)
+            bytes.write(mechanism?.rawValue ?? 0)
         case .refuseKey(let key):
-            bytes.append(69)
-            key.append(to: &bytes)
+            bytes.write(Kind.refuseKey)
+            bytes.write(key)
         case .acceptKey(let fingerprint):
-            bytes.append(70)
-            bytes.appendFixed(fingerprint, size: AccessState.RefusedKey.fingerprintSize)
+            bytes.write(Kind.acceptKey)
+            bytes.write(fingerprint, fixedSize: AccessState.RefusedKey.fingerprintSize)
         case .setQuotas(let quotas):
-            bytes.append(71)
-            bytes.appendList(quotas) { $0.append(to: &$1) }
-        }
-    }
-
-    init(kind: UInt8, _ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        switch kind {
-        case 64: self = .addRules(try reader.rules())
-        case 65: self = .removeRules(try reader.rules())
-        case 66: self = .setMode(try reader.code())
-        case 67:
-            let user = try reader.text()
-            let secret = try reader.fixed(AccessState.secretSize)
-            self = .setCredentials(user: user, try reader.credentials(), secret: secret)
-        case 68:
-            let user = try reader.text()
-            let mechanism = try reader.integer(UInt8.self)
-            guard mechanism != 0 else {
-                self = .removeCredentials(user: user, nil)
-                return
-            }
-            guard let known = ScramMechanism(rawValue: mechanism) else {
-                throw ByteReader.Malformed()
-            }
-            self = .removeCredentials(user: user, known)
-        case 69: self = .refuseKey(try AccessState.RefusedKey(&reader))
-        case 70: self = .acceptKey(try reader.fixed(AccessState.RefusedKey.fingerprintSize))
-        case 71: self = .setQuotas(try reader.quotas())
-        default: throw ByteReader.Malformed()
+            bytes.write(Kind.setQuotas)
+            bytes.write(quotas)
         }
     }
 }
 
-// MARK: Bytes of what changes and snapshots have in common
+// MARK: - Fields that changes and snapshots share
 
-extension AccessRule {
-    func append(to bytes: inout [UInt8]) {
-        bytes.append(effect.rawValue)
-        bytes.appendText(principal)
-        bytes.append(operation.rawValue)
-        bytes.append(kind.rawValue)
-        bytes.append((pattern.isPrefix ? 1 : 0) | (isForGroup ? 2 : 0))
-        bytes.appendText(pattern.name)
-        bytes.appendText(host)
+extension AccessRules.Mode: ByteCodable {}
+extension AccessRule.Effect: ByteCodable {}
+extension Operation: ByteCodable {}
+extension ResourceKind: ByteCodable {}
+extension ScramMechanism: ByteCodable {}
+extension QuotaKind: ByteCodable {}
+
+extension AccessRule: ByteCodable {
+    private struct Flags: OptionSet, ByteCodable {
+        let rawValue: UInt8
+
+        static let isPrefix = Flags(rawValue: 1)
+        static let isForGroup = Flags(rawValue: 2)
+        static let known: Flags = [.isPrefix, .isForGroup]
     }
 
-    fileprivate init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        let effect: Effect = try reader.code()
-        let principal = try reader.text()
-        let operation: Operation = try reader.code()
-        let kind: ResourceKind = try reader.code()
-        let flags = try reader.integer(UInt8.self)
-        guard flags <= 3 else { throw ByteReader.Malformed() }
-        let pattern = Pattern(try reader.text(), isPrefix: flags & 1 != 0)
-        self.init(effect, principal, operation, on: kind, pattern, from: try reader.text())
-        isForGroup = flags & 2 != 0
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        let effect = try reader.read(Effect.self)
+        let principal = try reader.read(String.self)
+        let operation = try reader.read(Operation.self)
+        let kind = try reader.read(ResourceKind.self)
+        let flags = try reader.read(Flags.self)
+        guard flags.isSubset(of: .known) else { throw ByteReader.Malformed() }
+        let pattern = Pattern(try reader.read(), isPrefix: flags.contains(.isPrefix))
+        let host = try reader.read(String.self)
+        self.init(effect, principal, operation, on: kind, pattern, from: host)
+        isForGroup = flags.contains(.isForGroup)
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        var flags: Flags = []
+        if pattern.isPrefix { flags.insert(.isPrefix) }
+        if isForGroup { flags.insert(.isForGroup) }
+
+        bytes.write(effect)
+        bytes.write(principal)
+        bytes.write(operation)
+        bytes.write(kind)
+        bytes.write(flags)
+        bytes.write(pattern.name)
+        bytes.write(host)
     }
 }
 
-extension AccessState.RefusedKey {
-    func append(to bytes: inout [UInt8]) {
-        bytes.appendFixed(fingerprint, size: Self.fingerprintSize)
-        bytes.appendText(note)
+extension ScramCredential: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        let mechanism = try reader.read(ScramMechanism.self)
+        self.init(
+            mechanism: mechanism, iterations: Int(try reader.read(UInt32.self)),
+            salt: try reader.read(countedBy: UInt8.self),
+            storedKey: try reader.fixed(mechanism.keySize),
+            serverKey: try reader.fixed(mechanism.keySize))
     }
 
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        self.init(fingerprint: try reader.fixed(Self.fingerprintSize), note: try reader.text())
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(mechanism)
+        bytes.write(UInt32(iterations))
+        bytes.write(salt, countedBy: UInt8.self)
+        bytes.write(storedKey, fixedSize: mechanism.keySize)
+        bytes.write(serverKey, fixedSize: mechanism.keySize)
     }
 }
 
-extension ClientQuota {
-    func append(to bytes: inout [UInt8]) {
-        let names = [subject.user, subject.clientID, subject.address]
-        bytes.append(
-            names.enumerated().reduce(0) { $0 | ($1.element == nil ? 0 : 1 << UInt8($1.offset)) })
-        for name in names.compactMap(\.self) { bytes.appendText(name) }
-        bytes.append(kind.rawValue)
-        bytes.appendBigEndian(limit)
+extension AccessState.RefusedKey: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        fingerprint = try reader.fixed(Self.fingerprintSize)
+        note = try reader.read()
     }
 
-    fileprivate init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        let names = try reader.integer(UInt8.self)
-        guard names < 8 else { throw ByteReader.Malformed() }
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(fingerprint, fixedSize: Self.fingerprintSize)
+        bytes.write(note)
+    }
+}
+
+extension ClientQuota: ByteCodable {
+    /// The names that the quota's subject has.
+    private struct Names: OptionSet, ByteCodable {
+        let rawValue: UInt8
+
+        static let user = Names(rawValue: 1)
+        static let clientID = Names(rawValue: 2)
+        static let address = Names(rawValue: 4)
+        static let known: Names = [.user, .clientID, .address]
+    }
+
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        let names = try reader.read(Names.self)
+        guard names.isSubset(of: .known) else { throw ByteReader.Malformed() }
         let subject = QuotaSubject(
-            user: names & 1 == 0 ? nil : try reader.text(),
-            clientID: names & 2 == 0 ? nil : try reader.text(),
-            address: names & 4 == 0 ? nil : try reader.text())
-        let kind: QuotaKind = try reader.code()
-        self.init(subject, kind, limit: try reader.integer())
-    }
-}
-
-extension ByteReader {
-    mutating func rules() throws(Malformed) -> [AccessRule] {
-        try list { reader throws(Malformed) in try AccessRule(&reader) }
+            user: names.contains(.user) ? try reader.read(String.self) : nil,
+            clientID: names.contains(.clientID) ? try reader.read(String.self) : nil,
+            address: names.contains(.address) ? try reader.read(String.self) : nil)
+        self.init(subject, try reader.read(), limit: try reader.read())
     }
 
-    mutating func quotas() throws(Malformed) -> [ClientQuota] {
-        try list { reader throws(Malformed) in try ClientQuota(&reader) }
-    }
+    package func append(to bytes: inout [UInt8]) {
+        var names: Names = []
+        if subject.user != nil { names.insert(.user) }
+        if subject.clientID != nil { names.insert(.clientID) }
+        if subject.address != nil { names.insert(.address) }
 
-    mutating func credentials() throws(Malformed) -> [ScramCredential] {
-        try list(UInt8.self) { reader throws(Malformed) in
-            let mechanism: ScramMechanism = try reader.code()
-            let iterations = Int(try reader.integer(UInt32.self))
-            let salt = try reader.fixed(Int(try reader.integer(UInt8.self)))
-            return ScramCredential(
-                mechanism: mechanism, iterations: iterations, salt: salt,
-                storedKey: try reader.fixed(mechanism.keySize),
-                serverKey: try reader.fixed(mechanism.keySize))
-        }
-    }
-}
-
-extension [UInt8] {
-    mutating func appendCredentials(_ credentials: [ScramCredential]) {
-        append(UInt8(credentials.count))
-        for credential in credentials {
-            append(credential.mechanism.rawValue)
-            appendBigEndian(UInt32(credential.iterations))
-            append(UInt8(credential.salt.count))
-            append(contentsOf: credential.salt)
-            appendFixed(credential.storedKey, size: credential.mechanism.keySize)
-            appendFixed(credential.serverKey, size: credential.mechanism.keySize)
-        }
-    }
-
-    /// Appends bytes whose number every version knows.
-    mutating func appendFixed(_ bytes: [UInt8], size: Int) {
-        precondition(bytes.count == size, "\(bytes.count) bytes instead of \(size)")
-        append(contentsOf: bytes)
+        bytes.write(names)
+        if let user = subject.user { bytes.write(user) }
+        if let clientID = subject.clientID { bytes.write(clientID) }
+        if let address = subject.address { bytes.write(address) }
+        bytes.write(kind)
+        bytes.write(limit)
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 public import Faults
 
 /// The answer to a request in the metadata log.
@@ -34,47 +34,46 @@ public enum ClusterOutcome: Sendable, Equatable {
     }
 
     /// Decodes an outcome; `nil` if the bytes are malformed.
-    public init?(_ bytes: [UInt8]) {
-        var reader = ByteReader(bytes)
-        do throws(ByteReader.Malformed) {
-            self = try ClusterOutcome(&reader)
-            try reader.expectEnd()
-        } catch {
-            return nil
+    public init?(_ bytes: [UInt8]) { self.init(decoding: bytes) }
+}
+
+extension ClusterOutcome: ByteCodable {
+    private enum Kind: UInt8, ByteCodable {
+        case done = 0
+        case server = 1
+        case producerIDs = 2
+        case refused = 3
+    }
+
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        switch try reader.read(Kind.self) {
+        case .done:
+            self = .done
+        case .server:
+            self = .server(try reader.read())
+        case .producerIDs:
+            self = .producerIDs(try reader.readNonNegativeRange())
+        case .refused:
+            // A later release may have refused with a code that this release does not know.
+            let code = ErrorCode(rawValue: Int(try reader.read(UInt16.self)))
+            self = .refused(Fault(code ?? .internalError, try reader.read(String.self)))
         }
     }
 
-    func append(to bytes: inout [UInt8]) {
+    package func append(to bytes: inout [UInt8]) {
         switch self {
-        case .done: bytes.append(0)
+        case .done:
+            bytes.write(Kind.done)
         case .server(let number):
-            bytes.append(1)
-            bytes.appendBigEndian(number)
+            bytes.write(Kind.server)
+            bytes.write(number)
         case .producerIDs(let ids):
-            bytes.append(2)
-            bytes.appendBigEndian(ids.lowerBound)
-            bytes.appendBigEndian(ids.upperBound)
+            bytes.write(Kind.producerIDs)
+            bytes.write(ids)
         case .refused(let fault):
-            bytes.append(3)
-            bytes.appendBigEndian(UInt16(truncatingIfNeeded: fault.code.rawValue))
-            bytes.appendText(fault.message)
-        }
-    }
-
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        switch try reader.integer(UInt8.self) {
-        case 0: self = .done
-        case 1: self = .server(try reader.integer())
-        case 2:
-            let first = try reader.integer(Int64.self)
-            let end = try reader.integer(Int64.self)
-            guard 0 <= first, first <= end else { throw ByteReader.Malformed() }
-            self = .producerIDs(first..<end)
-        case 3:
-            // A newer release may have refused with a code that this one does not know.
-            let code = ErrorCode(rawValue: Int(try reader.integer(UInt16.self)))
-            self = .refused(Fault(code ?? .internalError, try reader.text()))
-        default: throw ByteReader.Malformed()
+            bytes.write(Kind.refused)
+            bytes.write(UInt16(truncatingIfNeeded: fault.code.rawValue))
+            bytes.write(fault.message)
         }
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 package import Faults
 
 /// A request to set and reset settings of a consumer group, which need not exist.
@@ -16,8 +16,6 @@ public struct GroupConfigChange: Sendable, Equatable {
     let group: String
     let values: [TopicOverride]
     let reset: [String]
-
-    static let kind: UInt8 = 80
 
     /// Validates the group id, the names and each value.
     package init(group: String, set: [String: String], reset: [String]) throws(Fault) {
@@ -64,17 +62,24 @@ public struct GroupConfigChange: Sendable, Equatable {
                     + "\(timeout.rawValue) (\(value(timeout)))")
         }
     }
+}
 
-    func append(to bytes: inout [UInt8]) {
-        bytes.append(Self.kind)
-        bytes.appendText(group)
-        bytes.appendSettings(values)
-        bytes.appendList(reset) { $1.appendText($0) }
+extension GroupConfigChange: ByteCodable {
+    enum Kind: UInt8, ByteCodable {
+        case configure = 80
     }
 
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        group = try reader.text()
-        values = try reader.settings()
-        reset = try reader.list { reader throws(ByteReader.Malformed) in try reader.text() }
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        try reader.expect(Kind.configure)
+        group = try reader.read()
+        values = try reader.readSettings()
+        reset = try reader.read()
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(Kind.configure)
+        bytes.write(group)
+        bytes.write(settings: values)
+        bytes.write(reset)
     }
 }

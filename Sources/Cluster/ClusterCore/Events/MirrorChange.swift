@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 
 /// A change of mirrors, or of their topics.
 ///
@@ -24,7 +24,7 @@ public struct MirrorChange: Sendable, Equatable {
         case add(Mirror, producerIDGap: Int64)
         case setPaused(String, Bool)
         case remove(String)
-        /// Removes a mirror, and deletes the topics that it copies, which must be among those named.
+        /// Removes a mirror, and deletes the topics that it copies; refused if `topics` lacks one.
         case abandon(String, topics: [TopicID], lastTerm: UInt64)
         case create(MirroredTopic, TopicChange)
         case copy(TopicID, settings: [TopicOverride])
@@ -38,8 +38,6 @@ public struct MirrorChange: Sendable, Equatable {
         case finish(TopicID)
     }
 
-    static let kinds: ClosedRange<UInt8> = 128...138
-
     package let action: Action
 
     /// The topic that the change is about; `nil` for a whole mirror.
@@ -52,75 +50,96 @@ public struct MirrorChange: Sendable, Equatable {
             id
         }
     }
-
-    func append(to bytes: inout [UInt8]) {
-        func begin(_ kind: UInt8, _ id: TopicID) {
-            bytes.append(kind)
-            bytes.appendID(id)
-        }
-        switch action {
-        case .add(let mirror, let gap):
-            bytes.append(128)
-            mirror.append(to: &bytes)
-            bytes.appendBigEndian(gap)
-        case .setPaused(let name, let isPaused):
-            bytes.append(129)
-            bytes.appendText(name)
-            bytes.append(isPaused ? 1 : 0)
-        case .remove(let name):
-            bytes.append(130)
-            bytes.appendText(name)
-        case .abandon(let name, let topics, let lastTerm):
-            bytes.append(138)
-            bytes.appendText(name)
-            bytes.appendList(topics) { $1.appendID($0) }
-            bytes.appendBigEndian(lastTerm)
-        case .create(let mirrored, let change):
-            bytes.append(131)
-            mirrored.append(to: &bytes)
-            change.append(to: &bytes)
-        case .copy(let id, let settings):
-            begin(132, id)
-            bytes.appendSettings(settings)
-        case .stop(let id, let stop):
-            begin(133, id)
-            stop.append(to: &bytes)
-        case .accept(let id, let time):
-            begin(134, id)
-            bytes.appendBigEndian(time)
-        case .promote(let id, let promotion):
-            begin(135, id)
-            promotion.append(to: &bytes)
-        case .seal(let id, let floors):
-            begin(136, id)
-            bytes.appendList(floors) { $1.appendBigEndian($0) }
-        case .finish(let id): begin(137, id)
-        }
-    }
 }
 
-extension MirrorChange {
-    init(kind: UInt8, _ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        switch kind {
-        case 128: action = .add(try Mirror(&reader), producerIDGap: try reader.integer())
-        case 129: action = .setPaused(try reader.text(), try reader.flag())
-        case 130: action = .remove(try reader.text())
-        case 131:
-            action = .create(
-                try MirroredTopic(&reader), try TopicChange(kind: try reader.integer(), &reader))
-        case 132: action = .copy(try reader.topicID(), settings: try reader.settings())
-        case 133: action = .stop(try reader.topicID(), try MirrorStop(&reader))
-        case 134: action = .accept(try reader.topicID(), time: try reader.integer())
-        case 135: action = .promote(try reader.topicID(), try MirroredTopic.Promotion(&reader))
-        case 136: action = .seal(try reader.topicID(), floors: try reader.offsets())
-        case 137: action = .finish(try reader.topicID())
-        default:
+extension MirrorChange: ByteCodable {
+    enum Kind: UInt8, ByteCodable {
+        case add = 128
+        case setPaused = 129
+        case remove = 130
+        case create = 131
+        case copy = 132
+        case stop = 133
+        case accept = 134
+        case promote = 135
+        case seal = 136
+        case finish = 137
+        case abandon = 138
+    }
+
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        switch try reader.read(Kind.self) {
+        case .add:
+            action = .add(try reader.read(), producerIDGap: try reader.read())
+        case .setPaused:
+            action = .setPaused(try reader.read(), try reader.read())
+        case .remove:
+            action = .remove(try reader.read())
+        case .create:
+            action = .create(try reader.read(), try reader.read())
+        case .copy:
+            action = .copy(try reader.read(), settings: try reader.readSettings())
+        case .stop:
+            action = .stop(try reader.read(), try reader.read())
+        case .accept:
+            action = .accept(try reader.read(), time: try reader.read())
+        case .promote:
+            action = .promote(try reader.read(), try reader.read())
+        case .seal:
+            action = .seal(try reader.read(), floors: try reader.readMirrorOffsets())
+        case .finish:
+            action = .finish(try reader.read())
+        case .abandon:
             action = .abandon(
-                try reader.text(),
-                topics: try reader.list { reader throws(ByteReader.Malformed) in
-                    try reader.topicID()
-                },
-                lastTerm: try reader.integer())
+                try reader.read(), topics: try reader.read(), lastTerm: try reader.read())
+        }
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        switch action {
+        case .add(let mirror, let producerIDGap):
+            bytes.write(Kind.add)
+            bytes.write(mirror)
+            bytes.write(producerIDGap)
+        case .setPaused(let name, let isPaused):
+            bytes.write(Kind.setPaused)
+            bytes.write(name)
+            bytes.write(isPaused)
+        case .remove(let name):
+            bytes.write(Kind.remove)
+            bytes.write(name)
+        case .create(let mirrored, let change):
+            bytes.write(Kind.create)
+            bytes.write(mirrored)
+            bytes.write(change)
+        case .copy(let id, let settings):
+            bytes.write(Kind.copy)
+            bytes.write(id)
+            bytes.write(settings: settings)
+        case .stop(let id, let stop):
+            bytes.write(Kind.stop)
+            bytes.write(id)
+            bytes.write(stop)
+        case .accept(let id, let time):
+            bytes.write(Kind.accept)
+            bytes.write(id)
+            bytes.write(time)
+        case .promote(let id, let promotion):
+            bytes.write(Kind.promote)
+            bytes.write(id)
+            bytes.write(promotion)
+        case .seal(let id, let floors):
+            bytes.write(Kind.seal)
+            bytes.write(id)
+            bytes.write(floors)
+        case .finish(let id):
+            bytes.write(Kind.finish)
+            bytes.write(id)
+        case .abandon(let name, let topics, let lastTerm):
+            bytes.write(Kind.abandon)
+            bytes.write(name)
+            bytes.write(topics)
+            bytes.write(lastTerm)
         }
     }
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 
 /// A change of the cluster's bucket, or of the folders that it owns there.
 ///
-/// A *hold* is the number of further points before which nothing is deleted.
+/// A *hold* is the number of further restore points that must be stored before objects are deleted again.
 ///
 /// ```
 /// kind 122, then a u8  content
@@ -19,7 +19,7 @@ internal import Bytes
 ///  9 end release       u128 cluster
 /// ```
 package enum OwnershipChange: Sendable, Equatable {
-    /// The identity was written anew, into an emptied bucket or another one.
+    /// The identity object was written again, because the bucket was emptied or replaced.
     case renew(old: UInt64, new: UInt64, hold: UInt32)
     /// The cluster goes on without a bucket.
     case abandon(token: UInt64)
@@ -30,56 +30,83 @@ package enum OwnershipChange: Sendable, Equatable {
     /// The cluster takes its own folder back.
     case settle(lastNumber: UInt64, hold: UInt32)
     case takeAncestors(hold: UInt32)
-    /// An ancestor has turned out to run.
+    /// An ancestor cluster is still running.
     case leaveAncestors
     case release(StoreID, hold: UInt32, deletesFolder: Bool)
-    /// A release was carried out, or the released cluster has turned out to run.
+    /// A release was carried out, or the released cluster is still running.
     case endRelease(StoreID)
+}
 
-    static let kind: UInt8 = 122
+extension OwnershipChange: ByteCodable {
+    enum Kind: UInt8, ByteCodable {
+        case renew = 1
+        case abandon = 2
+        case dropPoints = 3
+        case taken = 4
+        case settle = 5
+        case takeAncestors = 6
+        case leaveAncestors = 7
+        case release = 8
+        case endRelease = 9
+    }
 
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        switch try reader.integer(UInt8.self) {
-        case 1:
-            self = .renew(
-                old: try reader.integer(), new: try reader.integer(), hold: try reader.integer())
-        case 2: self = .abandon(token: try reader.integer())
-        case 3: self = .dropPoints(through: try reader.integer())
-        case 4: self = .taken(by: try reader.storeID())
-        case 5: self = .settle(lastNumber: try reader.integer(), hold: try reader.integer())
-        case 6: self = .takeAncestors(hold: try reader.integer())
-        case 7: self = .leaveAncestors
-        case 8:
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        switch try reader.read(Kind.self) {
+        case .renew:
+            self = .renew(old: try reader.read(), new: try reader.read(), hold: try reader.read())
+        case .abandon:
+            self = .abandon(token: try reader.read())
+        case .dropPoints:
+            self = .dropPoints(through: try reader.read())
+        case .taken:
+            self = .taken(by: try reader.read())
+        case .settle:
+            self = .settle(lastNumber: try reader.read(), hold: try reader.read())
+        case .takeAncestors:
+            self = .takeAncestors(hold: try reader.read())
+        case .leaveAncestors:
+            self = .leaveAncestors
+        case .release:
             self = .release(
-                try reader.storeID(), hold: try reader.integer(), deletesFolder: try reader.flag())
-        case 9: self = .endRelease(try reader.storeID())
-        default: throw ByteReader.Malformed()
+                try reader.read(), hold: try reader.read(), deletesFolder: try reader.read())
+        case .endRelease:
+            self = .endRelease(try reader.read())
         }
     }
 
-    func append(to bytes: inout [UInt8]) {
-        func begin(_ form: UInt8, _ number: some FixedWidthInteger) {
-            bytes += [Self.kind, form]
-            bytes.appendBigEndian(number)
-        }
+    package func append(to bytes: inout [UInt8]) {
         switch self {
         case .renew(let old, let new, let hold):
-            begin(1, old)
-            bytes.appendBigEndian(new)
-            bytes.appendBigEndian(hold)
-        case .abandon(let token): begin(2, token)
-        case .dropPoints(let number): begin(3, number)
-        case .taken(let cluster): begin(4, cluster.rawValue)
-        case .settle(let number, let hold):
-            begin(5, number)
-            bytes.appendBigEndian(hold)
-        case .takeAncestors(let hold): begin(6, hold)
-        case .leaveAncestors: bytes += [Self.kind, 7]
+            bytes.write(Kind.renew)
+            bytes.write(old)
+            bytes.write(new)
+            bytes.write(hold)
+        case .abandon(let token):
+            bytes.write(Kind.abandon)
+            bytes.write(token)
+        case .dropPoints(let number):
+            bytes.write(Kind.dropPoints)
+            bytes.write(number)
+        case .taken(let cluster):
+            bytes.write(Kind.taken)
+            bytes.write(cluster)
+        case .settle(let lastNumber, let hold):
+            bytes.write(Kind.settle)
+            bytes.write(lastNumber)
+            bytes.write(hold)
+        case .takeAncestors(let hold):
+            bytes.write(Kind.takeAncestors)
+            bytes.write(hold)
+        case .leaveAncestors:
+            bytes.write(Kind.leaveAncestors)
         case .release(let cluster, let hold, let deletesFolder):
-            begin(8, cluster.rawValue)
-            bytes.appendBigEndian(hold)
-            bytes.append(deletesFolder ? 1 : 0)
-        case .endRelease(let cluster): begin(9, cluster.rawValue)
+            bytes.write(Kind.release)
+            bytes.write(cluster)
+            bytes.write(hold)
+            bytes.write(deletesFolder)
+        case .endRelease(let cluster):
+            bytes.write(Kind.endRelease)
+            bytes.write(cluster)
         }
     }
 }

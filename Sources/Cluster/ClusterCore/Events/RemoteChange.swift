@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 
 /// A change that concerns the cluster's bucket.
 ///
@@ -14,7 +14,7 @@ internal import Bytes
 ///  117 begin        u32 attempt, u128 source, u64 number, u64 random, u8 flags (1 imports the state,
 ///                   2 skips missing objects), list of seeds:
 ///                   topic id, u32 partition, u32 server, u32 assignment, u64 term, u8 0
-///  118 built        u32 attempt, list of u32 places among the seeds
+///  118 built        u32 attempt, list of u32 indices into the seeds
 ///  119 finish       u32 attempt, u8 0, or the state of the point as in ClusterState+Bytes
 ///  120 findings     list of losses as in ArchiveLoss; list of intact logs: topic id, u32 partition
 ///  122 ownership    see OwnershipChange
@@ -29,7 +29,7 @@ public struct RemoteChange: Sendable, Equatable {
         /// The announced point is stored.
         case keep(RemoteState.Point, countMax: UInt32)
         case dispute
-        /// An adoption by an earlier release, of the own folder and those of the ancestors.
+        /// The cluster adopts its own folder and its ancestors' folders; only earlier releases write this.
         case adopt(lastNumber: UInt64)
         case begin(attempt: UInt32, Restoration)
         case built(attempt: UInt32, seeds: [UInt32])
@@ -42,70 +42,106 @@ public struct RemoteChange: Sendable, Equatable {
         case ownership(OwnershipChange)
     }
 
-    static let kinds: ClosedRange<UInt8> = 112...127
-
     package let action: Action
-
-    func append(to bytes: inout [UInt8]) {
-        func begin(_ kind: UInt8, _ number: some FixedWidthInteger) {
-            bytes.append(kind)
-            bytes.appendBigEndian(number)
-        }
-        switch action {
-        case .found(let token): begin(112, token)
-        case .announce(let number): begin(113, number)
-        case .keep(let point, let count):
-            bytes.append(114)
-            point.append(to: &bytes)
-            bytes.appendBigEndian(count)
-        case .dispute: bytes.append(115)
-        case .adopt(let number): begin(116, number)
-        case .begin(let attempt, let restoration):
-            begin(117, attempt)
-            restoration.append(to: &bytes)
-        case .built(let attempt, let seeds):
-            begin(118, attempt)
-            bytes.appendList(seeds) { $1.appendBigEndian($0) }
-        case .finish(let attempt, let state):
-            begin(119, attempt)
-            if let state { state.append(to: &bytes) } else { bytes.append(0) }
-        case .findings(let losses, let intact):
-            bytes.append(120)
-            bytes.appendList(losses) { $0.append(to: &$1) }
-            bytes.appendList(intact) { $0.append(to: &$1) }
-        case .halt(let attempt, let reason):
-            begin(126, attempt)
-            bytes.appendText(reason)
-        case .abort(let attempt): begin(127, attempt)
-        case .ownership(let change): change.append(to: &bytes)
-        }
-    }
 }
 
-extension RemoteChange {
-    init(kind: UInt8, _ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        switch kind {
-        case 112: action = .found(token: try reader.integer())
-        case 113: action = .announce(number: try reader.integer())
-        case 114: action = .keep(try RemoteState.Point(&reader), countMax: try reader.integer())
-        case 115: action = .dispute
-        case 116: action = .adopt(lastNumber: try reader.integer())
-        case 117: action = .begin(attempt: try reader.integer(), try Restoration(&reader))
-        case 118: action = .built(attempt: try reader.integer(), seeds: try reader.servers())
-        case 120:
-            action = .findings(
-                try reader.list(of: ArchiveLoss.init), intact: try reader.list(of: LogID.init))
-        case 126: action = .halt(attempt: try reader.integer(), reason: try reader.text())
-        case 127: action = .abort(attempt: try reader.integer())
-        case OwnershipChange.kind: action = .ownership(try OwnershipChange(&reader))
-        case 119:
-            let (attempt, form) = (try reader.integer(UInt32.self), try reader.integer(UInt8.self))
-            guard form == 0 || ClusterState.kinds.contains(form) else {
-                throw ByteReader.Malformed()
+extension RemoteChange: ByteCodable {
+    enum Kind: UInt8, ByteCodable {
+        case found = 112
+        case announce = 113
+        case keep = 114
+        case dispute = 115
+        case adopt = 116
+        case begin = 117
+        case built = 118
+        case finish = 119
+        case findings = 120
+        case ownership = 122
+        case halt = 126
+        case abort = 127
+    }
+
+    /// The byte in place of a snapshot's kind, if a restore imports no state.
+    private static let noImport: UInt8 = 0
+
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        switch try reader.read(Kind.self) {
+        case .found:
+            action = .found(token: try reader.read())
+        case .announce:
+            action = .announce(number: try reader.read())
+        case .keep:
+            action = .keep(try reader.read(), countMax: try reader.read())
+        case .dispute:
+            action = .dispute
+        case .adopt:
+            action = .adopt(lastNumber: try reader.read())
+        case .begin:
+            action = .begin(attempt: try reader.read(), try reader.read())
+        case .built:
+            action = .built(attempt: try reader.read(), seeds: try reader.read())
+        case .finish:
+            let attempt = try reader.read(UInt32.self)
+            if reader.isNext(ClusterState.Kind.self) {
+                action = .finish(attempt: attempt, imported: try reader.read(ClusterState.self))
+            } else {
+                try reader.expect(Self.noImport)
+                action = .finish(attempt: attempt, imported: nil)
             }
-            action = .finish(
-                attempt: attempt, imported: form == 0 ? nil : try ClusterState(kind: form, &reader))
-        default: throw ByteReader.Malformed()
+        case .findings:
+            action = .findings(try reader.read(), intact: try reader.read())
+        case .ownership:
+            action = .ownership(try reader.read())
+        case .halt:
+            action = .halt(attempt: try reader.read(), reason: try reader.read())
+        case .abort:
+            action = .abort(attempt: try reader.read())
+        }
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        switch action {
+        case .found(let token):
+            bytes.write(Kind.found)
+            bytes.write(token)
+        case .announce(let number):
+            bytes.write(Kind.announce)
+            bytes.write(number)
+        case .keep(let point, let countMax):
+            bytes.write(Kind.keep)
+            bytes.write(point)
+            bytes.write(countMax)
+        case .dispute:
+            bytes.write(Kind.dispute)
+        case .adopt(let lastNumber):
+            bytes.write(Kind.adopt)
+            bytes.write(lastNumber)
+        case .begin(let attempt, let restoration):
+            bytes.write(Kind.begin)
+            bytes.write(attempt)
+            bytes.write(restoration)
+        case .built(let attempt, let seeds):
+            bytes.write(Kind.built)
+            bytes.write(attempt)
+            bytes.write(seeds)
+        case .finish(let attempt, let imported):
+            bytes.write(Kind.finish)
+            bytes.write(attempt)
+            if let imported { bytes.write(imported) } else { bytes.write(Self.noImport) }
+        case .findings(let losses, let intact):
+            bytes.write(Kind.findings)
+            bytes.write(losses)
+            bytes.write(intact)
+        case .ownership(let change):
+            bytes.write(Kind.ownership)
+            bytes.write(change)
+        case .halt(let attempt, let reason):
+            bytes.write(Kind.halt)
+            bytes.write(attempt)
+            bytes.write(reason)
+        case .abort(let attempt):
+            bytes.write(Kind.abort)
+            bytes.write(attempt)
         }
     }
 }

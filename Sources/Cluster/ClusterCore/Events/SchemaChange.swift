@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 
 /// A request to change a subject of the schema registry, or the registry's settings.
 ///
@@ -11,12 +11,12 @@ internal import Bytes
 ///  98  configure: the settings
 /// ```
 ///
-/// The proposer parses and compares. The event needs ``ClusterState/schemasLevel``.
+/// The proposer parses the schema and checks its compatibility. The event needs ``ClusterState/schemasLevel``.
 public struct SchemaChange: Sendable, Equatable {
     package enum Action: Sendable, Equatable {
-        /// Adds a version with a new schema, or with the existing one of the id.
+        /// Adds a version with a new schema; without `schema`, with the existing schema `id`.
         ///
-        /// Unless it is imported, a new schema gets the next free id from this one on.
+        /// Unless it is imported, a new schema gets the first free id from `id` on.
         case register(version: Int32, id: Int32, schema: StoredSchema?, isImported: Bool)
         case delete(versions: [Int32], isPermanent: Bool)
         case configure(SchemaSubject.Settings)
@@ -28,15 +28,13 @@ public struct SchemaChange: Sendable, Equatable {
         var settings: UInt64
     }
 
-    static let kinds: ClosedRange<UInt8> = 96...98
-
     /// Empty for the settings of the registry.
     package let subject: String
     package private(set) var action: Action
-    /// `nil` if the proposer has compared them itself.
+    /// `nil` if the proposer has compared the revisions itself.
     private(set) var seen: Revisions?
 
-    /// A change that is refused unless subject and settings are still as in a state.
+    /// A change that is refused if the subject or the registry's settings change after `state`.
     package init(_ action: Action, of subject: String, in state: RegistryState) {
         self.subject = subject
         self.action = action
@@ -55,51 +53,69 @@ public struct SchemaChange: Sendable, Equatable {
         }
         return change
     }
+}
 
-    func append(to bytes: inout [UInt8]) {
-        var content: [UInt8] = []
-        switch action {
-        case .register(let version, let id, let schema, let isImported):
-            bytes.append(96)
-            content.appendBigEndian(version)
-            content.appendBigEndian(id)
-            content += [isImported ? 1 : 0, schema == nil ? 0 : 1]
-            schema?.append(to: &content)
-        case .delete(let versions, let isPermanent):
-            bytes.append(97)
-            content.append(isPermanent ? 1 : 0)
-            content.appendList(versions) { $1.appendBigEndian($0) }
-        case .configure(let settings):
-            bytes.append(98)
-            settings.append(to: &content)
-        }
-        bytes.appendText(subject)
-        bytes.append(seen == nil ? 0 : 1)
-        if let seen {
-            bytes.appendBigEndian(seen.subject)
-            bytes.appendBigEndian(seen.settings)
-        }
-        bytes += content
+extension SchemaChange: ByteCodable {
+    enum Kind: UInt8, ByteCodable {
+        case register = 96
+        case delete = 97
+        case configure = 98
     }
 
-    init(kind: UInt8, _ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        subject = try reader.text()
-        if try reader.flag() {
-            seen = Revisions(subject: try reader.integer(), settings: try reader.integer())
+    private var kind: Kind {
+        switch action {
+        case .register: .register
+        case .delete: .delete
+        case .configure: .configure
         }
+    }
+
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        let kind = try reader.read(Kind.self)
+        subject = try reader.read()
+        seen = try reader.read()
         switch kind {
-        case 96:
-            let (version, id) = (try reader.integer(Int32.self), try reader.integer(Int32.self))
-            let isImported = try reader.flag()
-            let schema = try reader.flag() ? try StoredSchema(&reader) : nil
+        case .register:
+            let version = try reader.read(Int32.self)
+            let id = try reader.read(Int32.self)
+            let isImported = try reader.read(Bool.self)
+            let schema = try reader.read(StoredSchema?.self)
             action = .register(version: version, id: id, schema: schema, isImported: isImported)
-        case 97:
-            let isPermanent = try reader.flag()
-            let versions: [Int32] = try reader.list { reader throws(ByteReader.Malformed) in
-                try reader.integer()
-            }
-            action = .delete(versions: versions, isPermanent: isPermanent)
-        default: action = .configure(try SchemaSubject.Settings(&reader))
+        case .delete:
+            let isPermanent = try reader.read(Bool.self)
+            action = .delete(versions: try reader.read(), isPermanent: isPermanent)
+        case .configure:
+            action = .configure(try reader.read())
         }
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(kind)
+        bytes.write(subject)
+        bytes.write(seen)
+        switch action {
+        case .register(let version, let id, let schema, let isImported):
+            bytes.write(version)
+            bytes.write(id)
+            bytes.write(isImported)
+            bytes.write(schema)
+        case .delete(let versions, let isPermanent):
+            bytes.write(isPermanent)
+            bytes.write(versions)
+        case .configure(let settings):
+            bytes.write(settings)
+        }
+    }
+}
+
+extension SchemaChange.Revisions: ByteCodable {
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        subject = try reader.read()
+        settings = try reader.read()
+    }
+
+    func append(to bytes: inout [UInt8]) {
+        bytes.write(subject)
+        bytes.write(settings)
     }
 }

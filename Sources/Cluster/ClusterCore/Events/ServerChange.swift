@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 
-/// A request to change the cluster's servers, or what belongs to one of them.
+/// A request to change the cluster's servers, or the properties of one server.
 ///
 /// ```
 /// kind content
@@ -22,12 +22,12 @@ internal import Bytes
 public enum ServerChange: Sendable, Equatable {
     /// Founds the cluster, which gets the id of this store, with the store's server as number 1.
     case found(store: StoreID, name: String)
-    /// Admits a store, which gets a server number; a known store keeps its own.
+    /// Admits a store, which gets a server number; a known store keeps its number.
     ///
-    /// The asker has refused names of connected servers. A new store takes over the replicas of
+    /// The proposer refuses the name of a connected server. A new store takes over the replicas of
     /// `silent`, the silent server that has the name, which is drained from then on.
     case admit(store: StoreID, name: String, silent: UInt32?)
-    /// Records a start; that of a restored copy of a store is refused.
+    /// Records a start of a server; a start from a restored copy of its store is refused.
     case start(UInt32, ServerStart)
     /// Sets whether a server takes new replicas.
     case setMode(UInt32, ServerMode)
@@ -39,115 +39,129 @@ public enum ServerChange: Sendable, Equatable {
     case filesAreGone(UInt32, of: [TopicID])
     /// Raises the feature level, once every server knows it.
     case raiseFeatureLevel(to: UInt16)
-    /// Removes servers that are lost for good, with all their replicas; unknown ones are ignored.
+    /// Removes servers that are lost for good, with all their replicas; unknown servers are ignored.
     case giveUp([UInt32])
     /// Sets or removes some throttles and keeps the others; needs ``ClusterState/settingsLevel``.
     case setThrottles([Throttle])
+}
 
-    static let kinds: ClosedRange<UInt8> = 16...26
-
-    func append(to bytes: inout [UInt8]) {
-        switch self {
-        case .found(let store, let name):
-            bytes.append(16)
-            bytes.appendBigEndian(store.rawValue)
-            bytes.appendText(name)
-        case .admit(let store, let name, let silent):
-            bytes.append(17)
-            bytes.appendBigEndian(store.rawValue)
-            bytes.appendText(name)
-            bytes.appendBigEndian(silent ?? 0)
-        case .start(let server, let start):
-            bytes.append(start.namedListeners.isEmpty ? 18 : 26)
-            bytes.appendBigEndian(server)
-            start.append(to: &bytes)
-            if !start.namedListeners.isEmpty {
-                bytes.appendList(start.namedListeners) { $0.append(to: &$1) }
-            }
-        case .setMode(let server, let mode):
-            bytes.append(19)
-            bytes.appendBigEndian(server)
-            bytes.append(mode.rawValue)
-        case .remove(let server):
-            bytes.append(20)
-            bytes.appendBigEndian(server)
-        case .takeProducerIDs(let server, let count):
-            bytes.append(21)
-            bytes.appendBigEndian(server)
-            bytes.appendBigEndian(count)
-        case .filesAreGone(let server, let topics):
-            bytes.append(22)
-            bytes.appendBigEndian(server)
-            bytes.appendList(topics) { $1.appendID($0) }
-        case .raiseFeatureLevel(let level):
-            bytes.append(23)
-            bytes.appendBigEndian(level)
-        case .giveUp(let servers):
-            bytes.append(24)
-            bytes.appendList(servers) { $1.appendBigEndian($0) }
-        case .setThrottles(let throttles):
-            bytes.append(25)
-            bytes.appendList(throttles) { $0.append(to: &$1) }
-        }
+extension ServerChange: ByteCodable {
+    enum Kind: UInt8, ByteCodable {
+        case found = 16
+        case admit = 17
+        case start = 18
+        case setMode = 19
+        case remove = 20
+        case takeProducerIDs = 21
+        case filesAreGone = 22
+        case raiseFeatureLevel = 23
+        case giveUp = 24
+        case setThrottles = 25
+        case startWithListeners = 26
     }
 
-    init(kind: UInt8, _ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        switch kind {
-        case 16: self = .found(store: try reader.storeID(), name: try reader.text())
-        case 17:
-            let store = try reader.storeID()
-            let name = try reader.text()
-            let silent = try reader.integer(UInt32.self)
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        switch try reader.read(Kind.self) {
+        case .found:
+            self = .found(store: try reader.read(), name: try reader.read())
+        case .admit:
+            let store = try reader.read(StoreID.self)
+            let name = try reader.read(String.self)
+            let silent = try reader.read(UInt32.self)
             self = .admit(store: store, name: name, silent: silent == 0 ? nil : silent)
-        case 18: self = .start(try reader.integer(), try ServerStart(&reader))
-        case 19: self = .setMode(try reader.integer(), try ServerMode(&reader))
-        case 20: self = .remove(try reader.integer())
-        case 21: self = .takeProducerIDs(try reader.integer(), count: try reader.integer())
-        case 22:
-            self = .filesAreGone(
-                try reader.integer(),
-                of: try reader.list { reader throws(ByteReader.Malformed) in
-                    try reader.topicID()
-                })
-        case 23: self = .raiseFeatureLevel(to: try reader.integer())
-        case 24: self = .giveUp(try reader.servers())
-        case 25: self = .setThrottles(try reader.throttles())
-        case 26:
-            let server = try reader.integer(UInt32.self)
-            var start = try ServerStart(&reader)
-            start.namedListeners = try reader.namedListeners()
+        case .start:
+            self = .start(try reader.read(), try reader.read())
+        case .startWithListeners:
+            let server = try reader.read(UInt32.self)
+            var start = try reader.read(ServerStart.self)
+            start.namedListeners = try reader.readNamedListeners()
             guard !start.namedListeners.isEmpty else { throw ByteReader.Malformed() }
             self = .start(server, start)
-        default: throw ByteReader.Malformed()
+        case .setMode:
+            self = .setMode(try reader.read(), try reader.read())
+        case .remove:
+            self = .remove(try reader.read())
+        case .takeProducerIDs:
+            self = .takeProducerIDs(try reader.read(), count: try reader.read())
+        case .filesAreGone:
+            self = .filesAreGone(try reader.read(), of: try reader.read())
+        case .raiseFeatureLevel:
+            self = .raiseFeatureLevel(to: try reader.read())
+        case .giveUp:
+            self = .giveUp(try reader.read())
+        case .setThrottles:
+            self = .setThrottles(try reader.read())
+        }
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        switch self {
+        case .found(let store, let name):
+            bytes.write(Kind.found)
+            bytes.write(store)
+            bytes.write(name)
+        case .admit(let store, let name, let silent):
+            bytes.write(Kind.admit)
+            bytes.write(store)
+            bytes.write(name)
+            bytes.write(silent ?? 0)
+        case .start(let server, let start) where start.namedListeners.isEmpty:
+            bytes.write(Kind.start)
+            bytes.write(server)
+            bytes.write(start)
+        case .start(let server, let start):
+            bytes.write(Kind.startWithListeners)
+            bytes.write(server)
+            bytes.write(start)
+            bytes.write(start.namedListeners)
+        case .setMode(let server, let mode):
+            bytes.write(Kind.setMode)
+            bytes.write(server)
+            bytes.write(mode)
+        case .remove(let server):
+            bytes.write(Kind.remove)
+            bytes.write(server)
+        case .takeProducerIDs(let server, let count):
+            bytes.write(Kind.takeProducerIDs)
+            bytes.write(server)
+            bytes.write(count)
+        case .filesAreGone(let server, let topics):
+            bytes.write(Kind.filesAreGone)
+            bytes.write(server)
+            bytes.write(topics)
+        case .raiseFeatureLevel(let level):
+            bytes.write(Kind.raiseFeatureLevel)
+            bytes.write(level)
+        case .giveUp(let servers):
+            bytes.write(Kind.giveUp)
+            bytes.write(servers)
+        case .setThrottles(let throttles):
+            bytes.write(Kind.setThrottles)
+            bytes.write(throttles)
         }
     }
 }
 
-extension ServerStart {
-    /// Appends all fields but the named listeners, which only some kinds of events have.
-    func append(to bytes: inout [UInt8]) {
-        bytes.appendBigEndian(incarnation)
-        bytes.appendBigEndian(mark)
-        for text in [peersAddress, grpcAddress, kafkaAddress, rack, release] {
-            bytes.appendText(text)
-        }
-        bytes.appendBigEndian(featureLevel)
-    }
-
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+/// All fields but the named listeners, which only some kinds of events have.
+extension ServerStart: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         self.init(
-            incarnation: try reader.integer(), mark: try reader.integer(),
-            peersAddress: try reader.text(), grpcAddress: try reader.text(),
-            kafkaAddress: try reader.text(), rack: try reader.text(), release: try reader.text(),
-            featureLevel: try reader.integer())
+            incarnation: try reader.read(), mark: try reader.read(),
+            peersAddress: try reader.read(), grpcAddress: try reader.read(),
+            kafkaAddress: try reader.read(), rack: try reader.read(), release: try reader.read(),
+            featureLevel: try reader.read())
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(incarnation)
+        bytes.write(mark)
+        bytes.write(peersAddress)
+        bytes.write(grpcAddress)
+        bytes.write(kafkaAddress)
+        bytes.write(rack)
+        bytes.write(release)
+        bytes.write(featureLevel)
     }
 }
 
-extension ServerMode {
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        guard let mode = ServerMode(rawValue: try reader.integer()) else {
-            throw ByteReader.Malformed()
-        }
-        self = mode
-    }
-}
+extension ServerMode: ByteCodable {}

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 
-/// The bytes of a report, which a server answers another one with.
+/// The bytes of a report that one server sends to another.
 ///
 /// ```
 /// at size field
@@ -22,7 +22,7 @@ internal import Bytes
 ///      …  list of bytes: SHA-256 of the files with its own access rules, or empty
 ///      …  list of client ports: text name, u8 1 if it requires authentication
 ///      …  settings: the topic defaults of its configuration
-///      …  settings: those of its configuration that must agree across the cluster
+///      …  settings: the values of its configuration that must agree across the cluster
 ///      …  list of refused copies of members: text name, text reason
 ///      …  list of failures of compaction: topic id, u32 partition, text
 ///      …  list of delayed purges: topic id, u32 partition, list of servers: u32
@@ -35,200 +35,235 @@ internal import Bytes
 ///      …  list of failures of mirrors: text
 /// ```
 ///
-/// Later versions append fields; the first ones end after the refusals.
-extension ServerReport {
+/// Each release may append fields. A report can therefore end after any field from the refusals on.
+extension ServerReport: ByteCodable {
     private static let version: UInt8 = 1
+    /// The latest plausible time; sums with it cannot overflow.
+    private static let timeMax: Int64 = 1 << 53
 
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        guard try reader.read(UInt8.self) >= Self.version else { throw ByteReader.Malformed() }
+        self.init(time: try reader.read())
+        guard (0...Self.timeMax).contains(time) else { throw ByteReader.Malformed() }
+        disk = try reader.read()
+        freeBytes = try reader.read()
+        totalBytes = try reader.read()
+        lacksSeeds = try reader.read()
+        gossipTrouble = try reader.read()
+        leaderships = try reader.read()
+        failures = try reader.read()
+        refusals = try reader.read()
+        if !reader.isAtEnd { oldCopies = try reader.read() }
+        if !reader.isAtEnd { plaintext = Plaintext(rawValue: try reader.read()) ?? .refused }
+        if !reader.isAtEnd { key = try reader.readSized() }
+        if !reader.isAtEnd { ruleFiles = try reader.readSized() }
+        if !reader.isAtEnd { clientPorts = try reader.read() }
+        if !reader.isAtEnd {
+            let defaults = try reader.readSettings()
+            topicDefaults = defaults.isEmpty ? nil : defaults
+        }
+        if !reader.isAtEnd { sharedSettings = try reader.readSettings() }
+        if !reader.isAtEnd { copies = try reader.read() }
+        if !reader.isAtEnd { cleaningFailures = try reader.read() }
+        if !reader.isAtEnd { delayedPurges = try reader.read() }
+        if !reader.isAtEnd { limits = try reader.read() }
+        if !reader.isAtEnd { issuerFailures = try reader.read() }
+        if !reader.isAtEnd { deadLetterFailures = try reader.read() }
+        if !reader.isAtEnd { bucket = try reader.read() }
+        if !reader.isAtEnd { mirrorFailures = try reader.read() }
+        // Skip the fields of later releases.
+        _ = reader.rest()
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(Self.version)
+        bytes.write(time)
+        bytes.write(disk)
+        bytes.write(freeBytes)
+        bytes.write(totalBytes)
+        bytes.write(lacksSeeds)
+        bytes.write(gossipTrouble.shortened)
+        bytes.write(leaderships)
+        bytes.write(failures)
+        bytes.write(refusals)
+        bytes.write(oldCopies)
+        bytes.write(plaintext.rawValue)
+        bytes.write(sized: key)
+        bytes.write(sized: ruleFiles ?? [])
+        bytes.write(clientPorts)
+        bytes.write(settings: topicDefaults ?? [])
+        bytes.write(
+            settings: sharedSettings.map { TopicOverride(name: $0.name, value: $0.value.shortened) }
+        )
+        bytes.write(copies)
+        bytes.write(cleaningFailures)
+        bytes.write(delayedPurges)
+        bytes.write(limits)
+        bytes.write(issuerFailures)
+        bytes.write(deadLetterFailures)
+        bytes.write(bucket)
+        bytes.write(mirrorFailures.map(\.shortened))
+    }
+}
+
+extension ServerReport {
     /// The report's bytes.
     public var encoded: [UInt8] {
-        var bytes: [UInt8] = [Self.version]
-        bytes.appendBigEndian(time)
-        bytes.append(disk.rawValue)
-        bytes.appendBigEndian(freeBytes)
-        bytes.appendBigEndian(totalBytes)
-        bytes.append(lacksSeeds ? 1 : 0)
-        bytes.appendText(gossipTrouble.shortened)
-        bytes.appendList(leaderships) { leadership, bytes in
-            bytes.appendID(leadership.topic)
-            bytes.appendBigEndian(leadership.partition)
-            bytes.appendBigEndian(leadership.term)
-            bytes.appendList(leadership.followers) { follower, bytes in
-                bytes.appendBigEndian(follower.server)
-                bytes.append(follower.isVoter ? 1 : 0)
-                bytes.append(follower.isInSync ? 1 : 0)
-                bytes.appendBigEndian(follower.missingCount)
-            }
-        }
-        bytes.appendFailures(failures)
-        bytes.appendRefusals(refusals)
-        bytes.appendList(oldCopies) { $1.appendBigEndian($0) }
-        bytes.append(plaintext.rawValue)
-        bytes.appendList(key) { $1.append($0) }
-        bytes.appendList(ruleFiles ?? []) { $1.append($0) }
-        bytes.appendList(clientPorts) { port, bytes in
-            bytes.appendText(port.name.shortened)
-            bytes.append(port.requiresAuthentication ? 1 : 0)
-        }
-        bytes.appendSettings(topicDefaults ?? [])
-        bytes.appendSettings(
-            sharedSettings.map { TopicOverride(name: $0.name, value: $0.value.shortened) })
-        bytes.appendRefusals(copies)
-        bytes.appendFailures(cleaningFailures)
-        bytes.appendList(delayedPurges) { purge, bytes in
-            bytes.appendID(purge.topic)
-            bytes.appendBigEndian(purge.partition)
-            bytes.appendList(purge.servers) { $1.appendBigEndian($0) }
-        }
-        bytes.appendList(limits) { usage, bytes in
-            bytes.appendText(usage.limit)
-            bytes.appendBigEndian(usage.percent)
-            bytes.appendText(usage.remedy)
-        }
-        bytes.appendList(issuerFailures) { failure, bytes in
-            bytes.appendText(failure.issuer)
-            bytes.appendText(failure.reason.shortened)
-            bytes.append(failure.hasKeys ? 1 : 0)
-        }
-        bytes.appendRefusals(deadLetterFailures.map { Refusal(name: $0.group, reason: $0.reason) })
-        bytes.appendBucket(bucket)
-        bytes.appendList(mirrorFailures) { $1.appendText($0.shortened) }
+        var bytes: [UInt8] = []
+        append(to: &bytes)
         return bytes
     }
 
     /// Decodes a report; `nil` if it is malformed.
-    public init?(_ bytes: [UInt8]) {
-        var reader = ByteReader(bytes)
-        do throws(ByteReader.Malformed) {
-            guard try reader.integer(UInt8.self) >= Self.version else { return nil }
-            time = try reader.integer()
-            // A later time, or one before 1970, is no clock's. Sums with these never overflow.
-            guard 0...(1 << 53) ~= time else { return nil }
-            guard let disk = Disk(rawValue: try reader.integer()) else { return nil }
-            self.disk = disk
-            freeBytes = try reader.integer()
-            totalBytes = try reader.integer()
-            lacksSeeds = try reader.flag()
-            gossipTrouble = try reader.text()
-            leaderships = try reader.list { reader throws(ByteReader.Malformed) in
-                Leadership(
-                    topic: try reader.topicID(), partition: try reader.integer(),
-                    term: try reader.integer(),
-                    followers: try reader.list { reader throws(ByteReader.Malformed) in
-                        Follower(
-                            server: try reader.integer(), isVoter: try reader.flag(),
-                            isInSync: try reader.flag(),
-                            missingCount: min(1 << 48, try reader.integer()))
-                    })
-            }
-            failures = try reader.failures()
-            refusals = try reader.refusals()
-            oldCopies = reader.isAtEnd ? [] : try reader.servers()
-            plaintext =
-                reader.isAtEnd ? .refused : Plaintext(rawValue: try reader.integer()) ?? .refused
-            key = reader.isAtEnd ? [] : try reader.bytes()
-            ruleFiles = reader.isAtEnd ? nil : try reader.bytes()
-            clientPorts = reader.isAtEnd ? [] : try reader.clientPorts()
-            let defaults = reader.isAtEnd ? [] : try reader.settings()
-            topicDefaults = defaults.isEmpty ? nil : defaults
-            sharedSettings = reader.isAtEnd ? [] : try reader.settings()
-            copies = reader.isAtEnd ? [] : try reader.refusals()
-            cleaningFailures = reader.isAtEnd ? [] : try reader.failures()
-            delayedPurges = reader.isAtEnd ? [] : try reader.delayedPurges()
-            limits = reader.isAtEnd ? [] : try reader.limits()
-            issuerFailures = reader.isAtEnd ? [] : try reader.issuerFailures()
-            deadLetterFailures = (reader.isAtEnd ? [] : try reader.refusals()).map {
-                DeadLetterFailure(group: $0.name, reason: $0.reason)
-            }
-            bucket = reader.isAtEnd ? nil : try reader.bucket()
-            mirrorFailures = reader.isAtEnd ? [] : try reader.texts()
-        } catch {
-            return nil
-        }
+    public init?(_ bytes: [UInt8]) { self.init(decoding: bytes) }
+}
+
+// MARK: - The elements of a report
+
+extension ServerReport.Disk: ByteCodable {}
+
+extension ServerReport.Leadership: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        topic = try reader.read()
+        partition = try reader.read()
+        term = try reader.read()
+        followers = try reader.read()
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(topic)
+        bytes.write(partition)
+        bytes.write(term)
+        bytes.write(followers)
     }
 }
 
-extension [UInt8] {
-    fileprivate mutating func appendBucket(_ bucket: BucketReport?) {
-        append(bucket == nil ? 0 : 1)
-        guard let bucket else { return }
-        appendBigEndian(bucket.pointInterval)
-        appendBigEndian(bucket.uptime)
-        appendBigEndian(bucket.backlog)
-        appendList(bucket.failures) { $1.appendText($0.shortened) }
-        appendFailures(bucket.lostObjects)
+extension ServerReport.Follower: ByteCodable {
+    /// A limit with which sums cannot overflow.
+    private static let missingCountMax: UInt64 = 1 << 48
+
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        server = try reader.read()
+        isVoter = try reader.read()
+        isInSync = try reader.read()
+        missingCount = min(try reader.read(), Self.missingCountMax)
     }
 
-    fileprivate mutating func appendFailures(_ failures: [ServerReport.Failure]) {
-        appendList(failures) { failure, bytes in
-            bytes.appendID(failure.topic)
-            bytes.appendBigEndian(failure.partition)
-            bytes.appendText(failure.reason.shortened)
-        }
-    }
-
-    fileprivate mutating func appendRefusals(_ refusals: [ServerReport.Refusal]) {
-        appendList(refusals) { refusal, bytes in
-            bytes.appendText(refusal.name.shortened)
-            bytes.appendText(refusal.reason.shortened)
-        }
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(server)
+        bytes.write(isVoter)
+        bytes.write(isInSync)
+        bytes.write(missingCount)
     }
 }
 
-extension ByteReader {
-    fileprivate mutating func bucket() throws(Malformed) -> BucketReport? {
-        guard try flag() else { return nil }
-        var bucket = BucketReport(pointInterval: try integer(), uptime: try integer())
-        bucket.backlog = try integer()
-        bucket.failures = try texts()
-        bucket.lostObjects = try failures()
-        return bucket
+extension ServerReport.Failure: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        topic = try reader.read()
+        partition = try reader.read()
+        reason = try reader.read()
     }
 
-    fileprivate mutating func failures() throws(Malformed) -> [ServerReport.Failure] {
-        try list { reader throws(Malformed) in
-            ServerReport.Failure(
-                topic: try reader.topicID(), partition: try reader.integer(),
-                reason: try reader.text())
-        }
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(topic)
+        bytes.write(partition)
+        bytes.write(reason.shortened)
+    }
+}
+
+extension ServerReport.Refusal: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        name = try reader.read()
+        reason = try reader.read()
     }
 
-    fileprivate mutating func delayedPurges() throws(Malformed) -> [ServerReport.DelayedPurge] {
-        try list { reader throws(Malformed) in
-            ServerReport.DelayedPurge(
-                topic: try reader.topicID(), partition: try reader.integer(),
-                servers: try reader.list { reader throws(Malformed) in try reader.integer() })
-        }
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(name.shortened)
+        bytes.write(reason.shortened)
+    }
+}
+
+extension ServerReport.ClientPort: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        name = try reader.read()
+        requiresAuthentication = try reader.read()
     }
 
-    fileprivate mutating func limits() throws(Malformed) -> [LimitUsage] {
-        try list { reader throws(Malformed) in
-            LimitUsage(
-                try reader.text(), percent: try reader.integer(), remedy: try reader.text())
-        }
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(name.shortened)
+        bytes.write(requiresAuthentication)
+    }
+}
+
+extension ServerReport.DelayedPurge: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        topic = try reader.read()
+        partition = try reader.read()
+        servers = try reader.read()
     }
 
-    fileprivate mutating func issuerFailures() throws(Malformed) -> [IssuerFailure] {
-        try list { reader throws(Malformed) in
-            IssuerFailure(
-                issuer: try reader.text(), reason: try reader.text(), hasKeys: try reader.flag())
-        }
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(topic)
+        bytes.write(partition)
+        bytes.write(servers)
+    }
+}
+
+extension LimitUsage: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        limit = try reader.read()
+        percent = try reader.read()
+        remedy = try reader.read()
     }
 
-    fileprivate mutating func refusals() throws(Malformed) -> [ServerReport.Refusal] {
-        try list { reader throws(Malformed) in
-            ServerReport.Refusal(name: try reader.text(), reason: try reader.text())
-        }
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(limit)
+        bytes.write(percent)
+        bytes.write(remedy)
+    }
+}
+
+extension IssuerFailure: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        issuer = try reader.read()
+        reason = try reader.read()
+        hasKeys = try reader.read()
     }
 
-    fileprivate mutating func clientPorts() throws(Malformed) -> [ServerReport.ClientPort] {
-        try list { reader throws(Malformed) in
-            ServerReport.ClientPort(
-                name: try reader.text(), requiresAuthentication: try reader.flag())
-        }
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(issuer)
+        bytes.write(reason.shortened)
+        bytes.write(hasKeys)
+    }
+}
+
+extension DeadLetterFailure: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        group = try reader.read()
+        reason = try reader.read()
     }
 
-    fileprivate mutating func bytes() throws(Malformed) -> [UInt8] {
-        try list { reader throws(Malformed) in try reader.integer() }
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(group.shortened)
+        bytes.write(reason.shortened)
+    }
+}
+
+extension BucketReport: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        pointInterval = try reader.read()
+        uptime = try reader.read()
+        backlog = try reader.read()
+        failures = try reader.read()
+        lostObjects = try reader.read()
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(pointInterval)
+        bytes.write(uptime)
+        bytes.write(backlog)
+        bytes.write(failures.map(\.shortened))
+        bytes.write(lostObjects)
     }
 }
 

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 package import Faults
 
 /// The topics and groups that a cluster copies from one source.
 package struct Mirror: Sendable, Equatable {
-    /// The most patterns of one kind, and the most bytes of a pattern or of a cluster id.
-    package static let (patternsMax, textSizeMax) = (256, 1024)
+    /// The most patterns of topics, and the most patterns of groups.
+    package static let patternsMax = 256
+    /// The most bytes of a pattern, a name or a cluster id.
+    package static let textSizeMax = 1024
     /// The most mirrors of a cluster.
     static let countMax = 64
 
@@ -20,10 +22,13 @@ package struct Mirror: Sendable, Equatable {
     package internal(set) var isPaused = false
 
     package init(name: String, clusterID: String, topics: [String], groups: [String]) {
-        (self.name, self.clusterID, self.topics, self.groups) = (name, clusterID, topics, groups)
+        self.name = name
+        self.clusterID = clusterID
+        self.topics = topics
+        self.groups = groups
     }
 
-    /// Whether the mirror copies the topic with a name; never the internal ones of either cluster.
+    /// Whether the mirror copies the topic with a name; internal topics are never copied.
     package func covers(topic: String) -> Bool {
         !topic.hasPrefix("__") && Self.matches(topic, anyOf: topics)
     }
@@ -76,19 +81,21 @@ package struct Mirror: Sendable, Equatable {
     }
 }
 
-extension Mirror {
-    /// Reads a text name, a text cluster id, two lists of texts, and u8 1 if the mirror is paused.
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        self.init(
-            name: try reader.text(), clusterID: try reader.text(), topics: try reader.texts(),
-            groups: try reader.texts())
-        isPaused = try reader.flag()
+/// A text name, a text cluster id, two lists of texts, and u8 1 if the mirror is paused.
+extension Mirror: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        name = try reader.read()
+        clusterID = try reader.read()
+        topics = try reader.read()
+        groups = try reader.read()
+        isPaused = try reader.read()
     }
 
-    func append(to bytes: inout [UInt8]) {
-        bytes.appendText(name)
-        bytes.appendText(clusterID)
-        for patterns in [topics, groups] { bytes.appendList(patterns) { $1.appendText($0) } }
-        bytes.append(isPaused ? 1 : 0)
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(name)
+        bytes.write(clusterID)
+        bytes.write(topics)
+        bytes.write(groups)
+        bytes.write(isPaused)
     }
 }

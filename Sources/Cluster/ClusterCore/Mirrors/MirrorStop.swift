@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 
 /// The reason why a partition copies no more records until an operator decides.
 package struct MirrorStop: Sendable, Equatable {
@@ -27,8 +27,11 @@ package struct MirrorStop: Sendable, Equatable {
         _ kind: Kind, of partition: UInt32?, at offset: Int64 = 0, hasOpenTransaction: Bool = false,
         _ reason: String
     ) {
-        (self.kind, self.partition, self.offset) = (kind, partition, offset)
-        (self.hasOpenTransaction, self.reason) = (hasOpenTransaction, reason.shortened)
+        self.kind = kind
+        self.partition = partition
+        self.offset = offset
+        self.hasOpenTransaction = hasOpenTransaction
+        self.reason = reason.shortened
     }
 
     /// Whether the partition still waits for an operator.
@@ -38,23 +41,27 @@ package struct MirrorStop: Sendable, Equatable {
     package var isAcceptable: Bool { kind != .diverged && !hasOpenTransaction }
 }
 
-extension MirrorStop {
-    /// Reads an i32 partition or -1, u8 kind, i64 offset, u8 1 for an open transaction, a text reason,
-    /// and the i64 time of the acceptance or -1.
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        partition = UInt32(exactly: try reader.integer(Int32.self))
-        (kind, offset) = (try reader.code(), try reader.integer())
-        (hasOpenTransaction, reason) = (try reader.flag(), try reader.text())
-        let time = try reader.integer(Int64.self)
+extension MirrorStop.Kind: ByteCodable {}
+
+/// An i32 partition or -1, a u8 kind, an i64 offset, u8 1 for an open transaction, a text reason, and
+/// the i64 time of the acceptance or -1.
+extension MirrorStop: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        partition = UInt32(exactly: try reader.read(Int32.self))
+        kind = try reader.read()
+        offset = try reader.read()
+        hasOpenTransaction = try reader.read()
+        reason = try reader.read()
+        let time = try reader.read(Int64.self)
         acceptTime = time < 0 ? nil : time
     }
 
-    func append(to bytes: inout [UInt8]) {
-        bytes.appendBigEndian(partition ?? .max)
-        bytes.append(kind.rawValue)
-        bytes.appendBigEndian(offset)
-        bytes.append(hasOpenTransaction ? 1 : 0)
-        bytes.appendText(reason)
-        bytes.appendBigEndian(acceptTime ?? -1)
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(Int32(bitPattern: partition ?? .max))
+        bytes.write(kind)
+        bytes.write(offset)
+        bytes.write(hasOpenTransaction)
+        bytes.write(reason)
+        bytes.write(acceptTime ?? -1)
     }
 }

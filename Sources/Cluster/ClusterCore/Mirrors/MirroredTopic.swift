@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 
-/// The relation of a topic to the one that it copies.
+/// The relation of a topic to the source topic that it copies.
 ///
 /// ```
 /// copying ──operator──▶ promoting ──imports have ended──▶ sealing ──all logs are sealed──▶ promoted
@@ -24,7 +24,9 @@ package struct MirroredTopic: Sendable, Equatable {
         package var sourceEnds: [Int64]
 
         package init(isForced: Bool, gap: Int64, sourceEnds: [Int64]) {
-            (self.isForced, self.gap, self.sourceEnds) = (isForced, gap, sourceEnds)
+            self.isForced = isForced
+            self.gap = gap
+            self.sourceEnds = sourceEnds
         }
     }
 
@@ -40,14 +42,16 @@ package struct MirroredTopic: Sendable, Equatable {
     /// The settings that were copied, sorted by name; they become overrides with the promotion.
     package internal(set) var settings: [TopicOverride]
     package internal(set) var phase = Phase.copying
-    /// At most one for each partition, ascending.
+    /// At most one stop for each partition, ascending.
     package internal(set) var stops: [MirrorStop] = []
     package internal(set) var promotion: Promotion?
     /// From ``Phase/sealing`` on, the offset below which each partition takes no new record.
     package internal(set) var floors: [Int64] = []
 
     package init(source: String, sourceID: UInt128, settings: [TopicOverride]) {
-        (self.source, self.sourceID, self.settings) = (source, sourceID, settings)
+        self.source = source
+        self.sourceID = sourceID
+        self.settings = settings
     }
 
     /// The last stop of a partition, which may have been accepted.
@@ -90,42 +94,55 @@ extension ClusterState.Topic {
 
 // MARK: - Bytes
 
-extension MirroredTopic {
-    /// Reads a text source, a u128 id, settings, a u8 phase, a list of stops; unless it is copying, the
-    /// promotion and a list of i64 floors.
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        self.init(
-            source: try reader.text(), sourceID: try reader.integer(),
-            settings: try reader.settings())
-        (phase, stops) = (try reader.code(), try reader.list(of: MirrorStop.init))
+/// A text source, a u128 id, settings, a u8 phase and a list of stops; unless the topic is copying,
+/// also the promotion and a list of i64 floors.
+extension MirroredTopic: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        source = try reader.read()
+        sourceID = try reader.read()
+        settings = try reader.readSettings()
+        phase = try reader.read()
+        stops = try reader.read()
         guard phase != .copying else { return }
-        (promotion, floors) = (try Promotion(&reader), try reader.offsets())
+        promotion = try reader.read(Promotion.self)
+        floors = try reader.readMirrorOffsets()
     }
 
-    func append(to bytes: inout [UInt8]) {
-        bytes.appendText(source)
-        bytes.appendBigEndian(sourceID)
-        bytes.appendSettings(settings)
-        bytes.append(phase.rawValue)
-        bytes.appendList(stops) { $0.append(to: &$1) }
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(source)
+        bytes.write(sourceID)
+        bytes.write(settings: settings)
+        bytes.write(phase)
+        bytes.write(stops)
         guard let promotion else { return }
-        promotion.append(to: &bytes)
-        bytes.appendList(floors) { $1.appendBigEndian($0) }
+        bytes.write(promotion)
+        bytes.write(floors)
     }
 }
 
-extension MirroredTopic.Promotion {
-    /// Reads u8 1 if it is forced, the i64 gap, and a list of i64 ends.
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        self.init(
-            isForced: try reader.flag(), gap: try reader.integer(), sourceEnds: try reader.offsets()
-        )
+extension MirroredTopic.Phase: ByteCodable {}
+
+/// A u8 1 if the promotion is forced, the i64 gap, and a list of i64 ends.
+extension MirroredTopic.Promotion: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        isForced = try reader.read()
+        gap = try reader.read()
+        sourceEnds = try reader.readMirrorOffsets()
         guard (0...MirroredTopic.gapMax).contains(gap) else { throw ByteReader.Malformed() }
     }
 
-    func append(to bytes: inout [UInt8]) {
-        bytes.append(isForced ? 1 : 0)
-        bytes.appendBigEndian(gap)
-        bytes.appendList(sourceEnds) { $1.appendBigEndian($0) }
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(isForced)
+        bytes.write(gap)
+        bytes.write(sourceEnds)
+    }
+}
+
+extension ByteReader {
+    /// Reads a list of i64 offsets, and refuses any outside of 0 to ``MirroredTopic/offsetMax``.
+    package mutating func readMirrorOffsets() throws(Malformed) -> [Int64] {
+        let offsets = try read([Int64].self)
+        guard offsets.allSatisfy((0...MirroredTopic.offsetMax).contains) else { throw Malformed() }
+        return offsets
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import Bytes
 package import Faults
 
 /// The servers on which the replicas of a partition are wanted.
@@ -32,6 +33,18 @@ public struct ReplicaSet: Sendable, Equatable {
         guard servers.sorted().isAscending else {
             throw Fault(.invalidArgument, "a server cannot have two replicas of the same partition")
         }
+    }
+}
+
+extension ReplicaSet: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        voters = try reader.read()
+        learners = try reader.read()
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(voters)
+        bytes.write(learners)
     }
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 package import Faults
 
 /// The schemas and subjects of the schema registry.
@@ -37,7 +37,7 @@ package struct RegistryState: Sendable, Equatable {
 
     /// The limit of ``size``, which leaves most of a snapshot to the rest of the state.
     package static let sizeMax = 16 << 20
-    /// The ids that lost servers may have given without the knowledge of the others.
+    /// The number of ids that lost servers may have assigned unknown to the remaining servers.
     static let idGap: Int64 = 10_000
     /// The refusal of a change that was decided on an earlier state; the proposer starts again.
     package static let stale = Fault(.overloaded, "the schema registry has changed meanwhile")
@@ -57,14 +57,14 @@ package struct RegistryState: Sendable, Equatable {
 
     package init() {}
 
-    /// Whether nothing was ever stored or skipped.
+    /// Whether the registry has never changed or skipped an id.
     var isPristine: Bool { revision == 0 && lastID == 0 }
 
     // MARK: Reading
 
     package func entry(_ id: Int32) -> Entry? { position(of: id).map { entries[$0] } }
 
-    /// Of several imported schemas with one GUID, the one with the lowest id.
+    /// The schema with a GUID; if imported schemas share the GUID, the schema with the lowest id.
     package func entry(guid: UInt128) -> Entry? {
         let usage = byGUID.partitionPoint { $0.guid < guid }
         return usage < byGUID.count && byGUID[usage].guid == guid ? entry(byGUID[usage].id) : nil
@@ -91,7 +91,7 @@ package struct RegistryState: Sendable, Equatable {
 
     /// A version that prevents a deletion.
     ///
-    /// Soft-deleted ones prevent only a permanent deletion, since their ids stay readable.
+    /// Soft-deleted versions prevent only a permanent deletion, since their ids stay readable.
     package func obstacle(toDeleting versions: Set<Int32>, of name: String, isPermanent: Bool)
         -> Usage?
     {
@@ -242,32 +242,32 @@ package struct RegistryState: Sendable, Equatable {
         size -= entries.remove(at: index).schema.size
         byGUID.removeAll { $0.id == version.id }
     }
+}
 
-    // MARK: Snapshots
+// MARK: Bytes in a snapshot
 
-    /// Appends u64 revision, i32 highest id, the list of schemas (i32 id, schema), the registry's
-    /// settings as a subject without a name, and the list of subjects.
-    func append(to bytes: inout [UInt8]) {
-        bytes.appendBigEndian(revision)
-        bytes.appendBigEndian(lastID)
-        bytes.appendList(entries) { entry, bytes in
-            bytes.appendBigEndian(entry.id)
-            entry.schema.append(to: &bytes)
-        }
-        global.append(to: &bytes)
-        bytes.appendList(subjects) { $0.append(to: &$1) }
+/// A u64 revision, the i32 highest id, the list of schemas, the registry's settings as a subject
+/// without a name, and the list of subjects.
+extension RegistryState: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        revision = try reader.read()
+        lastID = try reader.read()
+        entries = try reader.read()
+        global = try reader.read()
+        subjects = try reader.read()
+        try rebuildIndexes()
     }
 
-    /// Reads a snapshot; refuses one that breaks an invariant.
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        (revision, lastID) = (try reader.integer(), try reader.integer())
-        entries = try reader.list { reader throws(ByteReader.Malformed) in
-            Entry(id: try reader.integer(), schema: try StoredSchema(&reader))
-        }
-        global = try SchemaSubject(&reader)
-        subjects = try reader.list { reader throws(ByteReader.Malformed) in
-            try SchemaSubject(&reader)
-        }
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(revision)
+        bytes.write(lastID)
+        bytes.write(entries)
+        bytes.write(global)
+        bytes.write(subjects)
+    }
+
+    /// Computes the values that a snapshot omits; refuses a snapshot that breaks an invariant.
+    private mutating func rebuildIndexes() throws(ByteReader.Malformed) {
         guard ([0] + entries.map(\.id)).isAscending, entries.last?.id ?? 0 <= lastID,
             global.name.isEmpty, global.versions.isEmpty,
             zip([global] + subjects, subjects).allSatisfy({ $0.precedes($1.name) && !$1.isEmpty })
@@ -286,5 +286,18 @@ package struct RegistryState: Sendable, Equatable {
         else { throw ByteReader.Malformed() }
         byGUID = entries.map { GUIDKey(guid: $0.schema.guid, id: $0.id) }.sorted { $0.precedes($1) }
         size = entries.reduce(0) { $0 + $1.schema.size } + subjects.reduce(0) { $0 + $1.size }
+    }
+}
+
+/// An i32 id and the schema.
+extension RegistryState.Entry: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        id = try reader.read()
+        schema = try reader.read()
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(id)
+        bytes.write(schema)
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 
 /// A name under which a schema evolves.
 package struct SchemaSubject: Sendable, Equatable {
@@ -11,7 +11,7 @@ package struct SchemaSubject: Sendable, Equatable {
         package internal(set) var isDeleted = false
     }
 
-    /// The settings of a subject or of the registry; `nil` stands for the registry's, or the default.
+    /// The settings of a subject or of the registry; a `nil` setting inherits the registry's value or the default.
     package struct Settings: Sendable, Equatable {
         package var level: CompatibilityLevel?
         package var normalizes: Bool?
@@ -49,7 +49,7 @@ package struct SchemaSubject: Sendable, Equatable {
 
     var isEmpty: Bool { versions.isEmpty && settings == Settings() }
 
-    /// The bytes that the subject counts for.
+    /// The subject's share of the registry's size limit, in bytes.
     var size: Int { isEmpty || name.isEmpty ? 0 : 128 + name.utf8.count + 64 * versions.count }
 
     func precedes(_ other: String) -> Bool { name.utf8.lexicographicallyPrecedes(other.utf8) }
@@ -68,11 +68,11 @@ package enum CompatibilityLevel: UInt8, Sendable, CaseIterable {
         ][Int(rawValue) - 1]
     }
 
-    /// Whether a new version must read the data of earlier ones.
+    /// Whether a new version must read the data of earlier versions.
     package var isBackward: Bool {
         self != .unchecked && self != .forward && self != .forwardTransitive
     }
-    /// Whether earlier versions must read the data of a new one.
+    /// Whether earlier versions must read the data of a new version.
     package var isForward: Bool { rawValue >= Self.forward.rawValue }
     /// Whether all earlier versions count, and not only the latest.
     package var isTransitive: Bool {
@@ -89,45 +89,64 @@ package enum RegistryMode: UInt8, Sendable, CaseIterable {
     package var name: String { "\(self)".uppercased() }
 }
 
-extension SchemaSubject {
-    /// Appends the text name, u64 revision, the settings, and the list of versions: i32 number and id,
-    /// u8 1 if soft-deleted.
-    func append(to bytes: inout [UInt8]) {
-        bytes.appendText(name)
-        bytes.appendBigEndian(revision)
-        settings.append(to: &bytes)
-        bytes.appendList(versions) { version, bytes in
-            bytes.appendBigEndian(version.number)
-            bytes.appendBigEndian(version.id)
-            bytes.append(version.isDeleted ? 1 : 0)
-        }
+// MARK: - Bytes
+
+/// The text name, a u64 revision, the settings, and the list of versions.
+extension SchemaSubject: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        name = try reader.read()
+        revision = try reader.read()
+        settings = try reader.read()
+        versions = try reader.read()
     }
 
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        (name, revision) = (try reader.text(), try reader.integer())
-        settings = try Settings(&reader)
-        versions = try reader.list { reader throws(ByteReader.Malformed) in
-            Version(
-                number: try reader.integer(), id: try reader.integer(), isDeleted: try reader.flag()
-            )
-        }
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(name)
+        bytes.write(revision)
+        bytes.write(settings)
+        bytes.write(versions)
     }
 }
 
-extension SchemaSubject.Settings {
-    /// Appends u8 level, normalization (1 off, 2 on) and mode; each is 0 if it is not set.
-    func append(to bytes: inout [UInt8]) {
-        bytes += [level?.rawValue ?? 0, normalizes.map { $0 ? 2 : 1 } ?? 0, mode?.rawValue ?? 0]
+/// An i32 number, an i32 id, and u8 1 if the version is soft-deleted.
+extension SchemaSubject.Version: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        number = try reader.read()
+        id = try reader.read()
+        isDeleted = try reader.read()
     }
 
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        let stored = try reader.fixed(3)
-        self.init(
-            level: CompatibilityLevel(rawValue: stored[0]),
-            normalizes: stored[1] == 0 ? nil : stored[1] == 2,
-            mode: RegistryMode(rawValue: stored[2]))
-        var again: [UInt8] = []
-        append(to: &again)
-        guard again == stored else { throw ByteReader.Malformed() }
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(number)
+        bytes.write(id)
+        bytes.write(isDeleted)
+    }
+}
+
+/// Three u8: level, normalization (1 off, 2 on) and mode; each is 0 if it is not set.
+extension SchemaSubject.Settings: ByteCodable {
+    private enum Normalization: UInt8 {
+        case off = 1
+        case on = 2
+    }
+
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        level = try Self.readSetting(CompatibilityLevel.self, from: &reader)
+        normalizes = try Self.readSetting(Normalization.self, from: &reader).map { $0 == .on }
+        mode = try Self.readSetting(RegistryMode.self, from: &reader)
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        let normalization: Normalization? = normalizes.map { $0 ? .on : .off }
+        bytes.write(level?.rawValue ?? 0)
+        bytes.write(normalization?.rawValue ?? 0)
+        bytes.write(mode?.rawValue ?? 0)
+    }
+
+    private static func readSetting<Value: RawRepresentable<UInt8>>(
+        _ type: Value.Type, from reader: inout ByteReader
+    ) throws(ByteReader.Malformed) -> Value? {
+        let code = try reader.read(UInt8.self)
+        return code == 0 ? nil : try Value(rawValue: code).orMalformed()
     }
 }

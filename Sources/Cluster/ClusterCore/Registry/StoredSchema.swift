@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 
 /// A registered schema, whose text the state never parses, so that releases cannot disagree about it.
 ///
@@ -8,7 +8,7 @@ internal import Bytes
 package final class StoredSchema: Sendable, Equatable {
     /// A version of another subject that the schema uses.
     package struct Reference: Sendable, Equatable {
-        /// The name by which the text means it.
+        /// The name of the reference in the schema's text.
         package var name: String
         package var subject: String
         package var version: Int32
@@ -46,37 +46,45 @@ package final class StoredSchema: Sendable, Equatable {
             == (other.guid, other.type, other.text, other.references, other.metadata)
     }
 
-    /// The bytes that the schema counts for; more than it takes in a snapshot.
+    /// The schema's share of the registry's size limit, in bytes; exceeds its size in a snapshot.
     var size: Int {
         references.reduce(192 + text.count + metadata.utf8.count) {
             $0 + 64 + $1.name.utf8.count + $1.subject.utf8.count
         }
     }
+}
 
-    /// Appends u128 GUID, u8 type, u32 size and the text, the list of references (texts name and
-    /// subject, i32 version and id), and the text of the metadata.
-    func append(to bytes: inout [UInt8]) {
-        bytes.appendBigEndian(guid)
-        bytes.append(type)
-        bytes.appendBigEndian(UInt32(text.count))
-        bytes += text
-        bytes.appendList(references) { reference, bytes in
-            bytes.appendText(reference.name)
-            bytes.appendText(reference.subject)
-            bytes.appendBigEndian(reference.version)
-            bytes.appendBigEndian(reference.id)
-        }
-        bytes.appendText(metadata)
+/// A u128 GUID, a u8 type, the u32 size and the bytes of the text, the list of references, and the
+/// text of the metadata.
+extension StoredSchema: ByteCodable {
+    package convenience init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        self.init(
+            guid: try reader.read(), type: try reader.read(), text: try reader.readSized(),
+            references: try reader.read(), metadata: try reader.read())
     }
 
-    convenience init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        self.init(
-            guid: try reader.integer(), type: try reader.integer(),
-            text: try reader.fixed(Int(try reader.integer(UInt32.self))),
-            references: try reader.list { reader throws(ByteReader.Malformed) in
-                Reference(
-                    name: try reader.text(), subject: try reader.text(),
-                    version: try reader.integer(), id: try reader.integer())
-            }, metadata: try reader.text())
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(guid)
+        bytes.write(type)
+        bytes.write(sized: text)
+        bytes.write(references)
+        bytes.write(metadata)
+    }
+}
+
+/// The texts name and subject, an i32 version and an i32 id.
+extension StoredSchema.Reference: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        name = try reader.read()
+        subject = try reader.read()
+        version = try reader.read()
+        id = try reader.read()
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(name)
+        bytes.write(subject)
+        bytes.write(version)
+        bytes.write(id)
     }
 }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 
-/// The leftovers of aborted restores: folders of topics that the cluster has not got.
+/// The leftovers of aborted restores: folders of topics that do not exist in the cluster.
 package struct AbortedRestore: Sendable, Equatable {
     /// Ascending.
     private(set) var topics: [TopicID] = []
-    /// The highest assignment of their seeds; later restores have higher ones.
+    /// The highest assignment of the aborted seeds; later restores use higher assignments.
     private(set) var assignment: UInt32 = 0
 
     init() {}
@@ -20,15 +20,17 @@ package struct AbortedRestore: Sendable, Equatable {
         topics = Set(topics + seeds.map(\.log.topic)).sorted()
         assignment = seeds.map(\.assignment).reduce(assignment, max)
     }
+}
 
-    /// Reads: u32 assignment, list of topic ids.
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        assignment = try reader.integer()
-        topics = try reader.list { reader throws(ByteReader.Malformed) in try reader.topicID() }
+/// A u32 assignment and a list of topic ids.
+extension AbortedRestore: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        assignment = try reader.read()
+        topics = try reader.read()
     }
 
-    func append(to bytes: inout [UInt8]) {
-        bytes.appendBigEndian(assignment)
-        bytes.appendList(topics) { $1.appendID($0) }
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(assignment)
+        bytes.write(topics)
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 
 /// The objects of one log that a check has found missing or damaged, and the copies of their records.
 package struct ArchiveLoss: Sendable, Equatable {
@@ -10,17 +10,21 @@ package struct ArchiveLoss: Sendable, Equatable {
         package var random: UInt64
         package var block: UInt32
 
-        package init(random: UInt64, block: UInt32) { (self.random, self.block) = (random, block) }
+        package init(random: UInt64, block: UInt32) {
+            self.random = random
+            self.block = block
+        }
     }
 
-    /// A server whose disk has lost records, and uploads them again.
+    /// A server that still has records of lost objects on its disk, and uploads them again.
     package struct Keeper: Sendable, Equatable {
         package var server: UInt32
-        /// The first of the ranges of lost offsets that it has.
+        /// The first range of lost offsets that the server has.
         package var offsets: Range<Int64>
 
         package init(server: UInt32, offsets: Range<Int64>) {
-            (self.server, self.offsets) = (server, offsets)
+            self.server = server
+            self.offsets = offsets
         }
     }
 
@@ -30,53 +34,59 @@ package struct ArchiveLoss: Sendable, Equatable {
     package var log: LogID
     /// The first finding, which names the object.
     package var reason: String
-    /// The leader if it has lost records, and else any other replica that has some.
+    /// The leader if it has records of the lost objects; otherwise any replica that has some.
     package var keeper: Keeper?
     /// The offsets from the first to the last lost record that no responding replica has.
     package var unreadable: Range<Int64>?
-    /// The servers with a replica that have not responded, and may have those records; ascending.
+    /// The replicas' servers that did not respond, and may have the unreadable records; ascending.
     package var silentServers: [UInt32] = []
-    /// A listing does not show these objects as lost.
+    /// The damaged objects, which a listing of the bucket cannot detect.
     package var damaged: [DamagedObject] = []
 
-    package init(log: LogID, reason: String) { (self.log, self.reason) = (log, reason) }
+    package init(log: LogID, reason: String) {
+        self.log = log
+        self.reason = reason
+    }
+}
 
-    /// Reads: topic id, u32 partition, text reason, u32 keeper or 0, its offsets, the unreadable offsets,
-    /// list of u32 silent servers, list of damaged objects: u64 random, u32 block.
-    ///
-    /// Offsets are an i64 for the first and one for the end, both 0 for none.
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        (log, reason) = (try LogID(&reader), try reader.text())
-        let server = try reader.integer(UInt32.self)
-        keeper = try Self.offsets(&reader).map { Keeper(server: server, offsets: $0) }
-        unreadable = try Self.offsets(&reader)
-        silentServers = try reader.servers()
-        damaged = try reader.list { reader throws(ByteReader.Malformed) in
-            DamagedObject(random: try reader.integer(), block: try reader.integer())
-        }
+/// The log, a text reason, the u32 keeper or 0, the keeper's offsets, the unreadable offsets, a list
+/// of u32 silent servers, and a list of damaged objects.
+///
+/// Offsets are an i64 for the first and an i64 for the end, both 0 for none.
+extension ArchiveLoss: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        log = try reader.read()
+        reason = try reader.read()
+        let keeperServer = try reader.read(UInt32.self)
+        let keptOffsets = try reader.readNonNegativeRange()
+        keeper = keptOffsets.isEmpty ? nil : Keeper(server: keeperServer, offsets: keptOffsets)
+        let unreadableOffsets = try reader.readNonNegativeRange()
+        unreadable = unreadableOffsets.isEmpty ? nil : unreadableOffsets
+        silentServers = try reader.read()
+        damaged = try reader.read()
     }
 
-    private static func offsets(_ reader: inout ByteReader) throws(ByteReader.Malformed) -> Range<
-        Int64
-    >? {
-        let (first, end) = (try reader.integer(Int64.self), try reader.integer(Int64.self))
-        guard 0 <= first, first <= end else { throw ByteReader.Malformed() }
-        return first < end ? first..<end : nil
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(log)
+        bytes.write(reason)
+        bytes.write(keeper?.server ?? 0)
+        bytes.write(keeper?.offsets ?? 0..<0)
+        bytes.write(unreadable ?? 0..<0)
+        bytes.write(silentServers)
+        bytes.write(damaged)
+    }
+}
+
+/// A u64 random number and a u32 block.
+extension ArchiveLoss.DamagedObject: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        random = try reader.read()
+        block = try reader.read()
     }
 
-    func append(to bytes: inout [UInt8]) {
-        log.append(to: &bytes)
-        bytes.appendText(reason)
-        bytes.appendBigEndian(keeper?.server ?? 0)
-        for offsets in [keeper?.offsets, unreadable] {
-            bytes.appendBigEndian(offsets?.lowerBound ?? 0)
-            bytes.appendBigEndian(offsets?.upperBound ?? 0)
-        }
-        bytes.appendList(silentServers) { $1.appendBigEndian($0) }
-        bytes.appendList(damaged) { object, bytes in
-            bytes.appendBigEndian(object.random)
-            bytes.appendBigEndian(object.block)
-        }
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(random)
+        bytes.write(block)
     }
 }
 
@@ -89,7 +99,7 @@ extension RemoteState {
         return index < losses.count && losses[index].log == log ? losses[index] : nil
     }
 
-    /// Takes the findings of a check, which replace the earlier ones of the same logs.
+    /// Records the findings of a check, which replace earlier findings for the same logs.
     mutating func note(_ found: [ArchiveLoss], intact: [LogID]) {
         var byLog = Dictionary((losses + found).map { ($0.log, $0) }) { _, later in later }
         for log in intact { byLog[log] = nil }

@@ -19,7 +19,7 @@ package struct LogID: Sendable, Hashable, Comparable {
     /// `TOPIC_ID-NUMBER`.
     package var text: String { "\(topic.text)-\(partition)" }
 
-    /// Parses the ``text``; `nil` for any other.
+    /// Parses the ``text``; `nil` if it has another format.
     package init?(text: Substring) {
         let parts = text.split(separator: "-")
         guard parts.count == 2, let topic = TopicID(text: String(parts[0])),
@@ -31,13 +31,16 @@ package struct LogID: Sendable, Hashable, Comparable {
     package static func < (left: Self, right: Self) -> Bool {
         left.topic == right.topic ? left.partition < right.partition : left.topic < right.topic
     }
+}
 
+extension LogID: ByteCodable {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        self.init(topic: try reader.topicID(), partition: try reader.integer())
+        topic = try reader.read()
+        partition = try reader.read()
     }
 
     package func append(to bytes: inout [UInt8]) {
-        bytes.appendID(topic)
-        bytes.appendBigEndian(partition)
+        bytes.write(topic)
+        bytes.write(partition)
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 
 /// The part of the cluster's state that says whose objects it may delete, and from when.
 package struct Ownership: Sendable, Equatable {
@@ -26,7 +26,7 @@ package struct Ownership: Sendable, Equatable {
 
     /// The number of the first point after which sweeps may delete again.
     package internal(set) var holdEnd: UInt64 = 0
-    /// The cluster that has adopted or released this one.
+    /// The cluster that has adopted or released this cluster.
     package internal(set) var takenBy: StoreID?
     /// `nil` unless the cluster was restored at ``ClusterState/lastCopyLevel`` or later.
     package internal(set) var origin: Origin?
@@ -37,35 +37,51 @@ package struct Ownership: Sendable, Equatable {
     package func release(of cluster: StoreID) -> Release? {
         releases.first { $0.cluster == cluster }
     }
+}
 
-    /// Reads: u64 end of the hold; u8 1 and u128 taker, or 0; u8 1, the point and u64 last empty
-    /// number, or 0; list of releases: u128 cluster, u64 due number, u8 1 to delete the folder.
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        holdEnd = try reader.integer()
-        if try reader.flag() { takenBy = try reader.storeID() }
-        if try reader.flag() {
-            origin = Origin(point: try PointName(&reader), lastEmptyNumber: try reader.integer())
-        }
-        releases = try reader.list { reader throws(ByteReader.Malformed) in
-            Release(
-                cluster: try reader.storeID(), dueNumber: try reader.integer(),
-                deletesFolder: try reader.flag())
-        }
+// MARK: - Bytes
+
+/// The u64 end of the hold, an optional u128 cluster, an optional origin, and a list of releases.
+extension Ownership: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        holdEnd = try reader.read()
+        takenBy = try reader.read()
+        origin = try reader.read()
+        releases = try reader.read()
     }
 
-    func append(to bytes: inout [UInt8]) {
-        bytes.appendBigEndian(holdEnd)
-        bytes.append(takenBy == nil ? 0 : 1)
-        if let takenBy { bytes.appendBigEndian(takenBy.rawValue) }
-        bytes.append(origin == nil ? 0 : 1)
-        if let origin {
-            origin.point.append(to: &bytes)
-            bytes.appendBigEndian(origin.lastEmptyNumber)
-        }
-        bytes.appendList(releases) { release, bytes in
-            bytes.appendBigEndian(release.cluster.rawValue)
-            bytes.appendBigEndian(release.dueNumber)
-            bytes.append(release.deletesFolder ? 1 : 0)
-        }
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(holdEnd)
+        bytes.write(takenBy)
+        bytes.write(origin)
+        bytes.write(releases)
+    }
+}
+
+/// The point's name and a u64 number.
+extension Ownership.Origin: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        point = try reader.read()
+        lastEmptyNumber = try reader.read()
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(point)
+        bytes.write(lastEmptyNumber)
+    }
+}
+
+/// A u128 cluster, a u64 number, and u8 1 to delete the folder.
+extension Ownership.Release: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        cluster = try reader.read()
+        dueNumber = try reader.read()
+        deletesFolder = try reader.read()
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(cluster)
+        bytes.write(dueNumber)
+        bytes.write(deletesFolder)
     }
 }

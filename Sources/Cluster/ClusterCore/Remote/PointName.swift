@@ -2,24 +2,27 @@
 
 package import Bytes
 
-/// The name of a restore point among those of its cluster.
+/// The name of a restore point, which is unique within its cluster.
 package struct PointName: Sendable, Hashable {
     /// Counts the points of the cluster, from 1.
     package var number: UInt64
-    /// Tells the points of a cluster from those of a copy of it.
+    /// Distinguishes a cluster's points from the points that a clone of the cluster writes.
     package var random: UInt64
 
     package init(number: UInt64, random: UInt64) {
         self.number = number
         self.random = random
     }
+}
 
+extension PointName: ByteCodable {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        self.init(number: try reader.integer(), random: try reader.integer())
+        number = try reader.read()
+        random = try reader.read()
     }
 
     package func append(to bytes: inout [UInt8]) {
-        bytes.appendBigEndian(number)
-        bytes.appendBigEndian(random)
+        bytes.write(number)
+        bytes.write(random)
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 
 /// The part of the cluster's state that concerns its bucket.
 package struct RemoteState: Sendable, Equatable {
@@ -9,24 +9,14 @@ package struct RemoteState: Sendable, Equatable {
         package var name: PointName
         /// When its round began, in milliseconds since 1970.
         package var time: Int64
-        /// The earliest time up to which it has the records of a partition; 0 if it has none of one.
+        /// The time up to which the point has the records of every partition; 0 if a partition's first
+        /// upload is missing.
         package var oldestTime: Int64
 
         package init(name: PointName, time: Int64, oldestTime: Int64) {
             self.name = name
             self.time = time
             self.oldestTime = oldestTime
-        }
-
-        init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-            (name, time) = (try PointName(&reader), try reader.integer())
-            oldestTime = try reader.integer()
-        }
-
-        func append(to bytes: inout [UInt8]) {
-            name.append(to: &bytes)
-            bytes.appendBigEndian(time)
-            bytes.appendBigEndian(oldestTime)
         }
     }
 
@@ -41,9 +31,9 @@ package struct RemoteState: Sendable, Equatable {
     package internal(set) var points: [Point] = []
     /// Whether the bucket has a point that this cluster has not written, or a claim on its folder.
     package internal(set) var isDisputed = false
-    /// The clusters from which this one was restored, the latest last.
+    /// The clusters from which this cluster was restored, the latest last.
     package internal(set) var ancestors: [StoreID] = []
-    /// Whether this cluster deletes the garbage in their folders.
+    /// Whether this cluster deletes the garbage in its ancestors' folders.
     package internal(set) var ownsAncestors = false
     /// The number of restores that were begun.
     package internal(set) var attemptCount: UInt32 = 0
@@ -58,47 +48,82 @@ package struct RemoteState: Sendable, Equatable {
     /// The newest point, unless the first upload of a partition is missing from it.
     package var completePoint: Point? { points.last.flatMap { $0.oldestTime > 0 ? $0 : nil } }
 
-    /// Whether the bucket's point of this name cannot be one of this cluster.
+    /// Whether a point in the bucket cannot have been written by this cluster.
     package func isForeign(_ name: PointName) -> Bool {
         let index = points.partitionPoint { $0.name.number < name.number }
         let known = index < points.count ? points[index].name : name
         return name.number > lastNumber || known.number == name.number && known != name
     }
+}
 
-    /// Reads: u8 1 and u64 token, or 0; u64 last number; list of points; u8 flags (1 disputed, 2 owns
-    /// its ancestors, 4 restoring); list of ancestors; u32 attempts; any restoration.
-    ///
-    /// With flag 8 a list of losses follows, with flag 16 the leftovers of aborted restores, and with
-    /// flag 32 the ownership.
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        token = try reader.integer(UInt8.self) == 0 ? nil : try reader.integer()
-        lastNumber = try reader.integer()
-        points = try reader.list(of: Point.init)
-        let flags = try reader.integer(UInt8.self)
-        (isDisputed, ownsAncestors) = (flags & 1 != 0, flags & 2 != 0)
-        ancestors = try reader.list { reader throws(ByteReader.Malformed) in try reader.storeID() }
-        attemptCount = try reader.integer()
-        restoration = flags & 4 == 0 ? nil : try Restoration(&reader)
-        if flags & 8 != 0 { note(try reader.list(of: ArchiveLoss.init), intact: []) }
-        if flags & 16 != 0 { aborted = try AbortedRestore(&reader) }
-        if flags & 32 != 0 { ownership = try Ownership(&reader) }
+// MARK: - Bytes
+
+/// An optional u64 token, the u64 last number, a list of points, u8 flags, a list of ancestors and
+/// the u32 number of attempts; then the parts whose flags are set, in the order of the flags.
+extension RemoteState: ByteCodable {
+    private struct Flags: OptionSet, ByteCodable {
+        let rawValue: UInt8
+
+        static let isDisputed = Flags(rawValue: 1)
+        static let ownsAncestors = Flags(rawValue: 2)
+        static let hasRestoration = Flags(rawValue: 4)
+        static let hasLosses = Flags(rawValue: 8)
+        static let hasAborted = Flags(rawValue: 16)
+        static let hasOwnership = Flags(rawValue: 32)
     }
 
-    func append(to bytes: inout [UInt8]) {
-        bytes.append(token == nil ? 0 : 1)
-        if let token { bytes.appendBigEndian(token) }
-        bytes.appendBigEndian(lastNumber)
-        bytes.appendList(points) { $0.append(to: &$1) }
-        let flags = [
-            isDisputed, ownsAncestors, restoration != nil, !losses.isEmpty, !aborted.topics.isEmpty,
-            ownership != Ownership(),
-        ]
-        bytes.append(flags.enumerated().reduce(0) { $0 | ($1.element ? 1 << $1.offset : 0) })
-        bytes.appendList(ancestors) { $1.appendBigEndian($0.rawValue) }
-        bytes.appendBigEndian(attemptCount)
-        restoration?.append(to: &bytes)
-        if !losses.isEmpty { bytes.appendList(losses) { $0.append(to: &$1) } }
-        if !aborted.topics.isEmpty { aborted.append(to: &bytes) }
-        if ownership != Ownership() { ownership.append(to: &bytes) }
+    private var flags: Flags {
+        var flags: Flags = []
+        if isDisputed { flags.insert(.isDisputed) }
+        if ownsAncestors { flags.insert(.ownsAncestors) }
+        if restoration != nil { flags.insert(.hasRestoration) }
+        if !losses.isEmpty { flags.insert(.hasLosses) }
+        if !aborted.topics.isEmpty { flags.insert(.hasAborted) }
+        if ownership != Ownership() { flags.insert(.hasOwnership) }
+        return flags
+    }
+
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        token = try reader.read()
+        lastNumber = try reader.read()
+        points = try reader.read()
+        let flags = try reader.read(Flags.self)
+        isDisputed = flags.contains(.isDisputed)
+        ownsAncestors = flags.contains(.ownsAncestors)
+        ancestors = try reader.read()
+        attemptCount = try reader.read()
+        if flags.contains(.hasRestoration) { restoration = try reader.read(Restoration.self) }
+        if flags.contains(.hasLosses) { note(try reader.read(), intact: []) }
+        if flags.contains(.hasAborted) { aborted = try reader.read() }
+        if flags.contains(.hasOwnership) { ownership = try reader.read() }
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        let flags = flags
+        bytes.write(token)
+        bytes.write(lastNumber)
+        bytes.write(points)
+        bytes.write(flags)
+        bytes.write(ancestors)
+        bytes.write(attemptCount)
+        if let restoration { bytes.write(restoration) }
+        if flags.contains(.hasLosses) { bytes.write(losses) }
+        if flags.contains(.hasAborted) { bytes.write(aborted) }
+        if flags.contains(.hasOwnership) { bytes.write(ownership) }
+    }
+}
+
+/// The name, the i64 time and the i64 oldest time.
+extension RemoteState.Point: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        name = try reader.read()
+        time = try reader.read()
+        oldestTime = try reader.read()
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(name)
+        bytes.write(time)
+        bytes.write(oldestTime)
     }
 }

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 
-/// A restore that is under way: servers build replicas from a point, which then replace any others.
+/// A restore that is under way: servers build replicas from a point, to replace any existing replicas.
 package struct Restoration: Sendable, Equatable {
-    /// A replica that one server builds, and that becomes its partition's only one.
+    /// A replica that one server builds, and that becomes its partition's only replica.
     package struct Seed: Sendable, Equatable {
         package var log: LogID
         package var server: UInt32
-        /// Names the replica's folder; no other attempt has the same.
+        /// Names the replica's folder; each attempt has its own assignment.
         package var assignment: UInt32
         /// The least term of the replica.
         package var term: UInt64
@@ -41,36 +41,62 @@ package struct Restoration: Sendable, Equatable {
     }
 
     package var builtCount: Int { seeds.count(where: \.isBuilt) }
+}
 
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        (source, point) = (try reader.storeID(), try PointName(&reader))
-        let flags = try reader.integer(UInt8.self)
-        guard flags < 8 else { throw ByteReader.Malformed() }
-        (importsState, skipsMissing) = (flags & 1 != 0, flags & 2 != 0)
-        obstacle = flags & 4 == 0 ? nil : try reader.text()
-        seeds = try reader.list { reader throws(ByteReader.Malformed) in
-            var seed = Seed(
-                log: try LogID(&reader), server: try reader.integer(),
-                assignment: try reader.integer(), term: try reader.integer())
-            seed.isBuilt = try reader.flag()
-            guard seed.assignment > 1, seed.term < UInt64(Int32.max) else {
-                throw ByteReader.Malformed()
-            }
-            return seed
-        }
+// MARK: - Bytes
+
+/// The u128 source, the point, u8 flags, the text of any obstacle, and a list of seeds.
+extension Restoration: ByteCodable {
+    private struct Flags: OptionSet, ByteCodable {
+        let rawValue: UInt8
+
+        static let importsState = Flags(rawValue: 1)
+        static let skipsMissing = Flags(rawValue: 2)
+        static let hasObstacle = Flags(rawValue: 4)
+        static let known: Flags = [.importsState, .skipsMissing, .hasObstacle]
     }
 
-    func append(to bytes: inout [UInt8]) {
-        bytes.appendBigEndian(source.rawValue)
-        point.append(to: &bytes)
-        bytes.append((importsState ? 1 : 0) | (skipsMissing ? 2 : 0) | (obstacle == nil ? 0 : 4))
-        if let obstacle { bytes.appendText(obstacle) }
-        bytes.appendList(seeds) { seed, bytes in
-            seed.log.append(to: &bytes)
-            bytes.appendBigEndian(seed.server)
-            bytes.appendBigEndian(seed.assignment)
-            bytes.appendBigEndian(seed.term)
-            bytes.append(seed.isBuilt ? 1 : 0)
-        }
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        source = try reader.read()
+        point = try reader.read()
+        let flags = try reader.read(Flags.self)
+        guard flags.isSubset(of: .known) else { throw ByteReader.Malformed() }
+        importsState = flags.contains(.importsState)
+        skipsMissing = flags.contains(.skipsMissing)
+        if flags.contains(.hasObstacle) { obstacle = try reader.read(String.self) }
+        seeds = try reader.read()
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        var flags: Flags = []
+        if importsState { flags.insert(.importsState) }
+        if skipsMissing { flags.insert(.skipsMissing) }
+        if obstacle != nil { flags.insert(.hasObstacle) }
+
+        bytes.write(source)
+        bytes.write(point)
+        bytes.write(flags)
+        if let obstacle { bytes.write(obstacle) }
+        bytes.write(seeds)
+    }
+}
+
+/// The log, a u32 server, a u32 assignment, a u64 term, and u8 1 if the replica is built.
+extension Restoration.Seed: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        log = try reader.read()
+        server = try reader.read()
+        assignment = try reader.read()
+        term = try reader.read()
+        isBuilt = try reader.read()
+        guard assignment > 1, term < UInt64(Int32.max) else { throw ByteReader.Malformed() }
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(log)
+        bytes.write(server)
+        bytes.write(assignment)
+        bytes.write(term)
+        bytes.write(isBuilt)
     }
 }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 
-/// A further Kafka listener of a server; its clients are told the listeners of the same name.
+/// An additional Kafka listener; its clients are directed to the listeners of the same name on other servers.
 public struct NamedListener: Sendable, Equatable {
     /// The most named listeners of a server.
     public static let countMax = 8
-    /// The beginning of the keys of their settings, which the name follows.
+    /// The prefix of a named listener's settings; the listener's name follows it.
     public static let keyPrefix = "listen.kafka.named."
 
     /// The name, which is the same on all servers.
@@ -25,22 +25,27 @@ public struct NamedListener: Sendable, Equatable {
         guard key.hasPrefix(keyPrefix) else { return nil }
         return String(key.dropFirst(keyPrefix.count).prefix { $0 != "." })
     }
+}
 
-    func append(to bytes: inout [UInt8]) {
-        bytes.appendText(name)
-        bytes.appendText(address)
+extension NamedListener: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        name = try reader.read()
+        address = try reader.read()
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(name)
+        bytes.write(address)
     }
 }
 
 extension ByteReader {
-    /// Reads the named listeners of one server.
-    mutating func namedListeners() throws(Malformed) -> [NamedListener] {
-        let count = try integer(UInt32.self)
+    /// Reads the named listeners of one server; checks their count before it reads them.
+    mutating func readNamedListeners() throws(Malformed) -> [NamedListener] {
+        let count = try read(UInt32.self)
         guard count <= NamedListener.countMax else { throw Malformed() }
         var listeners: [NamedListener] = []
-        for _ in 0..<count {
-            listeners.append(NamedListener(name: try text(), address: try text()))
-        }
+        for _ in 0..<count { listeners.append(try read()) }
         return listeners
     }
 }

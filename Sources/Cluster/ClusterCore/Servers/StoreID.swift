@@ -43,3 +43,5 @@ public struct StoreID: RawRepresentable, Hashable, Comparable, Sendable {
         UInt64(truncatingIfNeeded: rawValue) &+ UInt64(assignment) &- 1
     }
 }
+
+extension StoreID: ByteCodable {}

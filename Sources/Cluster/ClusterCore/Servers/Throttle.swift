@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 
 /// A limit for copies that a Kafka tool has set for a server, such as `kafka-reassign-partitions`.
 ///
@@ -46,23 +46,21 @@ public struct Throttle: Sendable, Equatable {
     func precedes(_ other: Throttle) -> Bool {
         (server, kind.rawValue) < (other.server, other.kind.rawValue)
     }
+}
 
-    func append(to bytes: inout [UInt8]) {
-        bytes.appendBigEndian(server)
-        bytes.append(kind.rawValue)
-        bytes.append(bytesPerSecond == nil ? 0 : 1)
-        if let bytesPerSecond { bytes.appendBigEndian(bytesPerSecond) }
+extension Throttle.Kind: ByteCodable {}
+
+extension Throttle: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        server = try reader.read()
+        kind = try reader.read()
+        bytesPerSecond = try reader.readStrictOptional()
     }
 
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        server = try reader.integer()
-        guard let kind = Kind(rawValue: try reader.integer()) else { throw ByteReader.Malformed() }
-        self.kind = kind
-        switch try reader.integer(UInt8.self) {
-        case 0: bytesPerSecond = nil
-        case 1: bytesPerSecond = try reader.integer(UInt64.self)
-        default: throw ByteReader.Malformed()
-        }
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(server)
+        bytes.write(kind)
+        bytes.write(bytesPerSecond)
     }
 }
 
@@ -70,11 +68,5 @@ extension ClusterState {
     /// The limit that is set for exactly this server, or for ``Throttle/allServers``.
     public func throttle(_ kind: Throttle.Kind, of server: UInt32) -> UInt64? {
         throttles.first { $0.server == server && $0.kind == kind }?.bytesPerSecond
-    }
-}
-
-extension ByteReader {
-    mutating func throttles() throws(Malformed) -> [Throttle] {
-        try list { reader throws(Malformed) in try Throttle(&reader) }
     }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import AccessCore
-internal import Bytes
+package import Bytes
 public import Faults
 
 /// The access to the cluster: rules, users with passwords, keys that are refused, and quotas.
@@ -49,8 +49,8 @@ public struct AccessState: Sendable, Equatable {
     /// The quotas of clients, sorted by subject and kind.
     public internal(set) var quotas: [ClientQuota] = []
 
-    // All servers must decide alike, so other limits need a new feature level. Together they leave a
-    // snapshot below its limit.
+    // All servers must decide alike, so a change of these limits needs a new feature level. Together
+    // they keep a snapshot below its size limit.
 
     /// The most rules of a cluster.
     public static let rulesMax = 15_000
@@ -121,33 +121,15 @@ public struct AccessState: Sendable, Equatable {
 
 // MARK: Bytes in a snapshot
 
-extension AccessState {
-    func append(to bytes: inout [UInt8]) {
-        bytes.appendBigEndian(version)
-        bytes.append(mode.rawValue)
-        bytes.appendList(rules) { $0.append(to: &$1) }
-        bytes.appendList(users) { user, bytes in
-            bytes.appendText(user.name)
-            bytes.appendCredentials(user.credentials)
-        }
-        bytes.append(UInt8(decoySecret.count))
-        bytes.append(contentsOf: decoySecret)
-        bytes.appendList(refusedKeys) { $0.append(to: &$1) }
-        bytes.appendList(quotas) { $0.append(to: &$1) }
-    }
-
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        version = try reader.integer()
-        mode = try reader.code()
-        rules = try reader.rules()
-        users = try reader.list { reader throws(ByteReader.Malformed) in
-            User(name: try reader.text(), credentials: try reader.credentials())
-        }
-        decoySecret = try reader.fixed(Int(try reader.integer(UInt8.self)))
-        refusedKeys = try reader.list { reader throws(ByteReader.Malformed) in
-            try RefusedKey(&reader)
-        }
-        quotas = try reader.quotas()
+extension AccessState: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        version = try reader.read()
+        mode = try reader.read()
+        rules = try reader.read()
+        users = try reader.read()
+        decoySecret = try reader.read(countedBy: UInt8.self)
+        refusedKeys = try reader.read()
+        quotas = try reader.read()
         do throws(Fault) {
             for rule in rules { try rule.check() }
             for user in users {
@@ -158,5 +140,27 @@ extension AccessState {
         } catch {
             throw ByteReader.Malformed()
         }
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(version)
+        bytes.write(mode)
+        bytes.write(rules)
+        bytes.write(users)
+        bytes.write(decoySecret, countedBy: UInt8.self)
+        bytes.write(refusedKeys)
+        bytes.write(quotas)
+    }
+}
+
+extension AccessState.User: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        name = try reader.read()
+        credentials = try reader.read(countedBy: UInt8.self)
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(name)
+        bytes.write(credentials, countedBy: UInt8.self)
     }
 }

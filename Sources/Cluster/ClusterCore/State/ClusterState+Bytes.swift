@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 
 /// The bytes of a snapshot.
 ///
@@ -34,210 +34,243 @@ internal import Bytes
 /// ```
 ///
 /// A state with other fields needs another kind of event.
-extension ClusterState {
-    static let kinds = plainKind...mirrorsKind
-    private static let plainKind: UInt8 = 48
-    /// The kind with rules or users, which releases before feature level 3 cannot read.
-    private static let accessKind: UInt8 = 49
-    /// The kind with initial terms, which releases before feature level 4 cannot read.
-    private static let termsKind: UInt8 = 50
-    /// The kind with throttles and numbers of voters, which releases before feature level 5 cannot read.
-    private static let settingsKind: UInt8 = 51
-    /// The kind with named listeners, which releases before feature level 7 cannot read.
-    private static let listenersKind: UInt8 = 52
-    /// The kind with group settings, which releases before feature level 8 cannot read.
-    private static let groupsKind: UInt8 = 53
-    /// The kind with schemas, which releases before feature level 10 cannot read.
-    private static let schemasKind: UInt8 = 54
-    /// The kind with a bucket, which releases before feature level 13 cannot read.
-    private static let remoteKind: UInt8 = 55
-    /// The kind with mirrors, which releases before feature level 14 cannot read.
-    private static let mirrorsKind: UInt8 = 56
+extension ClusterState: ByteCodable {
+    /// The kinds of snapshots, each named for the section that it adds to the kind before it.
+    enum Kind: UInt8, Comparable, ByteCodable {
+        case plain = 48
+        /// Rules, users, refused keys and quotas; needs feature level 3.
+        case access = 49
+        /// The term floor and initial terms; needs feature level 4.
+        case terms = 50
+        /// Throttles and numbers of voters; needs feature level 5.
+        case throttles = 51
+        /// Named listeners; needs feature level 7.
+        case listeners = 52
+        /// Group settings; needs feature level 8.
+        case groups = 53
+        /// The schema registry; needs feature level 10.
+        case schemas = 54
+        /// The bucket; needs feature level 13.
+        case bucket = 55
+        /// Mirrors; needs feature level 14.
+        case mirrors = 56
 
-    /// The oldest kind that can hold the state.
-    private var kind: UInt8 {
-        if !mirrors.isEmpty || producerIDsStart > 0 { return Self.mirrorsKind }
-        if remote != RemoteState() { return Self.remoteKind }
-        if !registry.isPristine { return Self.schemasKind }
-        if !groupConfigs.isEmpty { return Self.groupsKind }
-        if servers.contains(where: { $0.start?.namedListeners.isEmpty == false }) {
-            return Self.listenersKind
-        }
-        let hasCounts = topics.contains { $0.placements.contains { $0.voterCount != nil } }
-        if hasCounts || !throttles.isEmpty { return Self.settingsKind }
-        if termFloor > 0 || topics.contains(where: { $0.initialTerm > 0 }) { return Self.termsKind }
-        return access == AccessState() ? Self.plainKind : Self.accessKind
+        static func < (left: Kind, right: Kind) -> Bool { left.rawValue < right.rawValue }
     }
 
-    func append(to bytes: inout [UInt8]) {
-        let kind = kind
-        bytes.append(kind)
-        bytes.appendBigEndian(revision)
-        bytes.appendBigEndian(clusterID?.rawValue ?? 0)
-        bytes.appendBigEndian(lastServer)
-        bytes.appendBigEndian(featureLevel)
-        bytes.appendBigEndian(producerIDsEnd)
-        bytes.appendSettings(topicDefaults)
-        bytes.appendList(servers) { $0.append(to: &$1) }
-        bytes.appendList(topics) { topic, bytes in
-            bytes.appendID(topic.id)
-            bytes.appendText(topic.name)
-            bytes.appendSettings(topic.overrides)
-            bytes.appendList(topic.placements) { $0.append(to: &$1) }
+    /// The oldest kind that can hold the state.
+    private var kind: Kind {
+        if !mirrors.isEmpty || producerIDsStart > 0 { return .mirrors }
+        if remote != RemoteState() { return .bucket }
+        if !registry.isPristine { return .schemas }
+        if !groupConfigs.isEmpty { return .groups }
+        if servers.contains(where: { $0.start?.namedListeners.isEmpty == false }) {
+            return .listeners
         }
-        bytes.appendList(deletions) { deletion, bytes in
-            bytes.appendID(deletion.id)
-            bytes.appendList(deletion.unconfirmed) { $1.appendBigEndian($0) }
-        }
-        bytes.appendList(answers) { answer, bytes in
-            bytes.appendBigEndian(answer.request.rawValue)
-            answer.outcome.append(to: &bytes)
-        }
-        if kind >= Self.accessKind { access.append(to: &bytes) }
-        if kind >= Self.termsKind {
-            bytes.appendBigEndian(termFloor)
-            for topic in topics { bytes.appendBigEndian(topic.initialTerm) }
-        }
-        if kind >= Self.settingsKind {
-            bytes.appendList(throttles) { $0.append(to: &$1) }
-            for topic in topics { bytes += topic.placements.map { UInt8($0.voterCount ?? 0) } }
-        }
-        if kind >= Self.listenersKind {
-            for start in servers.compactMap(\.start) {
-                bytes.appendList(start.namedListeners) { $0.append(to: &$1) }
-            }
-        }
-        if kind >= Self.groupsKind { groupConfigs.append(to: &bytes) }
-        if kind >= Self.schemasKind { registry.append(to: &bytes) }
-        if kind >= Self.remoteKind { remote.append(to: &bytes) }
-        guard kind >= Self.mirrorsKind else { return }
-        bytes.appendBigEndian(producerIDsStart)
-        bytes.appendList(mirrors) { $0.append(to: &$1) }
-        for topic in topics {
-            bytes.append(topic.mirror == nil ? 0 : 1)
-            topic.mirror?.append(to: &bytes)
-        }
+        let hasVoterCounts = topics.contains { $0.placements.contains { $0.voterCount != nil } }
+        if hasVoterCounts || !throttles.isEmpty { return .throttles }
+        if termFloor > 0 || topics.contains(where: { $0.initialTerm > 0 }) { return .terms }
+        return access == AccessState() ? .plain : .access
     }
 
     /// Reads a snapshot; refuses a state that no sequence of events leads to.
-    init(kind: UInt8, _ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        revision = try reader.integer()
-        let founder = try reader.storeID()
-        lastServer = try reader.integer()
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        let kind = try reader.read(Kind.self)
+        revision = try reader.read()
+        let founder = try reader.read(StoreID.self)
+        lastServer = try reader.read()
         clusterID = lastServer == 0 ? nil : founder
-        featureLevel = try reader.integer()
-        producerIDsEnd = try reader.integer()
-        topicDefaults = try reader.settings()
-        servers = try reader.list { reader throws(ByteReader.Malformed) in try Server(&reader) }
-        topics = try reader.list { reader throws(ByteReader.Malformed) in
-            let id = try reader.topicID()
-            let name = try reader.text()
-            let overrides = try reader.settings()
-            let placements = try reader.list { reader throws(ByteReader.Malformed) in
-                try Placement(&reader)
-            }
-            return Topic(id: id, name: name, placements: placements, overrides: overrides)
-        }
-        deletions = try reader.list { reader throws(ByteReader.Malformed) in
-            Deletion(id: try reader.topicID(), unconfirmed: try reader.servers())
-        }
-        answers = try reader.list { reader throws(ByteReader.Malformed) in
-            Answer(
-                request: ClusterEvent.RequestID(rawValue: try reader.integer()),
-                outcome: try ClusterOutcome(&reader))
-        }
-        if kind >= Self.accessKind { access = try AccessState(&reader) }
-        if kind >= Self.termsKind {
-            termFloor = try reader.integer()
-            for index in topics.indices { topics[index].initialTerm = try reader.integer() }
-        }
-        if kind >= Self.settingsKind { try readSettings(&reader) }
-        if kind >= Self.listenersKind {
-            for index in servers.indices where servers[index].start != nil {
-                servers[index].start?.namedListeners = try reader.namedListeners()
-            }
-        }
-        if kind >= Self.groupsKind { groupConfigs = try GroupConfigs(&reader) }
-        if kind >= Self.schemasKind { registry = try RegistryState(&reader) }
-        if kind >= Self.remoteKind { remote = try RemoteState(&reader) }
-        if kind >= Self.mirrorsKind { try readMirrors(&reader) }
+        featureLevel = try reader.read()
+        producerIDsEnd = try reader.read()
+        topicDefaults = try reader.readSettings()
+        servers = try reader.read()
+        topics = try reader.read()
+        deletions = try reader.read()
+        answers = try reader.read()
+        if kind >= .access { access = try reader.read() }
+        if kind >= .terms { try readTerms(from: &reader) }
+        if kind >= .throttles { try readThrottles(from: &reader) }
+        if kind >= .listeners { try readListeners(from: &reader) }
+        if kind >= .groups { groupConfigs = try reader.read() }
+        if kind >= .schemas { registry = try reader.read() }
+        if kind >= .bucket { remote = try reader.read() }
+        if kind >= .mirrors { try readMirrors(from: &reader) }
         guard flaw == nil else { throw ByteReader.Malformed() }
     }
 
-    private mutating func readMirrors(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        (producerIDsStart, mirrors) = (try reader.integer(), try reader.list(of: Mirror.init))
-        for index in topics.indices where try reader.flag() {
-            topics[index].mirror = try MirroredTopic(&reader)
-        }
+    package func append(to bytes: inout [UInt8]) {
+        let kind = kind
+        bytes.write(kind)
+        bytes.write(revision)
+        bytes.write(clusterID ?? StoreID(rawValue: 0))
+        bytes.write(lastServer)
+        bytes.write(featureLevel)
+        bytes.write(producerIDsEnd)
+        bytes.write(settings: topicDefaults)
+        bytes.write(servers)
+        bytes.write(topics)
+        bytes.write(deletions)
+        bytes.write(answers)
+        if kind >= .access { bytes.write(access) }
+        if kind >= .terms { writeTerms(to: &bytes) }
+        if kind >= .throttles { writeThrottles(to: &bytes) }
+        if kind >= .listeners { writeListeners(to: &bytes) }
+        if kind >= .groups { bytes.write(groupConfigs) }
+        if kind >= .schemas { bytes.write(registry) }
+        if kind >= .bucket { bytes.write(remote) }
+        if kind >= .mirrors { writeMirrors(to: &bytes) }
     }
 
-    private mutating func readSettings(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        throttles = try reader.throttles()
+    // MARK: Sections that add fields to servers and topics
+
+    private mutating func readTerms(from reader: inout ByteReader) throws(ByteReader.Malformed) {
+        termFloor = try reader.read()
+        for index in topics.indices { topics[index].initialTerm = try reader.read() }
+    }
+
+    private func writeTerms(to bytes: inout [UInt8]) {
+        bytes.write(termFloor)
+        for topic in topics { bytes.write(topic.initialTerm) }
+    }
+
+    private mutating func readThrottles(from reader: inout ByteReader) throws(ByteReader.Malformed)
+    {
+        throttles = try reader.read()
         for index in topics.indices {
-            for number in topics[index].placements.indices {
-                let count = Int(try reader.integer(UInt8.self))
-                topics[index].placements[number].voterCount = count == 0 ? nil : count
+            for partition in topics[index].placements.indices {
+                let count = Int(try reader.read(UInt8.self))
+                topics[index].placements[partition].voterCount = count == 0 ? nil : count
             }
+        }
+    }
+
+    private func writeThrottles(to bytes: inout [UInt8]) {
+        bytes.write(throttles)
+        for topic in topics {
+            for placement in topic.placements { bytes.write(UInt8(placement.voterCount ?? 0)) }
+        }
+    }
+
+    private mutating func readListeners(from reader: inout ByteReader) throws(ByteReader.Malformed)
+    {
+        for index in servers.indices where servers[index].start != nil {
+            servers[index].start?.namedListeners = try reader.readNamedListeners()
+        }
+    }
+
+    private func writeListeners(to bytes: inout [UInt8]) {
+        for start in servers.compactMap(\.start) { bytes.write(start.namedListeners) }
+    }
+
+    private mutating func readMirrors(from reader: inout ByteReader) throws(ByteReader.Malformed) {
+        producerIDsStart = try reader.read()
+        mirrors = try reader.read()
+        for index in topics.indices { topics[index].mirror = try reader.read() }
+    }
+
+    private func writeMirrors(to bytes: inout [UInt8]) {
+        bytes.write(producerIDsStart)
+        bytes.write(mirrors)
+        for topic in topics { bytes.write(topic.mirror) }
+    }
+}
+
+// MARK: - The elements of kind 48
+
+extension ClusterState.Server: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        number = try reader.read()
+        store = try reader.read()
+        name = try reader.read()
+        mode = try reader.read()
+        producerIDs = try reader.readNonNegativeRange()
+        start = try reader.readStrictOptional()
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(number)
+        bytes.write(store)
+        bytes.write(name)
+        bytes.write(mode)
+        bytes.write(producerIDs)
+        bytes.write(start)
+    }
+}
+
+extension ClusterState.Topic: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        id = try reader.read()
+        name = try reader.read()
+        overrides = try reader.readSettings()
+        placements = try reader.read()
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(id)
+        bytes.write(name)
+        bytes.write(settings: overrides)
+        bytes.write(placements)
+    }
+}
+
+extension Placement: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        assignment = try reader.read()
+        replicas = try reader.read()
+        if assignment > 1 {
+            settled = try reader.read()
+            origin = try reader.read(ReplicaSet.self)
+        } else {
+            settled = 1
+        }
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(assignment)
+        bytes.write(replicas)
+        if assignment > 1 {
+            bytes.write(settled)
+            bytes.write(first)
         }
     }
 }
 
-extension ClusterState.Server {
-    fileprivate func append(to bytes: inout [UInt8]) {
-        bytes.appendBigEndian(number)
-        bytes.appendBigEndian(store.rawValue)
-        bytes.appendText(name)
-        bytes.append(mode.rawValue)
-        bytes.appendBigEndian(producerIDs.lowerBound)
-        bytes.appendBigEndian(producerIDs.upperBound)
-        bytes.append(start == nil ? 0 : 1)
-        start?.append(to: &bytes)
+extension Placement.Role: ByteCodable {}
+
+extension Placement.Replica: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        server = try reader.read()
+        assignment = try reader.read()
+        role = try reader.read()
     }
 
-    fileprivate init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        number = try reader.integer()
-        store = try reader.storeID()
-        name = try reader.text()
-        mode = try ServerMode(&reader)
-        let first = try reader.integer(Int64.self)
-        let end = try reader.integer(Int64.self)
-        guard 0 <= first, first <= end else { throw ByteReader.Malformed() }
-        producerIDs = first..<end
-        switch try reader.integer(UInt8.self) {
-        case 0: start = nil
-        case 1: start = try ServerStart(&reader)
-        default: throw ByteReader.Malformed()
-        }
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(server)
+        bytes.write(assignment)
+        bytes.write(role)
     }
 }
 
-extension Placement {
-    fileprivate func append(to bytes: inout [UInt8]) {
-        bytes.appendBigEndian(assignment)
-        bytes.appendList(replicas) { replica, bytes in
-            bytes.appendBigEndian(replica.server)
-            bytes.appendBigEndian(replica.assignment)
-            bytes.append(replica.role.rawValue)
-        }
-        guard assignment > 1 else { return }
-        bytes.appendBigEndian(settled)
-        first.append(to: &bytes)
+extension ClusterState.Deletion: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        id = try reader.read()
+        unconfirmed = try reader.read()
     }
 
-    fileprivate init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        let assignment = try reader.integer(UInt32.self)
-        let replicas = try reader.list { reader throws(ByteReader.Malformed) in
-            let server = try reader.integer(UInt32.self)
-            let assignment = try reader.integer(UInt32.self)
-            guard let role = Role(rawValue: try reader.integer()) else {
-                throw ByteReader.Malformed()
-            }
-            return Replica(server: server, assignment: assignment, role: role)
-        }
-        let isFirst = assignment <= 1
-        self.init(
-            assignment: assignment, replicas: replicas,
-            settled: isFirst ? 1 : try reader.integer(),
-            origin: isFirst ? nil : try ReplicaSet(&reader))
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(id)
+        bytes.write(unconfirmed)
+    }
+}
+
+extension ClusterState.Answer: ByteCodable {
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        request = try reader.read()
+        outcome = try reader.read()
+    }
+
+    func append(to bytes: inout [UInt8]) {
+        bytes.write(request)
+        bytes.write(outcome)
     }
 }

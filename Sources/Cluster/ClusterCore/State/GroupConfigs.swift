@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 internal import Faults
 
 /// The settings that consumer groups override: Kafka's configuration resource GROUP.
 ///
 /// As in Kafka, settings can precede their group and outlive it. Ids are compared byte by byte.
 package struct GroupConfigs: Sendable, Equatable {
-    private struct Entry: Sendable, Equatable {
+    fileprivate struct Entry: Sendable, Equatable {
         var group: String
         var overrides: [TopicOverride]
 
@@ -69,23 +69,29 @@ package struct GroupConfigs: Sendable, Equatable {
         }
         entries.replaceSubrange(bounds, with: [Entry(group: change.group, overrides: overrides)])
     }
+}
 
-    // MARK: Snapshots
+// MARK: Bytes in a snapshot
 
-    func append(to bytes: inout [UInt8]) {
-        bytes.appendList(entries) { entry, bytes in
-            bytes.appendText(entry.group)
-            bytes.appendSettings(entry.overrides)
-        }
+extension GroupConfigs: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        entries = try reader.read()
+        guard entries.count <= Self.groupsMax, entries.allSatisfy({ !$0.overrides.isEmpty }),
+            zip(entries, entries.dropFirst()).allSatisfy({ $0.precedes($1.group) })
+        else { throw ByteReader.Malformed() }
     }
 
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        let read = try reader.list { reader throws(ByteReader.Malformed) in
-            Entry(group: try reader.text(), overrides: try reader.settings())
-        }
-        guard read.count <= Self.groupsMax, read.allSatisfy({ !$0.overrides.isEmpty }),
-            zip(read, read.dropFirst()).allSatisfy({ $0.precedes($1.group) })
-        else { throw ByteReader.Malformed() }
-        entries = read
+    package func append(to bytes: inout [UInt8]) { bytes.write(entries) }
+}
+
+extension GroupConfigs.Entry: ByteCodable {
+    fileprivate init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        group = try reader.read()
+        overrides = try reader.readSettings()
+    }
+
+    fileprivate func append(to bytes: inout [UInt8]) {
+        bytes.write(group)
+        bytes.write(settings: overrides)
     }
 }

@@ -10,7 +10,7 @@ package import Completions
 /// The controller repeats the call until it has all rows.
 package struct ArchiveCall: PeerCall {
     /// The rows that are ready, as in a restore point.
-    package struct Response: PeerPayload {
+    package struct Response: ByteCodable {
         var rows: [PointRow]
     }
 
@@ -23,19 +23,20 @@ package struct ArchiveCall: PeerCall {
 
 extension ArchiveCall {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        (round, logs) = (try reader.integer(), try reader.listToEnd(of: LogID.init))
+        round = try reader.read()
+        logs = try reader.readToEnd()
     }
 
     package func append(to bytes: inout [UInt8]) {
-        bytes.appendBigEndian(round)
-        for log in logs { log.append(to: &bytes) }
+        bytes.write(round)
+        bytes.write(toEnd: logs)
     }
 }
 
 extension ArchiveCall.Response {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        rows = try reader.listToEnd(of: PointRow.init)
+        rows = try reader.readToEnd()
     }
 
-    package func append(to bytes: inout [UInt8]) { for row in rows { row.append(to: &bytes) } }
+    package func append(to bytes: inout [UInt8]) { bytes.write(toEnd: rows) }
 }

@@ -6,7 +6,7 @@ internal import Completions
 /// Asks a server whether it reaches the cluster's bucket.
 struct BucketUseCall: PeerCall, EmptyPayload {
     /// One byte, which is 1 if it does.
-    struct Response: PeerPayload {
+    struct Response: ByteCodable {
         var isInUse: Bool
     }
 
@@ -15,7 +15,9 @@ struct BucketUseCall: PeerCall, EmptyPayload {
 }
 
 extension BucketUseCall.Response {
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) { isInUse = try reader.flag() }
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        isInUse = try reader.read()
+    }
 
-    func append(to bytes: inout [UInt8]) { bytes.append(isInUse ? 1 : 0) }
+    func append(to bytes: inout [UInt8]) { bytes.write(isInUse) }
 }

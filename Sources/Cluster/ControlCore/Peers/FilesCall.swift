@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 internal import Completions
-internal import HostCore
+package import HostCore
+internal import Replication
 
 /// Asks a server which of some directories have files; the response lists those.
 ///
@@ -18,19 +19,22 @@ struct FilesCall: PeerCall {
 
 extension FilesCall {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        logs = try reader.listToEnd { reader throws(ByteReader.Malformed) in
-            let (group, assignment) = (try reader.group(), try reader.integer(UInt32.self))
-            let flag = try reader.integer(UInt8.self)
-            guard flag < 2 else { throw ByteReader.Malformed() }
-            return UnopenedLog(group: group, assignment: assignment, isAside: flag == 1)
-        }
+        logs = try reader.readToEnd()
     }
 
-    func append(to bytes: inout [UInt8]) {
-        for log in logs {
-            bytes.append(log.group)
-            bytes.appendBigEndian(log.assignment)
-            bytes.appendBigEndian(UInt8(log.isAside ? 1 : 0))
-        }
+    func append(to bytes: inout [UInt8]) { bytes.write(toEnd: logs) }
+}
+
+extension UnopenedLog: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        self.init(
+            group: try reader.read(), assignment: try reader.read(),
+            isAside: try reader.readStrictBool())
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(group)
+        bytes.write(assignment)
+        bytes.write(isAside)
     }
 }

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Bytes
-internal import ClusterCore
 package import Completions
-package import Replication
+internal import Replication
 
 /// Asks the leader of a group to transfer it: the group, and the u32 server that is to lead.
 package struct TransferCall: PeerCall {
@@ -16,19 +15,20 @@ package struct TransferCall: PeerCall {
 
 extension TransferCall {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        self.init(group: try reader.group(), heir: try reader.integer())
+        group = try reader.read()
+        heir = try reader.read()
     }
 
     package func append(to bytes: inout [UInt8]) {
-        bytes.append(group)
-        bytes.appendBigEndian(heir)
+        bytes.write(group)
+        bytes.write(heir)
     }
 }
 
 /// Asks which groups some servers lead that the caller cannot reach: a list of u32.
 package struct LeadersCall: PeerCall {
     /// A list of u32 servers, then a list of: u32 server, list of leader notes, each after its u32 size.
-    package struct Response: PeerPayload {
+    package struct Response: ByteCodable {
         /// The other servers that the asked one reaches.
         var connected: [UInt32]
         /// The groups of each server of the request that it reaches.
@@ -43,63 +43,42 @@ package struct LeadersCall: PeerCall {
 
 extension LeadersCall {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        servers = try reader.servers()
+        servers = try reader.read()
     }
 
-    package func append(to bytes: inout [UInt8]) {
-        bytes.appendList(servers) { $1.appendBigEndian($0) }
-    }
+    package func append(to bytes: inout [UInt8]) { bytes.write(servers) }
 }
 
 extension LeadersCall.Response {
+    /// The groups that one server leads.
+    fileprivate struct Entry {
+        var server: UInt32
+        var notes: [LeaderNote]
+    }
+
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        connected = try reader.servers()
-        let entries = try reader.list { reader throws(ByteReader.Malformed) in
-            let server = try reader.integer(UInt32.self)
-            let notes = try reader.list { reader throws(ByteReader.Malformed) in
-                try required(LeaderNote(decoding: reader.fixed(Int(reader.integer(UInt32.self)))))
-            }
-            return (server, notes)
-        }
-        led = Dictionary(entries) { $1 }
+        connected = try reader.read()
+        let entries = try reader.read([Entry].self)
+        led = Dictionary(entries.map { ($0.server, $0.notes) }) { _, later in later }
     }
 
     package func append(to bytes: inout [UInt8]) {
-        bytes.appendList(connected) { $1.appendBigEndian($0) }
-        bytes.appendList(led.sorted { $0.key < $1.key }) { entry, bytes in
-            bytes.appendBigEndian(entry.key)
-            bytes.appendList(entry.value.map(\.encoded)) { note, bytes in
-                bytes.appendBigEndian(UInt32(note.count))
-                bytes += note
-            }
+        bytes.write(connected)
+        bytes.write(led.sorted { $0.key < $1.key }.map { Entry(server: $0.key, notes: $0.value) })
+    }
+}
+
+/// Each note has a size, because its last field extends to its end.
+extension LeadersCall.Response.Entry: ByteCodable {
+    fileprivate init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        server = try reader.read()
+        notes = try reader.read([[UInt8]].self).map { note throws(ByteReader.Malformed) in
+            try LeaderNote(decoding: note).orMalformed()
         }
     }
-}
 
-extension ByteReader {
-    /// Reads a topic id and a u32 partition.
-    package mutating func group() throws(Malformed) -> GroupID {
-        GroupID(high: try integer(), low: try integer(), partition: try integer())
-    }
-
-    /// Reads a topic id and a u64 partition.
-    package mutating func wideGroup() throws(Malformed) -> GroupID {
-        GroupID(
-            high: try integer(), low: try integer(),
-            partition: try required(UInt32(exactly: integer(UInt64.self))))
-    }
-}
-
-extension [UInt8] {
-    /// Appends a topic id and a u32 partition.
-    package mutating func append(_ group: GroupID) {
-        appendBigEndian(group.high)
-        appendBigEndian(group.low)
-        appendBigEndian(group.partition)
-    }
-
-    /// Appends a topic id and a u64 partition.
-    package mutating func append(wide group: GroupID) {
-        for word in [group.high, group.low, UInt64(group.partition)] { appendBigEndian(word) }
+    fileprivate func append(to bytes: inout [UInt8]) {
+        bytes.write(server)
+        bytes.write(notes.map(\.encoded))
     }
 }

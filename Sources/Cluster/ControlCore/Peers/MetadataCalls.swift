@@ -8,7 +8,7 @@ package import Records
 /// Asks the controller to commit an event: the request id, then the event.
 package struct ChangeCall: PeerCall {
     /// The offset after the event as an i64, then its outcome.
-    package struct Response: PeerPayload {
+    package struct Response: ByteCodable {
         var end: Offset
         var outcome: ClusterOutcome
     }
@@ -22,22 +22,25 @@ package struct ChangeCall: PeerCall {
 
 extension ChangeCall {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        request = ClusterEvent.RequestID(rawValue: try reader.integer())
-        event = try required(ClusterEvent(reader.rest()))
+        request = try reader.read()
+        event = try reader.read()
     }
 
-    package func append(to bytes: inout [UInt8]) { bytes += request.bytes + event.encoded }
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(request)
+        bytes.write(event)
+    }
 }
 
 extension ChangeCall.Response {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        end = try Offset(&reader)
-        outcome = try required(ClusterOutcome(reader.rest()))
+        end = try reader.read()
+        outcome = try reader.read()
     }
 
     package func append(to bytes: inout [UInt8]) {
-        end.append(to: &bytes)
-        bytes += outcome.encoded
+        bytes.write(end)
+        bytes.write(outcome)
     }
 }
 
@@ -51,10 +54,10 @@ package struct FollowCall: PeerCall {
 
 extension FollowCall {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        end = try Offset(&reader)
+        end = try reader.read()
     }
 
-    package func append(to bytes: inout [UInt8]) { end.append(to: &bytes) }
+    package func append(to bytes: inout [UInt8]) { bytes.write(end) }
 }
 
 /// Asks the controller to confirm its role, and for the offset after all committed events.
@@ -82,7 +85,8 @@ package struct DefaultsCall: PeerCall {
 
 extension DefaultsCall {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        guard case .topic(.configure(_, let set, let reset))? = ClusterEvent(reader.rest()) else {
+        guard case .topic(.configure(_, let set, let reset)) = try reader.read(ClusterEvent.self)
+        else {
             throw ByteReader.Malformed()
         }
         self.init(set: set, reset: reset)
@@ -90,14 +94,14 @@ extension DefaultsCall {
 
     package func append(to bytes: inout [UInt8]) {
         let id = TopicID(high: 0, low: 0)
-        bytes += ClusterEvent.topic(.configure(id: id, set: set, reset: reset)).encoded
+        bytes.write(ClusterEvent.topic(.configure(id: id, set: set, reset: reset)))
     }
 }
 
 /// Asks a member to admit a store: the u32 size of an `admit` event, that event, and a `start` event.
 package struct AdmitCall: PeerCall {
     /// The cluster's state, in which the store has its number, as a snapshot event.
-    package struct Response: PeerPayload {
+    package struct Response: ByteCodable {
         package var state: ClusterState
     }
 
@@ -118,43 +122,43 @@ package struct AdmitCall: PeerCall {
     }
 
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        let admission = try reader.fixed(Int(try reader.integer(UInt32.self)))
-        guard case .server(.admit(let store, let name, _))? = ClusterEvent(admission),
-            case .server(.start(_, let start))? = ClusterEvent(reader.rest())
+        let admission = try ClusterEvent(reader.readSized()).orMalformed()
+        guard case .server(.admit(let store, let name, _)) = admission,
+            case .server(.start(_, let start)) = try reader.read(ClusterEvent.self)
         else { throw ByteReader.Malformed() }
         self.init(store: store, name: name, start: start)
     }
 
     package func append(to bytes: inout [UInt8]) {
-        let admission = ClusterEvent.server(.admit(store: store, name: name, silent: nil)).encoded
-        bytes.appendBigEndian(UInt32(admission.count))
-        bytes += admission + ClusterEvent.server(.start(0, start)).encoded
+        let admission = ClusterEvent.server(.admit(store: store, name: name, silent: nil))
+        bytes.write(sized: admission.encoded)
+        bytes.write(ClusterEvent.server(.start(0, start)))
     }
 }
 
 extension AdmitCall.Response {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        guard case .state(let state)? = ClusterEvent(reader.rest()) else {
+        guard case .state(let state) = try reader.read(ClusterEvent.self) else {
             throw ByteReader.Malformed()
         }
         self.state = state
     }
 
-    package func append(to bytes: inout [UInt8]) { bytes += ClusterEvent.state(state).encoded }
+    package func append(to bytes: inout [UInt8]) { bytes.write(ClusterEvent.state(state)) }
 }
 
 /// Asks a server for its report on itself.
 package struct ReportCall: PeerCall, EmptyPayload {
-    package struct Response: PeerPayload {
+    package struct Response: ByteCodable {
         package var report: ServerReport
 
         package init(_ report: ServerReport) { self.report = report }
 
         package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-            report = try required(ServerReport(reader.rest()))
+            report = try reader.read()
         }
 
-        package func append(to bytes: inout [UInt8]) { bytes += report.encoded }
+        package func append(to bytes: inout [UInt8]) { bytes.write(report) }
     }
 
     package static let kind = PeerCallKind.report
@@ -162,21 +166,4 @@ package struct ReportCall: PeerCall, EmptyPayload {
     package static let timeout = Duration.milliseconds(900)
 
     package init() {}
-}
-
-extension Offset: PeerPayload {
-    /// Reads an i64 that is not negative.
-    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        let value = try reader.integer(Int64.self)
-        guard value >= 0 else { throw ByteReader.Malformed() }
-        self.init(value)
-    }
-
-    package func append(to bytes: inout [UInt8]) { bytes.appendBigEndian(rawValue) }
-}
-
-/// The value that a failable decoder has returned.
-package func required<Value>(_ value: Value?) throws(ByteReader.Malformed) -> Value {
-    guard let value else { throw ByteReader.Malformed() }
-    return value
 }

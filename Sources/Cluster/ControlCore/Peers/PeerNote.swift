@@ -8,32 +8,32 @@ package import Replication
 
 /// A one-way message between servers; later releases may append fields.
 package enum PeerNote: Sendable, Equatable {
-    /// Kind 1: the sender leads a group.
+    /// The sender leads a group.
     case leader(LeaderNote)
-    /// Kind 2: 1 if the sender takes records, 0 while its disk is full.
+    /// One byte: 1 if the sender takes records, 0 while its disk is full.
     case room(isFull: Bool)
-    /// Kind 3: four i64, in the order of the properties.
+    /// Four i64: total bytes, free bytes, bytes of replicas, and the most replicas.
     case capacity(ServerCapacity)
-    /// Kind 4: an i64 of milliseconds since the Unix epoch.
+    /// An i64 of milliseconds since the Unix epoch.
     case clock(Timestamp)
-    /// Kind 5, without content: the sender has handed its groups over, and stops.
+    /// The sender has handed its groups over, and stops; the note has no content.
     case stopping
 
+    private enum Kind: UInt16 {
+        case leader = 1
+        case room = 2
+        case capacity = 3
+        case clock = 4
+        case stopping = 5
+    }
+
     package var encoded: (kind: UInt16, payload: [UInt8]) {
-        var bytes: [UInt8] = []
         switch self {
-        case .leader(let note): return (1, note.encoded)
-        case .room(let isFull): return (2, [isFull ? 0 : 1])
-        case .capacity(let capacity):
-            for size in [capacity.totalBytes, capacity.freeBytes, capacity.replicaBytes] {
-                bytes.appendBigEndian(Int64(clamping: size))
-            }
-            bytes.appendBigEndian(Int64(capacity.replicasMax))
-            return (3, bytes)
-        case .clock(let wall):
-            bytes.appendBigEndian(wall.rawValue)
-            return (4, bytes)
-        case .stopping: return (5, [])
+        case .leader(let note): (Kind.leader.rawValue, note.encoded)
+        case .room(let isFull): (Kind.room.rawValue, (!isFull).encoded)
+        case .capacity(let capacity): (Kind.capacity.rawValue, capacity.encoded)
+        case .clock(let time): (Kind.clock.rawValue, time.encoded)
+        case .stopping: (Kind.stopping.rawValue, [])
         }
     }
 
@@ -41,21 +41,33 @@ package enum PeerNote: Sendable, Equatable {
     package init?(kind: UInt16, payload: [UInt8]) {
         var reader = ByteReader(payload)
         do throws(ByteReader.Malformed) {
-            switch kind {
-            case 1: self = .leader(try LeaderNote(&reader))
-            case 2: self = .room(isFull: payload == [0])
-            case 3:
-                self = .capacity(
-                    ServerCapacity(
-                        totalBytes: try reader.size(), freeBytes: try reader.size(),
-                        replicaBytes: try reader.size(), replicasMax: Int(try reader.size())))
-            case 4: self = .clock(Timestamp(milliseconds: try reader.integer()))
-            case 5: self = .stopping
-            default: return nil
+            switch try Kind(rawValue: kind).orMalformed() {
+            case .leader: self = .leader(try reader.read())
+            case .room: self = .room(isFull: Bool(decoding: payload) == false)
+            case .capacity: self = .capacity(try reader.read())
+            case .clock: self = .clock(try reader.read())
+            case .stopping: self = .stopping
             }
         } catch {
             return nil
         }
+    }
+}
+
+extension ServerCapacity: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        self.init(
+            totalBytes: UInt64(try reader.readNonNegative(Int64.self)),
+            freeBytes: UInt64(try reader.readNonNegative(Int64.self)),
+            replicaBytes: UInt64(try reader.readNonNegative(Int64.self)),
+            replicasMax: Int(try reader.readNonNegative(Int64.self)))
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(Int64(clamping: totalBytes))
+        bytes.write(Int64(clamping: freeBytes))
+        bytes.write(Int64(clamping: replicaBytes))
+        bytes.write(Int64(replicasMax))
     }
 }
 
@@ -67,7 +79,7 @@ package enum PeerNote: Sendable, Equatable {
 /// 20   8  term
 /// 28   …  u32 each: a server whose replica votes and has nearly all records
 /// ```
-package struct LeaderNote: PeerPayload, Equatable {
+package struct LeaderNote: ByteCodable, Equatable {
     package var group: GroupID
     package var term: Term
     package var inSync: [UInt32]
@@ -79,15 +91,14 @@ package struct LeaderNote: PeerPayload, Equatable {
     }
 
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        group = try reader.group()
-        term = Term(try reader.integer())
-        inSync = try reader.listToEnd { reader throws(ByteReader.Malformed) in try reader.integer()
-        }
+        group = try reader.read()
+        term = try reader.read()
+        inSync = try reader.readToEnd()
     }
 
     package func append(to bytes: inout [UInt8]) {
-        bytes.append(group)
-        bytes.appendBigEndian(term.rawValue)
-        for server in inSync { bytes.appendBigEndian(server) }
+        bytes.write(group)
+        bytes.write(term)
+        bytes.write(toEnd: inSync)
     }
 }

@@ -2,17 +2,17 @@
 
 package import Bytes
 package import Completions
-internal import HostCore
-internal import RaftCore
+package import HostCore
+package import RaftCore
 internal import Records
 
 /// Asks a server that remains for its replicas: u8 1 to give servers up or 0 to look only, then a u32
 /// for each lost server.
 package struct RemainsCall: PeerCall {
-    /// For each replica, as u64: group, id, last index and term, term, flags (1 votes, 2 can lead, 4 is
-    /// leaving, 8 has its upload count in the upper 32 bits), end offset; then the lists of voters,
-    /// outgoing voters and learners.
-    package struct Response: PeerPayload {
+    /// For each replica, as u64: group, id, last index and term, term; a u32 upload count and u32 flags
+    /// (1 votes, 2 can lead, 4 is leaving, 8 has an upload count); the i64 end offset; then the lists of
+    /// voters, outgoing voters and learners.
+    package struct Response: ByteCodable {
         var replicas: [RemainingReplica]
     }
 
@@ -27,57 +27,74 @@ package struct RemainsCall: PeerCall {
 
 extension RemainsCall {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        let flag = try reader.integer(UInt8.self)
-        guard flag < 2 else { throw ByteReader.Malformed() }
-        isFinal = flag == 1
-        lost = Set(
-            try reader.listToEnd { reader throws(ByteReader.Malformed) in try reader.integer() })
+        isFinal = try reader.readStrictBool()
+        lost = Set(try reader.readToEnd() as [UInt32])
     }
 
     package func append(to bytes: inout [UInt8]) {
-        bytes.append(isFinal ? 1 : 0)
-        for server in lost.sorted() { bytes.appendBigEndian(server) }
+        bytes.write(isFinal)
+        bytes.write(toEnd: lost.sorted())
     }
 }
 
 extension RemainsCall.Response {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        replicas = try reader.listToEnd { reader throws(ByteReader.Malformed) in
-            let (group, id) = (try reader.wideGroup(), try reader.replica())
-            let (lastIndex, lastTerm) = (LogIndex(try reader.integer()), Term(try reader.integer()))
-            let (term, flags) = (Term(try reader.integer()), try reader.integer(UInt64.self))
-            let end = try Offset(&reader)
-            let members = Configuration(
-                voters: try reader.replicas(), outgoing: try reader.replicas(),
-                learners: try reader.replicas())
-            var survivor = Survivor(
-                id: id, lastIndex: lastIndex, lastTerm: lastTerm, term: term,
-                configuration: members,
-                votes: flags & 1 != 0, canLead: flags & 2 != 0)
-            survivor.isLeaving = flags & 4 != 0
-            var replica = RemainingReplica(group: group, survivor: survivor, end: end)
-            if flags & 8 != 0 { replica.uploadCount = UInt32(flags >> 32) }
-            return replica
-        }
+        replicas = try reader.readToEnd()
+    }
+
+    package func append(to bytes: inout [UInt8]) { bytes.write(toEnd: replicas) }
+}
+
+extension RemainingReplica: ByteCodable {
+    private struct Flags: OptionSet, ByteCodable {
+        let rawValue: UInt32
+
+        static let votes = Flags(rawValue: 1)
+        static let canLead = Flags(rawValue: 2)
+        static let isLeaving = Flags(rawValue: 4)
+        static let hasUploadCount = Flags(rawValue: 8)
+    }
+
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        let group = try reader.readWideGroup()
+        let id = try reader.read(ReplicaID.self)
+        let lastIndex = try reader.read(LogIndex.self)
+        let lastTerm = try reader.read(Term.self)
+        let term = try reader.read(Term.self)
+        let uploadCount = try reader.read(UInt32.self)
+        let flags = try reader.read(Flags.self)
+        let end = try reader.read(Offset.self)
+        let configuration = Configuration(
+            voters: try reader.readMembers(), outgoing: try reader.readMembers(),
+            learners: try reader.readMembers())
+
+        var survivor = Survivor(
+            id: id, lastIndex: lastIndex, lastTerm: lastTerm, term: term,
+            configuration: configuration,
+            votes: flags.contains(.votes), canLead: flags.contains(.canLead))
+        survivor.isLeaving = flags.contains(.isLeaving)
+        self.init(group: group, survivor: survivor, end: end)
+        if flags.contains(.hasUploadCount) { self.uploadCount = uploadCount }
     }
 
     package func append(to bytes: inout [UInt8]) {
-        for replica in replicas {
-            let survivor = replica.survivor
-            var flags: UInt64 =
-                (survivor.votes ? 1 : 0) | (survivor.canLead ? 2 : 0) | (survivor.isLeaving ? 4 : 0)
-            if let count = replica.uploadCount { flags |= 8 | UInt64(count) << 32 }
-            bytes.append(wide: replica.group)
-            bytes.append(words: [
-                survivor.id.node, survivor.id.life, survivor.lastIndex.rawValue,
-                survivor.lastTerm.rawValue, survivor.term.rawValue, flags,
-            ])
-            replica.end.append(to: &bytes)
-            let members = survivor.configuration
-            for ids in [members.voters, members.outgoing, members.learners] {
-                bytes.append(ids: ids)
-            }
-        }
+        var flags: Flags = []
+        if survivor.votes { flags.insert(.votes) }
+        if survivor.canLead { flags.insert(.canLead) }
+        if survivor.isLeaving { flags.insert(.isLeaving) }
+        if uploadCount != nil { flags.insert(.hasUploadCount) }
+
+        bytes.write(wideGroup: group)
+        bytes.write(survivor.id)
+        bytes.write(survivor.lastIndex)
+        bytes.write(survivor.lastTerm)
+        bytes.write(survivor.term)
+        bytes.write(uploadCount ?? 0)
+        bytes.write(flags)
+        bytes.write(end)
+        bytes.write(members: survivor.configuration.voters)
+        bytes.write(members: survivor.configuration.outgoing)
+        bytes.write(members: survivor.configuration.learners)
     }
 }
 
@@ -93,43 +110,49 @@ package struct RestoreCall: PeerCall {
 
 extension RestoreCall {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        orders = try reader.listToEnd { reader throws(ByteReader.Malformed) in
-            GroupRestoration(
-                group: try reader.wideGroup(), lastIndex: LogIndex(try reader.integer()),
-                lastTerm: Term(try reader.integer()), term: Term(try reader.integer()),
-                learners: try reader.replicas())
-        }
+        orders = try reader.readToEnd()
+    }
+
+    package func append(to bytes: inout [UInt8]) { bytes.write(toEnd: orders) }
+}
+
+extension GroupRestoration: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        self.init(
+            group: try reader.readWideGroup(), lastIndex: try reader.read(),
+            lastTerm: try reader.read(), term: try reader.read(), learners: try reader.readMembers()
+        )
     }
 
     package func append(to bytes: inout [UInt8]) {
-        for order in orders {
-            bytes.append(wide: order.group)
-            bytes.append(words: [
-                order.lastIndex.rawValue, order.lastTerm.rawValue, order.term.rawValue,
-            ])
-            bytes.append(ids: order.learners)
-        }
+        bytes.write(wideGroup: group)
+        bytes.write(lastIndex)
+        bytes.write(lastTerm)
+        bytes.write(term)
+        bytes.write(members: learners)
+    }
+}
+
+extension ReplicaID: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        self.init(node: try reader.read(), life: try reader.read())
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(node)
+        bytes.write(life)
     }
 }
 
 extension ByteReader {
-    fileprivate mutating func replica() throws(Malformed) -> ReplicaID {
-        ReplicaID(node: try integer(), life: try integer())
-    }
-
-    fileprivate mutating func replicas() throws(Malformed) -> [ReplicaID] {
-        let ids = try list(UInt64.self) { reader throws(Malformed) in try reader.replica() }
-        guard ids.count <= Configuration.membersMax else { throw Malformed() }
-        return ids
+    /// Reads a u64 count and as many replica ids.
+    fileprivate mutating func readMembers() throws(Malformed) -> [ReplicaID] {
+        let members: [ReplicaID] = try read(countedBy: UInt64.self)
+        guard members.count <= Configuration.membersMax else { throw Malformed() }
+        return members
     }
 }
 
 extension [UInt8] {
-    fileprivate mutating func append(words: [UInt64]) {
-        for word in words { appendBigEndian(word) }
-    }
-
-    fileprivate mutating func append(ids: [ReplicaID]) {
-        append(words: [UInt64(ids.count)] + ids.flatMap { [$0.node, $0.life] })
-    }
+    fileprivate mutating func write(members: [ReplicaID]) { write(members, countedBy: UInt64.self) }
 }

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 internal import Completions
-internal import HostCore
+package import HostCore
 internal import Records
 internal import Replication
 
 /// Asks the leader of groups to let unsound replicas stop: the u32 server that has them, then the groups.
 struct StopPermitCall: PeerCall {
     /// For each replica that may stop, its group and the leader's u64 term.
-    struct Response: PeerPayload {
+    struct Response: ByteCodable {
         var permits: [StopPermit]
     }
 
@@ -22,27 +22,31 @@ struct StopPermitCall: PeerCall {
 
 extension StopPermitCall {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        server = try reader.integer()
-        groups = try reader.listToEnd { reader throws(ByteReader.Malformed) in try reader.group() }
+        server = try reader.read()
+        groups = try reader.readToEnd()
     }
 
     func append(to bytes: inout [UInt8]) {
-        bytes.appendBigEndian(server)
-        for group in groups { bytes.append(group) }
+        bytes.write(server)
+        bytes.write(toEnd: groups)
     }
 }
 
 extension StopPermitCall.Response {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        permits = try reader.listToEnd { reader throws(ByteReader.Malformed) in
-            StopPermit(group: try reader.group(), term: Term(try reader.integer()))
-        }
+        permits = try reader.readToEnd()
     }
 
-    func append(to bytes: inout [UInt8]) {
-        for permit in permits {
-            bytes.append(permit.group)
-            bytes.appendBigEndian(permit.term.rawValue)
-        }
+    func append(to bytes: inout [UInt8]) { bytes.write(toEnd: permits) }
+}
+
+extension StopPermit: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        self.init(group: try reader.read(), term: try reader.read())
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(group)
+        bytes.write(term)
     }
 }

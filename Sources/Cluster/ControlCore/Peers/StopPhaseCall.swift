@@ -12,17 +12,11 @@ struct StopPhaseCall: PeerCall, EmptyPayload {
 }
 
 /// The progress of a server's stop, as one byte.
-enum StopPhase: UInt8, PeerPayload {
+enum StopPhase: UInt8, ByteCodable {
     case serving = 0
     /// The server was asked to stop, and will check again before it does.
     case waiting = 1
     /// The server is checking whether it can stop, and may do so without asking again.
     case checking = 2
     case leaving = 3
-
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        self = try required(Self(rawValue: reader.integer(UInt8.self)))
-    }
-
-    func append(to bytes: inout [UInt8]) { bytes.append(rawValue) }
 }

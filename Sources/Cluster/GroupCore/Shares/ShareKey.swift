@@ -3,7 +3,7 @@
 package import Bytes
 
 /// Names a share partition: a partition as one share group consumes it.
-package struct ShareKey: Sendable, Hashable {
+package struct ShareKey: Hashable, ByteCodable {
     private let id: HashedID
     package let partition: GroupPartition
 

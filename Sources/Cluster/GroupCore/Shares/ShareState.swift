@@ -84,43 +84,71 @@ public struct ShareState: Sendable, Equatable {
 
     /// An estimate of the memory at the coordinator in bytes, with that of a write and a snapshot.
     var footprint: Int { 384 + 64 * spans.count }
+}
 
-    // MARK: Bytes
+// MARK: - Bytes
 
-    package func append(to bytes: inout [UInt8]) {
-        let numbers = [
-            epoch, leaderTerm.rawValue, sequence, term?.rawValue ?? 0, UInt64(end), counts.rejected,
-            counts.exhausted, counts.deadLetters,
-        ]
-        for number in numbers { bytes.appendBigEndian(number) }
-        bytes.appendBigEndian(UInt16(spans.count))
+extension ShareState: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        epoch = try reader.read()
+        leaderTerm = try reader.read()
+        sequence = try reader.read()
+        let storedTerm = try reader.read(Term.self)
+        term = storedTerm == .zero ? nil : storedTerm
+        end = try reader.readNonNegative(Int64.self)
+        counts = try reader.read()
+        spans = try reader.read(countedBy: UInt16.self)
+
+        var previousEnd: Int64 = 0
         for span in spans {
-            bytes.appendBigEndian(span.offsets.lowerBound)
-            bytes.appendBigEndian(UInt16(span.offsets.count))
-            bytes.append(span.status.rawValue)
-            bytes.appendBigEndian(span.deliveries)
+            guard span.offsets.lowerBound >= previousEnd else { throw ByteReader.Malformed() }
+            previousEnd = span.offsets.upperBound
         }
+        guard previousEnd <= end, inFlightCount <= UInt16.max else { throw ByteReader.Malformed() }
     }
 
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(epoch)
+        bytes.write(leaderTerm)
+        bytes.write(sequence)
+        bytes.write(term ?? .zero)
+        bytes.write(end)
+        bytes.write(counts)
+        bytes.write(spans, countedBy: UInt16.self)
+    }
+}
+
+extension ShareState.Counts: ByteCodable {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        epoch = try reader.integer()
-        leaderTerm = Term(try reader.integer())
-        sequence = try reader.integer()
-        let stored = Term(try reader.integer())
-        term = stored == .zero ? nil : stored
-        end = try reader.integer()
-        counts = Counts(
-            rejected: try reader.integer(), exhausted: try reader.integer(),
-            deadLetters: try reader.integer())
-        for _ in 0..<(try reader.integer(UInt16.self)) {
-            let (first, count) = (try reader.integer(Int64.self), try reader.integer(UInt16.self))
-            let status = Status(rawValue: try reader.integer())
-            let deliveries = try reader.integer(Int16.self)
-            guard let status, first >= spans.last?.offsets.upperBound ?? 0, first < end, count > 0,
-                count <= end - first, (0..<Int16.max).contains(deliveries)
-            else { throw ByteReader.Malformed() }
-            spans.append(Span(first..<(first + Int64(count)), status, deliveries: deliveries))
-        }
-        guard end >= 0, inFlightCount <= UInt16.max else { throw ByteReader.Malformed() }
+        rejected = try reader.read()
+        exhausted = try reader.read()
+        deadLetters = try reader.read()
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(rejected)
+        bytes.write(exhausted)
+        bytes.write(deadLetters)
+    }
+}
+
+extension ShareState.Status: ByteCodable {}
+
+extension ShareState.Span: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        let first = try reader.readNonNegative(Int64.self)
+        let count = Int64(try reader.read(UInt16.self))
+        guard count > 0, count <= Int64.max - first else { throw ByteReader.Malformed() }
+        offsets = first..<(first + count)
+        status = try reader.read()
+        deliveries = try reader.read()
+        guard (0..<Int16.max).contains(deliveries) else { throw ByteReader.Malformed() }
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(offsets.lowerBound)
+        bytes.write(UInt16(offsets.count))
+        bytes.write(status)
+        bytes.write(deliveries)
     }
 }

@@ -6,7 +6,7 @@ internal import ClusterCore
 /// A ``MirrorReport/Note`` on the wire: u8 kind, text mirror, text topic, text reason, i64 number.
 ///
 /// Every kind has all fields, so that a server can skip the kinds of a later release.
-struct EncodedNote {
+struct EncodedNote: ByteCodable {
     private enum Kind: UInt8 {
         case failure, skipped, refusedSetting, surplus, importAge, groupCount
     }
@@ -60,16 +60,18 @@ struct EncodedNote {
     }
 
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        kind = try reader.integer()
-        mirror = try reader.text()
-        topic = try reader.text()
-        reason = try reader.text()
-        number = try reader.integer()
+        kind = try reader.read()
+        mirror = try reader.read()
+        topic = try reader.read()
+        reason = try reader.read()
+        number = try reader.read()
     }
 
     func append(to bytes: inout [UInt8]) {
-        bytes.append(kind)
-        for text in [mirror, topic, reason] { bytes.appendText(text.shortened) }
-        bytes.appendBigEndian(number)
+        bytes.write(kind)
+        bytes.write(mirror.shortened)
+        bytes.write(topic.shortened)
+        bytes.write(reason.shortened)
+        bytes.write(number)
     }
 }

@@ -10,7 +10,7 @@ internal import Records
 ///
 /// Request: text source. Response: text cluster id.
 struct ProbeCall: PeerCall {
-    struct Response: PeerPayload { var clusterID: String }
+    struct Response: ByteCodable { var clusterID: String }
 
     static let kind = PeerCallKind.mirrorProbe
     static let timeout = Duration.seconds(20)
@@ -19,13 +19,19 @@ struct ProbeCall: PeerCall {
 }
 
 extension ProbeCall {
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) { source = try reader.text() }
-    func append(to bytes: inout [UInt8]) { bytes.appendText(source) }
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        source = try reader.read()
+    }
+
+    func append(to bytes: inout [UInt8]) { bytes.write(source) }
 }
 
 extension ProbeCall.Response {
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) { clusterID = try reader.text() }
-    func append(to bytes: inout [UInt8]) { bytes.appendText(clusterID.shortened) }
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        clusterID = try reader.read()
+    }
+
+    func append(to bytes: inout [UInt8]) { bytes.write(clusterID.shortened) }
 }
 
 /// Asks the controller to read a source's topics or committed offsets now.
@@ -34,7 +40,7 @@ extension ProbeCall.Response {
 /// and a list of topic ids. An empty list of ids imports the offsets of all topics.
 struct RefreshCall: PeerCall {
     /// The offsets that were read, unless the call names topics: see ``GroupOffsets``.
-    struct Response: PeerPayload { var groups: [GroupOffsets] }
+    struct Response: ByteCodable { var groups: [GroupOffsets] }
 
     static let kind = PeerCallKind.mirrorRefresh
     static let timeout = Duration.seconds(45)
@@ -47,23 +53,26 @@ struct RefreshCall: PeerCall {
 
 extension RefreshCall {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        (mirror, readsTopics, groups) = (try reader.text(), try reader.flag(), try reader.texts())
-        topics = try reader.topicIDs()
+        mirror = try reader.read()
+        readsTopics = try reader.read()
+        groups = try reader.read()
+        topics = try reader.read()
     }
 
     func append(to bytes: inout [UInt8]) {
-        bytes.appendText(mirror)
-        bytes.append(readsTopics ? 1 : 0)
-        bytes.appendList(groups) { $1.appendText($0) }
-        bytes.appendList(topics) { $1.appendID($0) }
+        bytes.write(mirror)
+        bytes.write(readsTopics)
+        bytes.write(groups)
+        bytes.write(topics)
     }
 }
 
 extension RefreshCall.Response {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        groups = try reader.list(of: GroupOffsets.init)
+        groups = try reader.read()
     }
-    func append(to bytes: inout [UInt8]) { bytes.appendList(groups) { $0.append(to: &$1) } }
+
+    func append(to bytes: inout [UInt8]) { bytes.write(groups) }
 }
 
 /// The committed offsets of one consumer group.
@@ -83,26 +92,34 @@ struct GroupOffsets: Sendable {
     var entries: [Entry]
 }
 
-extension GroupOffsets {
+extension GroupOffsets: ByteCodable {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        group = try reader.text()
-        entries = try reader.list { reader throws(ByteReader.Malformed) in
-            Entry(
-                topic: try reader.topicID(), partition: try reader.integer(),
-                offset: Offset(try reader.integer(Int64.self)), metadata: try reader.text(),
-                error: GroupError(rawValue: try reader.integer()))
-        }
+        group = try reader.read()
+        entries = try reader.read()
     }
 
     func append(to bytes: inout [UInt8]) {
-        bytes.appendText(group)
-        bytes.appendList(entries) { entry, bytes in
-            bytes.appendID(entry.topic)
-            bytes.appendBigEndian(entry.partition)
-            bytes.appendBigEndian(entry.offset.rawValue)
-            bytes.appendText(entry.metadata)
-            bytes.appendBigEndian(entry.error?.rawValue ?? 0)
-        }
+        bytes.write(group)
+        bytes.write(entries)
+    }
+}
+
+extension GroupOffsets.Entry: ByteCodable {
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        topic = try reader.read()
+        partition = try reader.read()
+        // A source may have committed a negative offset.
+        offset = Offset(try reader.read(Int64.self))
+        metadata = try reader.read()
+        error = GroupError(rawValue: try reader.read())
+    }
+
+    func append(to bytes: inout [UInt8]) {
+        bytes.write(topic)
+        bytes.write(partition)
+        bytes.write(offset)
+        bytes.write(metadata)
+        bytes.write(error?.rawValue ?? 0)
     }
 }
 
@@ -123,15 +140,16 @@ struct ImportCall: PeerCall {
 
 extension ImportCall {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        (part, round) = (Int(try reader.integer(UInt8.self)), try reader.integer())
-        groups = try reader.list(of: GroupOffsets.init)
+        part = Int(try reader.read(UInt8.self))
+        round = try reader.read()
+        groups = try reader.read()
         guard round > 0 else { throw ByteReader.Malformed() }
     }
 
     func append(to bytes: inout [UInt8]) {
-        bytes.append(UInt8(part))
-        bytes.appendBigEndian(round)
-        bytes.appendList(groups) { $0.append(to: &$1) }
+        bytes.write(UInt8(part))
+        bytes.write(round)
+        bytes.write(groups)
     }
 }
 
@@ -140,7 +158,7 @@ extension ImportCall {
 /// Request: u8 partition of the groups topic, topic id.
 struct EndImportsCall: PeerCall {
     /// The highest offset of its groups in each partition, a list of i64.
-    struct Response: PeerPayload { var offsets: [Int64] }
+    struct Response: ByteCodable { var offsets: [Int64] }
 
     static let kind = PeerCallKind.endImports
     static let timeout = Duration.seconds(10)
@@ -151,22 +169,20 @@ struct EndImportsCall: PeerCall {
 
 extension EndImportsCall {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        (part, topic) = (Int(try reader.integer(UInt8.self)), try reader.topicID())
+        part = Int(try reader.read(UInt8.self))
+        topic = try reader.read()
     }
 
     func append(to bytes: inout [UInt8]) {
-        bytes.append(UInt8(part))
-        bytes.appendID(topic)
+        bytes.write(UInt8(part))
+        bytes.write(topic)
     }
 }
 
 extension EndImportsCall.Response {
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) { offsets = try reader.offsets() }
-    func append(to bytes: inout [UInt8]) { bytes.appendList(offsets) { $1.appendBigEndian($0) } }
-}
-
-extension ByteReader {
-    mutating func topicIDs() throws(Malformed) -> [TopicID] {
-        try list { reader throws(Malformed) in try reader.topicID() }
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        offsets = try reader.readMirrorOffsets()
     }
+
+    func append(to bytes: inout [UInt8]) { bytes.write(offsets) }
 }

@@ -20,8 +20,11 @@ struct MirrorReportCall: PeerCall {
 }
 
 extension MirrorReportCall {
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) { topics = try reader.topicIDs() }
-    func append(to bytes: inout [UInt8]) { bytes.appendList(topics) { $1.appendID($0) } }
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        topics = try reader.read()
+    }
+
+    func append(to bytes: inout [UInt8]) { bytes.write(topics) }
 }
 
 /// The positions of the mirrored partitions that a server leads, and the controller's findings.
@@ -32,7 +35,7 @@ extension MirrorReportCall {
 ///                i64 lag (ms), u8 1 if sealed, text failure
 /// list of notes  u8 kind, text mirror, text topic, text, i64 number
 /// ```
-struct MirrorReport: PeerPayload {
+struct MirrorReport: ByteCodable {
     struct Row: Sendable {
         var group: GroupID
         var term: Term
@@ -71,37 +74,41 @@ struct MirrorReport: PeerPayload {
 
 extension MirrorReport {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        rows = try reader.list { reader throws(ByteReader.Malformed) in
-            let group = GroupID(
-                topic: try reader.topicID(), partition: Int(try reader.integer(UInt32.self)))
-            let (term, offsets) = (Term(try reader.integer(UInt64.self)), try reader.offsets())
-            guard offsets.count >= 5, offsets[3] <= offsets[4] else { throw ByteReader.Malformed() }
-            return Row(
-                group: group, term: term, start: offsets[0], lastStableOffset: offsets[1],
-                end: offsets[2],
-                missed: offsets[3]..<offsets[4], sourceEnd: offsets.dropFirst(5).first,
-                lag: try reader.integer(),
-                isSealed: try reader.flag(), failure: try reader.text())
-        }
-        notes = try reader.list(of: EncodedNote.init).compactMap(\.note)
+        rows = try reader.read()
+        notes = try reader.read([EncodedNote].self).compactMap(\.note)
     }
 
     func append(to bytes: inout [UInt8]) {
-        bytes.appendList(rows) { row, bytes in
-            bytes.appendID(row.group.topic)
-            bytes.appendBigEndian(row.group.partition)
-            bytes.appendBigEndian(row.term.rawValue)
-            let offsets = [
-                row.start, row.lastStableOffset, row.end, row.missed.lowerBound,
-                row.missed.upperBound,
-            ]
-            bytes.appendList(offsets + (row.sourceEnd.map { [$0] } ?? [])) {
-                $1.appendBigEndian(min($0, MirroredTopic.offsetMax))
-            }
-            bytes.appendBigEndian(row.lag)
-            bytes.append(row.isSealed ? 1 : 0)
-            bytes.appendText(row.failure.shortened)
-        }
-        bytes.appendList(notes) { EncodedNote($0).append(to: &$1) }
+        bytes.write(rows)
+        bytes.write(notes.map { EncodedNote($0) })
+    }
+}
+
+extension MirrorReport.Row: ByteCodable {
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        group = try reader.read()
+        term = try reader.read()
+        let offsets = try reader.readMirrorOffsets()
+        guard offsets.count >= 5, offsets[3] <= offsets[4] else { throw ByteReader.Malformed() }
+        start = offsets[0]
+        lastStableOffset = offsets[1]
+        end = offsets[2]
+        missed = offsets[3]..<offsets[4]
+        sourceEnd = offsets.dropFirst(5).first
+        lag = try reader.read()
+        isSealed = try reader.read()
+        failure = try reader.read()
+    }
+
+    func append(to bytes: inout [UInt8]) {
+        var offsets = [start, lastStableOffset, end, missed.lowerBound, missed.upperBound]
+        if let sourceEnd { offsets.append(sourceEnd) }
+
+        bytes.write(group)
+        bytes.write(term)
+        bytes.write(offsets.map { min($0, MirroredTopic.offsetMax) })
+        bytes.write(lag)
+        bytes.write(isSealed)
+        bytes.write(failure.shortened)
     }
 }

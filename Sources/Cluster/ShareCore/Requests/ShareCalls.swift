@@ -26,25 +26,31 @@ package struct ShareStateCall: PeerCall, Equatable {
 }
 
 extension ShareStateCall {
+    private enum StepKind: UInt8, ByteCodable {
+        case load = 1
+        case write = 2
+    }
+
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        key = try ShareKey(&reader)
-        switch try reader.integer(UInt8.self) {
-        case 1: step = .load(Term(try reader.integer()), start: Int64(try reader.size()))
-        case 2: step = .write(try ShareState(&reader))
-        default: throw ByteReader.Malformed()
+        key = try reader.read()
+        switch try reader.read(StepKind.self) {
+        case .load:
+            step = .load(try reader.read(), start: try reader.readNonNegative(Int64.self))
+        case .write:
+            step = .write(try reader.read())
         }
     }
 
     package func append(to bytes: inout [UInt8]) {
-        key.append(to: &bytes)
+        bytes.write(key)
         switch step {
         case .load(let term, let start):
-            bytes.append(1)
-            bytes.appendBigEndian(term.rawValue)
-            bytes.appendBigEndian(start)
+            bytes.write(StepKind.load)
+            bytes.write(term)
+            bytes.write(start)
         case .write(let state):
-            bytes.append(2)
-            state.append(to: &bytes)
+            bytes.write(StepKind.write)
+            bytes.write(state)
         }
     }
 }
@@ -52,17 +58,17 @@ extension ShareStateCall {
 /// The coordinator's response to a ``ShareStateCall``.
 ///
 /// It is encoded as Kafka's error code (i16), followed by the state if the call has loaded it.
-extension ShareStateRequest.Answer: PeerPayload {
+extension ShareStateRequest.Answer: ByteCodable {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        let code = try reader.integer(Int16.self)
+        let code = try reader.read(Int16.self)
         self.init(
             error: code == 0 ? nil : GroupError(rawValue: code) ?? .coordinatorNotAvailable,
-            state: reader.isAtEnd ? nil : try ShareState(&reader))
+            state: try reader.readTrailing(ShareState.self))
     }
 
     package func append(to bytes: inout [UInt8]) {
-        bytes.appendBigEndian(error?.rawValue ?? 0)
-        state?.append(to: &bytes)
+        bytes.write(error?.rawValue ?? 0)
+        bytes.write(trailing: state)
     }
 }
 
@@ -77,10 +83,10 @@ package struct ResumeShareCall: PeerCall, Equatable {
 
     package init(key: ShareKey) { self.key = key }
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        key = try ShareKey(&reader)
+        key = try reader.read()
     }
 
-    package func append(to bytes: inout [UInt8]) { key.append(to: &bytes) }
+    package func append(to bytes: inout [UInt8]) { bytes.write(key) }
 }
 
 /// Asks the leader of a partition of the dead-letter topic to append a batch.
@@ -99,13 +105,13 @@ package struct DeadLettersCall: PeerCall, Equatable {
 
 extension DeadLettersCall {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        target = GroupPartition(topicID: try reader.integer(), partition: try reader.integer())
+        target = GroupPartition(topicID: try reader.read(), partition: try reader.read())
         batch = reader.rest()
     }
 
     package func append(to bytes: inout [UInt8]) {
-        bytes.appendBigEndian(target.topicID)
-        bytes.appendBigEndian(target.partition)
+        bytes.write(target.topicID)
+        bytes.write(target.partition)
         bytes += batch
     }
 }

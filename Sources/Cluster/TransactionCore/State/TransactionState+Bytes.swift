@@ -18,68 +18,60 @@ package import Records
 ///                                     1  1 with a transaction      [8 ticket, 10 producer, 8 start (ms),
 ///                                                                   4 number of participants, … participants]
 /// ```
-extension TransactionState {
+extension TransactionState: ByteCodable {
     private static let keyPrefix: [UInt8] = [1, 3]
+    private static let version: UInt8 = 1
 
     /// The key of an id's fact.
-    package static func key(of id: TransactionalID) -> [UInt8] {
-        var bytes = keyPrefix
-        id.append(to: &bytes)
-        return bytes
-    }
+    package static func key(of id: TransactionalID) -> [UInt8] { keyPrefix + id.encoded }
 
     /// The id in a key; `nil` if the fact is of another kind.
     package static func id(inKey key: [UInt8]) throws(ByteReader.Malformed) -> TransactionalID? {
         guard key.starts(with: keyPrefix) else { return nil }
-        var reader = ByteReader(Array(key.dropFirst(keyPrefix.count)))
-        let id = try TransactionalID(&reader)
-        try reader.expectEnd()
-        return id
+        return try TransactionalID(decoding: Array(key.dropFirst(keyPrefix.count))).orMalformed()
     }
 
-    /// The value of the fact.
-    package var encoded: [UInt8] {
-        var bytes: [UInt8] = [1]
-        producer.append(to: &bytes)
-        bytes.appendBigEndian(timeout)
-        bytes.appendBigEndian(changeTime.rawValue)
-        bytes.append(previous?.cause.rawValue ?? 0)
-        previous?.producer.append(to: &bytes)
-        bytes.append(decision == nil ? 0 : hasDecided ? 2 : 1)
-        if let decision {
-            bytes.appendBigEndian(decision.ticket.rawValue)
-            bytes.append(decision.outcome.rawValue)
-        }
-        bytes.append(current == nil ? 0 : 1)
-        guard let current else { return bytes }
-        bytes.appendBigEndian(current.ticket.rawValue)
-        current.producer.append(to: &bytes)
-        bytes.appendBigEndian(current.startTime.rawValue)
-        bytes.appendBigEndian(UInt32(current.participants.count))
-        for participant in current.participants { participant.append(to: &bytes) }
-        return bytes
-    }
-
-    /// Reads a value.
+    /// Reads the value of a fact.
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        guard try reader.integer(UInt8.self) == 1 else { throw ByteReader.Malformed() }
-        self.init(producer: try ProducerIdentity(&reader), timeout: try reader.integer())
-        changeTime = Timestamp(rawValue: try reader.integer())
-        if case let number = try reader.integer(UInt8.self), number != 0 {
-            guard let cause = Previous.Cause(rawValue: number) else { throw ByteReader.Malformed() }
-            previous = Previous(producer: try ProducerIdentity(&reader), cause: cause)
+        try reader.expect(Self.version)
+        self.init(producer: try reader.read(), timeout: try reader.read())
+        changeTime = try reader.read()
+        let causeCode = try reader.read(UInt8.self)
+        if causeCode != 0 {
+            let cause = try Previous.Cause(rawValue: causeCode).orMalformed()
+            previous = Previous(producer: try reader.read(), cause: cause)
         }
-        if case let form = try reader.integer(UInt8.self), form != 0 {
-            hasDecided = form == 2
-            decision = Decision(
-                ticket: TransactionTicket(try reader.integer()),
-                outcome: try TransactionOutcome(&reader))
+        let decisionCode = try reader.read(UInt8.self)
+        if decisionCode != 0 {
+            hasDecided = decisionCode == 2
+            decision = Decision(ticket: try reader.read(), outcome: try reader.read())
         }
-        guard try reader.integer(UInt8.self) != 0 else { return }
-        current = Current(
-            ticket: TransactionTicket(try reader.integer()),
-            producer: try ProducerIdentity(&reader),
-            startTime: Timestamp(rawValue: try reader.integer()),
-            participants: try reader.list(of: Participant.init))
+        if try reader.read(Bool.self) {
+            current = Current(
+                ticket: try reader.read(), producer: try reader.read(),
+                startTime: try reader.read(), participants: try reader.read())
+        }
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(Self.version)
+        bytes.write(producer)
+        bytes.write(timeout)
+        bytes.write(changeTime)
+        bytes.write(previous?.cause.rawValue ?? 0)
+        if let previous { bytes.write(previous.producer) }
+        let decisionCode: UInt8 = decision == nil ? 0 : hasDecided ? 2 : 1
+        bytes.write(decisionCode)
+        if let decision {
+            bytes.write(decision.ticket)
+            bytes.write(decision.outcome)
+        }
+        bytes.write(current != nil)
+        if let current {
+            bytes.write(current.ticket)
+            bytes.write(current.producer)
+            bytes.write(current.startTime)
+            bytes.write(current.participants)
+        }
     }
 }

@@ -3,7 +3,6 @@
 internal import AccessCore
 internal import BrokerRuntime
 internal import Bytes
-internal import ClusterCore
 internal import GRPCCore
 
 // The caller of a call that one server passes on to another, in the call's metadata:
@@ -29,8 +28,7 @@ extension Caller {
         var bytes = [principal.proof.rawValue, UInt8(address.count)] + address
         if withGroups, !principal.groups.isEmpty {
             bytes[0] |= Self.groupsFlag
-            bytes.appendBigEndian(UInt16(principal.groups.count))
-            for group in principal.groups { bytes.appendText(group) }
+            bytes.write(principal.groups, countedBy: UInt16.self)
         }
         return bytes + principal.name.utf8
     }
@@ -47,10 +45,7 @@ extension Caller {
             host = String(
                 decoding: try reader.fixed(Int(try reader.integer(UInt8.self))), as: UTF8.self)
             if first & Self.groupsFlag != 0 {
-                principal.groups = try reader.list(UInt16.self) {
-                    reader throws(ByteReader.Malformed) in
-                    try reader.text()
-                }
+                principal.groups = try reader.read(countedBy: UInt16.self)
             }
         } catch {
             return nil

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
-internal import ClusterCore
+package import Bytes
+package import ClusterCore
 internal import Completions
-internal import ControlCore
 internal import Replication
 
 /// Asks a leader what other settings would delete from partitions.
@@ -18,7 +17,7 @@ struct ForecastCall: PeerCall, Equatable {
 
     /// For each partition u8 0 without an answer, or 1 and as i64 its records, the deleted ones, and
     /// their bytes.
-    struct Response: PeerPayload, Equatable {
+    struct Response: ByteCodable, Equatable {
         var forecasts: [RetentionForecast?]
     }
 
@@ -31,58 +30,62 @@ struct ForecastCall: PeerCall, Equatable {
 
 extension ForecastCall {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        questions = try reader.listToEnd { reader throws(ByteReader.Malformed) in
-            Question(
-                group: try reader.group(),
-                limits: RetentionForecast.Limits(
-                    milliseconds: try reader.limit(), bytes: try reader.limit(),
-                    deletesEvicted: try reader.isSet()))
-        }
+        questions = try reader.readToEnd()
+    }
+
+    func append(to bytes: inout [UInt8]) { bytes.write(toEnd: questions) }
+}
+
+extension ForecastCall.Question: ByteCodable {
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        group = try reader.read()
+        limits = RetentionForecast.Limits(
+            milliseconds: try reader.readLimit(), bytes: try reader.readLimit(),
+            deletesEvicted: try reader.readStrictBool())
     }
 
     func append(to bytes: inout [UInt8]) {
-        for question in questions {
-            bytes.append(question.group)
-            bytes.appendBigEndian(question.limits.milliseconds ?? -1)
-            bytes.appendBigEndian(question.limits.bytes ?? -1)
-            bytes.append(question.limits.deletesEvicted ? 1 : 0)
-        }
+        bytes.write(group)
+        bytes.write(limit: limits.milliseconds)
+        bytes.write(limit: limits.bytes)
+        bytes.write(limits.deletesEvicted)
     }
 }
 
 extension ForecastCall.Response {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         forecasts = try reader.listToEnd { reader throws(ByteReader.Malformed) in
-            guard try reader.isSet() else { return nil }
-            return RetentionForecast(
-                recordCount: try required(reader.limit()),
-                deletedCount: try required(reader.limit()),
-                deletedBytes: try required(reader.limit()))
+            try reader.readStrictOptional()
         }
     }
 
-    func append(to bytes: inout [UInt8]) {
-        for forecast in forecasts {
-            bytes.append(forecast == nil ? 0 : 1)
-            guard let forecast else { continue }
-            for figure in [forecast.recordCount, forecast.deletedCount, forecast.deletedBytes] {
-                bytes.appendBigEndian(figure)
-            }
-        }
+    func append(to bytes: inout [UInt8]) { bytes.write(toEnd: forecasts) }
+}
+
+extension RetentionForecast: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        self.init(
+            recordCount: try reader.readNonNegative(Int64.self),
+            deletedCount: try reader.readNonNegative(Int64.self),
+            deletedBytes: try reader.readNonNegative(Int64.self))
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(recordCount)
+        bytes.write(deletedCount)
+        bytes.write(deletedBytes)
     }
 }
 
 extension ByteReader {
-    /// Reads an i64 that is not negative, or -1 for none.
-    fileprivate mutating func limit() throws(Malformed) -> Int64? {
-        let value = try integer(Int64.self)
+    /// Reads an i64 that is not negative, or -1 for no limit.
+    fileprivate mutating func readLimit() throws(Malformed) -> Int64? {
+        let value = try read(Int64.self)
         guard value >= -1 else { throw Malformed() }
         return value < 0 ? nil : value
     }
+}
 
-    fileprivate mutating func isSet() throws(Malformed) -> Bool {
-        let value = try integer(UInt8.self)
-        guard value < 2 else { throw Malformed() }
-        return value == 1
-    }
+extension [UInt8] {
+    fileprivate mutating func write(limit: Int64?) { write(limit ?? -1) }
 }

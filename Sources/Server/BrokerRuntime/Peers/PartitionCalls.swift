@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 internal import Completions
 internal import ControlCore
-internal import Coordinators
-internal import PartitionRuntime
+package import Coordinators
+package import PartitionRuntime
 internal import Records
 internal import Replication
 
@@ -19,7 +19,7 @@ struct DescribeCall: PeerCall {
     /// With 2 in place of the 1 a clean offset follows; a partition has one only once all servers know that.
     /// With 3 the local start, tiered end, uploaded end and remote bytes follow the clean offset; the
     /// same holds for an archive.
-    struct Response: PeerPayload, Equatable {
+    struct Response: ByteCodable, Equatable {
         var partitions: [PartitionDescription?]
     }
 
@@ -32,58 +32,91 @@ struct DescribeCall: PeerCall {
 extension DescribeCall {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         groups = try reader.listToEnd { reader throws(ByteReader.Malformed) in
-            try reader.wideGroup()
-        }
-    }
-
-    func append(to bytes: inout [UInt8]) { for group in groups { bytes.append(wide: group) } }
-}
-
-extension DescribeCall.Response {
-    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        partitions = try reader.listToEnd { reader throws(ByteReader.Malformed) in
-            let form = try reader.integer(Int64.self)
-            guard 1...3 ~= form else { return nil }
-            let (number, start, end) = (try reader.size(), try Offset(&reader), try Offset(&reader))
-            let (size, segments, state) = (try reader.size(), try reader.size(), try reader.size())
-            let damaged = try reader.list(Int64.self) { reader throws(ByteReader.Malformed) in
-                let (first, end) = (try reader.integer(Int64.self), try reader.integer(Int64.self))
-                return try required(first <= end ? first..<end : nil)
-            }
-            let states = PartitionState.allCases
-            var description = PartitionDescription(
-                number: Int(number), logStartOffset: start, highWatermark: end, sizeBytes: size,
-                segmentCount: Int(segments),
-                state: try required(state < states.count ? states[Int(state)].rawValue : nil),
-                damaged: damaged, cleanOffset: form >= 2 ? try Offset(&reader) : .zero)
-            guard form == 3 else { return description }
-            description.tiers = PartitionDescription.Tiers(
-                localStart: try Offset(&reader), tieredEnd: try Offset(&reader),
-                uploadedEnd: try Offset(&reader), remoteBytes: try reader.size())
-            return description
+            try reader.readWideGroup()
         }
     }
 
     func append(to bytes: inout [UInt8]) {
-        for partition in partitions {
-            let isCleaned = partition?.cleanOffset ?? .zero > .zero
-            let form: Int64 = partition == nil ? 0 : partition?.tiers != nil ? 3 : isCleaned ? 2 : 1
-            bytes.append(fields: [form])
-            guard let partition else { continue }
-            let state = PartitionState.allCases.firstIndex { $0.rawValue == partition.state } ?? 0
-            bytes.append(fields: [
-                Int64(partition.number), partition.logStartOffset.rawValue,
-                partition.highWatermark.rawValue, Int64(clamping: partition.sizeBytes),
-                Int64(partition.segmentCount), Int64(state), Int64(partition.damaged.count),
-            ])
-            bytes.append(fields: partition.damaged.flatMap { [$0.lowerBound, $0.upperBound] })
-            if form >= 2 { bytes.append(fields: [partition.cleanOffset.rawValue]) }
-            guard let tiers = partition.tiers else { continue }
-            bytes.append(fields: [
-                tiers.localStart.rawValue, tiers.tieredEnd.rawValue, tiers.uploadedEnd.rawValue,
-                Int64(clamping: tiers.remoteBytes),
-            ])
-        }
+        for group in groups { bytes.write(wideGroup: group) }
+    }
+}
+
+extension DescribeCall.Response {
+    /// The fields that follow; each form adds fields to the form before it.
+    private enum Form: Int64, ByteCodable {
+        case absent = 0
+        case plain = 1
+        case compacted = 2
+        case tiered = 3
+    }
+
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        partitions = try reader.listToEnd(of: Self.readPartition)
+    }
+
+    func append(to bytes: inout [UInt8]) {
+        for partition in partitions { Self.write(partition, to: &bytes) }
+    }
+
+    private static func readPartition(_ reader: inout ByteReader) throws(ByteReader.Malformed)
+        -> PartitionDescription?
+    {
+        let form = Form(rawValue: try reader.read()) ?? .absent
+        guard form != .absent else { return nil }
+        var partition = PartitionDescription(
+            number: Int(try reader.readNonNegative(Int64.self)),
+            logStartOffset: try reader.read(),
+            highWatermark: try reader.read(),
+            sizeBytes: UInt64(try reader.readNonNegative(Int64.self)),
+            segmentCount: Int(try reader.readNonNegative(Int64.self)),
+            state: try readState(&reader).rawValue,
+            damaged: try reader.read(countedBy: Int64.self))
+        if form != .plain { partition.cleanOffset = try reader.read() }
+        if form == .tiered { partition.tiers = try reader.read(PartitionDescription.Tiers.self) }
+        return partition
+    }
+
+    private static func write(_ partition: PartitionDescription?, to bytes: inout [UInt8]) {
+        guard let partition else { return bytes.write(Form.absent) }
+        let form: Form =
+            partition.tiers != nil ? .tiered : partition.cleanOffset > .zero ? .compacted : .plain
+        let state = PartitionState.allCases.firstIndex { $0.rawValue == partition.state } ?? 0
+
+        bytes.write(form)
+        bytes.write(Int64(partition.number))
+        bytes.write(partition.logStartOffset)
+        bytes.write(partition.highWatermark)
+        bytes.write(Int64(clamping: partition.sizeBytes))
+        bytes.write(Int64(partition.segmentCount))
+        bytes.write(Int64(state))
+        bytes.write(partition.damaged, countedBy: Int64.self)
+        if form != .plain { bytes.write(partition.cleanOffset) }
+        if let tiers = partition.tiers { bytes.write(tiers) }
+    }
+
+    /// Reads an i64 index into all states.
+    private static func readState(_ reader: inout ByteReader) throws(ByteReader.Malformed)
+        -> PartitionState
+    {
+        let index = try reader.readNonNegative(Int64.self)
+        guard index < PartitionState.allCases.count else { throw ByteReader.Malformed() }
+        return PartitionState.allCases[Int(index)]
+    }
+}
+
+extension PartitionDescription.Tiers: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        self.init(
+            localStart: try reader.read(), tieredEnd: try reader.read(),
+            uploadedEnd: try reader.read(),
+            remoteBytes: UInt64(try reader.readNonNegative(Int64.self)))
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(localStart)
+        bytes.write(tieredEnd)
+        bytes.write(uploadedEnd)
+        bytes.write(Int64(clamping: remoteBytes))
     }
 }
 
@@ -91,7 +124,7 @@ extension DescribeCall.Response {
 /// 3 timestamp, 4 last), and the query's value or 0.
 struct FindCall: PeerCall, Equatable {
     /// The offset, the bounds, and the timestamp if there is one.
-    struct Response: PeerPayload, Equatable {
+    struct Response: ByteCodable, Equatable {
         var found: FoundOffset
     }
 
@@ -103,44 +136,60 @@ struct FindCall: PeerCall, Equatable {
 }
 
 extension FindCall {
+    private enum QueryKind: Int64, ByteCodable {
+        case earliest = 0
+        case latest = 1
+        case offset = 2
+        case timestamp = 3
+        case last = 4
+    }
+
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        group = try reader.wideGroup()
-        let (kind, value) = (try reader.integer(Int64.self), try reader.integer(Int64.self))
+        group = try reader.readWideGroup()
+        let kind = try reader.read(QueryKind.self)
+        let value = try reader.read(Int64.self)
         switch kind {
-        case 0: query = .earliest
-        case 1: query = .latest
-        case 2 where value >= 0: query = .offset(Offset(value))
-        case 3: query = .timestamp(Timestamp(milliseconds: value))
-        case 4: query = .last(value)
-        default: throw ByteReader.Malformed()
+        case .earliest: query = .earliest
+        case .latest: query = .latest
+        case .offset:
+            guard value >= 0 else { throw ByteReader.Malformed() }
+            query = .offset(Offset(value))
+        case .timestamp: query = .timestamp(Timestamp(milliseconds: value))
+        case .last: query = .last(value)
         }
     }
 
     func append(to bytes: inout [UInt8]) {
-        bytes.append(wide: group)
-        switch query {
-        case .earliest: bytes.append(fields: [0, 0])
-        case .latest: bytes.append(fields: [1, 0])
-        case .offset(let offset): bytes.append(fields: [2, offset.rawValue])
-        case .timestamp(let timestamp): bytes.append(fields: [3, timestamp.rawValue])
-        case .last(let count): bytes.append(fields: [4, count])
-        }
+        let (kind, value): (QueryKind, Int64) =
+            switch query {
+            case .earliest: (.earliest, 0)
+            case .latest: (.latest, 0)
+            case .offset(let offset): (.offset, offset.rawValue)
+            case .timestamp(let timestamp): (.timestamp, timestamp.rawValue)
+            case .last(let count): (.last, count)
+            }
+        bytes.write(wideGroup: group)
+        bytes.write(kind)
+        bytes.write(value)
     }
 }
 
 extension FindCall.Response {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        let (offset, start, end) = (try Offset(&reader), try Offset(&reader), try Offset(&reader))
+        let offset = try reader.read(Offset.self)
+        let logStartOffset = try reader.read(Offset.self)
+        let highWatermark = try reader.read(Offset.self)
+        let timestamp = try reader.readTrailing(Timestamp.self)
         found = FoundOffset(
-            offset: offset,
-            timestamp: reader.isAtEnd ? nil : Timestamp(milliseconds: try reader.integer()),
-            logStartOffset: start, highWatermark: end)
+            offset: offset, timestamp: timestamp, logStartOffset: logStartOffset,
+            highWatermark: highWatermark)
     }
 
     func append(to bytes: inout [UInt8]) {
-        bytes.append(
-            fields: [found.offset, found.logStartOffset, found.highWatermark].map(\.rawValue))
-        if let timestamp = found.timestamp { bytes.append(fields: [timestamp.rawValue]) }
+        bytes.write(found.offset)
+        bytes.write(found.logStartOffset)
+        bytes.write(found.highWatermark)
+        bytes.write(trailing: found.timestamp)
     }
 }
 
@@ -148,7 +197,7 @@ extension FindCall.Response {
 /// milliseconds, from which earlier releases count the lag.
 struct BacklogCall: PeerCall, Equatable {
     /// The bounds, the number of records, and the age of the first one if it is known.
-    struct Response: PeerPayload, Equatable {
+    struct Response: ByteCodable, Equatable {
         var backlog: Backlog
     }
 
@@ -162,30 +211,31 @@ struct BacklogCall: PeerCall, Equatable {
 
 extension BacklogCall {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        self.init(
-            group: try reader.wideGroup(), committed: try Offset(&reader),
-            now: Timestamp(milliseconds: try reader.integer()))
+        group = try reader.readWideGroup()
+        committed = try reader.read()
+        now = try reader.read()
     }
 
     func append(to bytes: inout [UInt8]) {
-        bytes.append(wide: group)
-        bytes.append(fields: [committed.rawValue, now.rawValue])
+        bytes.write(wideGroup: group)
+        bytes.write(committed)
+        bytes.write(now)
     }
 }
 
 extension BacklogCall.Response {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         backlog = Backlog(
-            logStartOffset: try Offset(&reader), highWatermark: try Offset(&reader),
-            records: Int64(try reader.size()),
-            milliseconds: reader.isAtEnd ? nil : try reader.integer(Int64.self))
+            logStartOffset: try reader.read(), highWatermark: try reader.read(),
+            records: try reader.readNonNegative(Int64.self),
+            milliseconds: try reader.readTrailing(Int64.self))
     }
 
     func append(to bytes: inout [UInt8]) {
-        bytes.append(fields: [
-            backlog.logStartOffset.rawValue, backlog.highWatermark.rawValue, backlog.records,
-        ])
-        if let milliseconds = backlog.milliseconds { bytes.append(fields: [milliseconds]) }
+        bytes.write(backlog.logStartOffset)
+        bytes.write(backlog.highWatermark)
+        bytes.write(backlog.records)
+        bytes.write(trailing: backlog.milliseconds)
     }
 }
 
@@ -196,9 +246,7 @@ struct PositionsCall: PeerCall {
     ///
     /// With the partition's highest bit, the number of finished offsets follows as an i64. Only share
     /// groups have it, so earlier releases never get it.
-    struct Response: PeerPayload, Equatable {
-        private static let finishedFlag: UInt32 = 1 << 31
-
+    struct Response: ByteCodable, Equatable {
         var positions: [GroupPosition]
     }
 
@@ -211,47 +259,50 @@ struct PositionsCall: PeerCall {
 
 extension PositionsCall {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        self.init(
-            part: Int(try reader.size()), leader: try required(UInt32(exactly: reader.size())))
+        part = Int(try reader.readNonNegative(Int64.self))
+        leader = try UInt32(exactly: reader.read(Int64.self)).orMalformed()
     }
 
-    func append(to bytes: inout [UInt8]) { bytes.append(fields: [Int64(part), Int64(leader)]) }
+    func append(to bytes: inout [UInt8]) {
+        bytes.write(Int64(part))
+        bytes.write(Int64(leader))
+    }
 }
 
 extension PositionsCall.Response {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        positions = try reader.listToEnd { reader throws(ByteReader.Malformed) in
-            let (index, offset) = (try reader.group(), Offset(try reader.integer(Int64.self)))
-            let name = try reader.fixed(Int(reader.integer(UInt16.self)))
-            let number = index.partition & ~Self.finishedFlag
-            let finishedCount: Int64 = number == index.partition ? 0 : try reader.integer()
-            guard number == index.partition || finishedCount > 0 else {
-                throw ByteReader.Malformed()
-            }
-            return GroupPosition(
-                group: String(decoding: name, as: UTF8.self),
-                partition: GroupID(high: index.high, low: index.low, partition: number),
-                offset: offset, finishedCount: finishedCount)
-        }
+        positions = try reader.readToEnd()
     }
 
-    func append(to bytes: inout [UInt8]) {
-        for position in positions {
-            // Kafka's protocol and gRPC allow no longer ids.
-            let name = position.group.utf8.prefix(Int(UInt16.max))
-            let (index, hasFinished) = (position.partition, position.finishedCount > 0)
-            let number = index.partition | (hasFinished ? Self.finishedFlag : 0)
-            bytes.append(GroupID(high: index.high, low: index.low, partition: number))
-            bytes.appendBigEndian(position.offset.rawValue)
-            bytes.appendBigEndian(UInt16(name.count))
-            bytes += name
-            if hasFinished { bytes.appendBigEndian(position.finishedCount) }
-        }
-    }
+    func append(to bytes: inout [UInt8]) { bytes.write(toEnd: positions) }
 }
 
-extension [UInt8] {
-    fileprivate mutating func append(fields: [Int64]) {
-        for field in fields { appendBigEndian(field) }
+extension GroupPosition: ByteCodable {
+    private static let finishedFlag: UInt32 = 1 << 31
+
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        var partition = try reader.read(GroupID.self)
+        let hasFinished = partition.partition & Self.finishedFlag != 0
+        partition.partition &= ~Self.finishedFlag
+        let offset = Offset(try reader.read(Int64.self))
+        let name: [UInt8] = try reader.read(countedBy: UInt16.self)
+        let finishedCount = hasFinished ? try reader.read(Int64.self) : 0
+        guard !hasFinished || finishedCount > 0 else { throw ByteReader.Malformed() }
+        self.init(
+            group: String(decoding: name, as: UTF8.self), partition: partition, offset: offset,
+            finishedCount: finishedCount)
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        let hasFinished = finishedCount > 0
+        var flagged = partition
+        if hasFinished { flagged.partition |= Self.finishedFlag }
+        // Kafka's protocol and gRPC allow no longer ids.
+        let name = [UInt8](group.utf8.prefix(Int(UInt16.max)))
+
+        bytes.write(flagged)
+        bytes.write(offset)
+        bytes.write(name, countedBy: UInt16.self)
+        if hasFinished { bytes.write(finishedCount) }
     }
 }

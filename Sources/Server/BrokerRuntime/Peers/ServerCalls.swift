@@ -14,7 +14,7 @@ struct PresenceCall: PeerCall, EmptyPayload {
 
 /// Asks a server for its clients.
 struct ClientsCall: PeerCall, EmptyPayload {
-    struct Response: PeerPayload {
+    struct Response: ByteCodable {
         var report: ClientReport
     }
 
@@ -25,14 +25,14 @@ struct ClientsCall: PeerCall, EmptyPayload {
 
 extension ClientsCall.Response {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        report = try required(ClientReport(reader.rest()))
+        report = try reader.read()
     }
 
-    func append(to bytes: inout [UInt8]) { bytes += report.encoded }
+    func append(to bytes: inout [UInt8]) { bytes.write(report) }
 }
 
 /// A payload that is passed on as it is.
-protocol OpaquePayload: PeerPayload {
+protocol OpaquePayload: ByteCodable {
     var bytes: [UInt8] { get }
     init(bytes: [UInt8])
 }

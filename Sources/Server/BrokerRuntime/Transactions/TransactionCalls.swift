@@ -11,7 +11,7 @@ internal import TransactionCore
 /// Asks for steps of one transactional id: ``Participation/TransactionCall``s, one after the other.
 struct TransactionStepsCall: PeerCall, Equatable {
     /// A reply to each step, in order.
-    struct Response: PeerPayload, Equatable {
+    struct Response: ByteCodable, Equatable {
         var replies: [TransactionReply]
     }
 
@@ -24,25 +24,25 @@ struct TransactionStepsCall: PeerCall, Equatable {
 
 extension TransactionStepsCall {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        calls = try reader.listToEnd(of: TransactionCall.init)
+        calls = try reader.readToEnd()
     }
 
-    func append(to bytes: inout [UInt8]) { for call in calls { call.append(to: &bytes) } }
+    func append(to bytes: inout [UInt8]) { bytes.write(toEnd: calls) }
 }
 
 extension TransactionStepsCall.Response {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        replies = try reader.listToEnd(of: TransactionReply.init)
+        replies = try reader.readToEnd()
     }
 
-    func append(to bytes: inout [UInt8]) { for reply in replies { reply.append(to: &bytes) } }
+    func append(to bytes: inout [UInt8]) { bytes.write(toEnd: replies) }
 }
 
 /// Asks a coordinator for transactional ids: 1 for those with a transaction or 2 for all, and a u32 log;
 /// or 3 and one id.
 enum TransactionStatesCall: PeerCall, Equatable {
     /// Each id with its state, ascending, up to ``sizeMax``; before them 1 if more exist, else 0.
-    struct Response: PeerPayload, Equatable {
+    struct Response: ByteCodable, Equatable {
         var found: [TransactionDescription]
         var hasMore = false
     }
@@ -54,39 +54,48 @@ enum TransactionStatesCall: PeerCall, Equatable {
     static let timeout = Duration.seconds(5)
     /// The size of a response from which it gets no further id.
     static let sizeMax = 2 << 20
+}
+
+extension TransactionStatesCall {
+    private enum Form: UInt8, ByteCodable {
+        case open = 1
+        case all = 2
+        case one = 3
+    }
 
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        switch try reader.integer(UInt8.self) {
-        case let form where form == 1 || form == 2:
-            self = .list(part: try reader.integer(), openOnly: form == 1)
-        case 3: self = .one(try TransactionalID(&reader))
-        default: throw ByteReader.Malformed()
+        switch try reader.read(Form.self) {
+        case .open: self = .list(part: try reader.read(), openOnly: true)
+        case .all: self = .list(part: try reader.read(), openOnly: false)
+        case .one: self = .one(try reader.read())
         }
     }
 
     func append(to bytes: inout [UInt8]) {
         switch self {
         case .list(let part, let openOnly):
-            bytes.append(openOnly ? 1 : 2)
-            bytes.appendBigEndian(part)
+            bytes.write(openOnly ? Form.open : Form.all)
+            bytes.write(part)
         case .one(let id):
-            bytes.append(3)
-            id.append(to: &bytes)
+            bytes.write(Form.one)
+            bytes.write(id)
         }
     }
 }
 
 extension TransactionStatesCall.Response {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        let hasMore = try reader.integer(UInt8.self) != 0
-        self.init(found: try reader.listToEnd(of: TransactionDescription.init), hasMore: hasMore)
+        hasMore = try reader.read()
+        found = try reader.readToEnd()
     }
 
     func append(to bytes: inout [UInt8]) {
-        var (list, rest) = ([UInt8](), found[...])
-        while list.count < TransactionStatesCall.sizeMax, let next = rest.popFirst() {
-            next.append(to: &list)
+        var list: [UInt8] = []
+        var omitted = found[...]
+        while list.count < TransactionStatesCall.sizeMax, let next = omitted.popFirst() {
+            list.write(next)
         }
-        bytes += [hasMore || !rest.isEmpty ? 1 : 0] + list
+        bytes.write(hasMore || !omitted.isEmpty)
+        bytes += list
     }
 }

@@ -10,7 +10,7 @@ package import Records
 package import TransactionCore
 
 /// A transactional id with its state.
-package struct TransactionDescription: Sendable, Equatable {
+package struct TransactionDescription: Equatable, ByteCodable {
     package var id: TransactionalID
     package var state: TransactionState
 
@@ -21,12 +21,12 @@ package struct TransactionDescription: Sendable, Equatable {
 
     /// Reads the id, and the state as its fact has it.
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        self.init(id: try TransactionalID(&reader), state: try TransactionState(&reader))
+        self.init(id: try reader.read(), state: try reader.read())
     }
 
     package func append(to bytes: inout [UInt8]) {
-        id.append(to: &bytes)
-        bytes += state.encoded
+        bytes.write(id)
+        bytes.write(state)
     }
 }
 

@@ -324,7 +324,7 @@ final class SourceBrokers {
     private var members: DescribeGroupsResponse {
         let names = source.topics.filter { !$0.isLeft }.map(\.name)
         var subscription: [UInt8] = [0, 0]
-        subscription.appendList(names) { $1.appendText($0) }
+        subscription.write(names)
         var response = DescribeGroupsResponse()
         response.groups = [made { $0.members = [made { $0.memberMetadata = subscription }] }]
         return response

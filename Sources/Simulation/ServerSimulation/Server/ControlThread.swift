@@ -2,6 +2,7 @@
 
 internal import ArchiveCore
 internal import Buckets
+internal import Bytes
 internal import ClusterCore
 internal import CommitLog
 internal import Completions

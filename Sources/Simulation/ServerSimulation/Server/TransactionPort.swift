@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 internal import ClusterCore
 internal import Completions
 internal import ControlCore
@@ -90,15 +91,10 @@ final class TransactionPort {
 
     /// Answers a call of another server.
     func answer(_ payload: [UInt8], then respond: @escaping Completion<[UInt8]>) {
-        var reader = ByteReader(payload)
-        guard let call = try? TransactionCall(&reader), reader.isAtEnd else {
+        guard let call = TransactionCall(decoding: payload) else {
             return process.timeline.fail("\(process.name) cannot decode a step of a transaction")
         }
-        serve(call) { reply in
-            var bytes: [UInt8] = []
-            reply.append(to: &bytes)
-            respond(.success(bytes))
-        }
+        serve(call) { reply in respond(.success(reply.encoded)) }
     }
 
     /// Whether all the offsets that a transaction has in a log of groups are of deleted topics.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ArchiveCore
+internal import Bytes
 internal import ClusterCore
 internal import CommitLog
 internal import Completions

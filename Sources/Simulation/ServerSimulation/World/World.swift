@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 internal import ClusterCore
 internal import Completions
 internal import ControlCore

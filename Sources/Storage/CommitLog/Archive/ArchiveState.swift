@@ -90,7 +90,7 @@ package struct ArchiveState: Sendable, Equatable {
 
 // MARK: - Bytes
 
-extension ArchiveState {
+extension ArchiveState: ByteCodable {
     /// The payload of the state entry, whose version is the manifest's serial.
     ///
     /// ```
@@ -98,8 +98,10 @@ extension ArchiveState {
     ///   1  48  manifest       73  16  tail end              105  1  number of prefixes, and for each
     ///  49   8  log start      89   8  tail size                     8 end offset, 8 newest time, 8 size
     /// ```
-    package var payload: [UInt8] {
-        var bytes = [StateEntry.Tag.archive.rawValue]
+    package var payload: [UInt8] { encoded }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.append(StateEntry.Tag.archive.rawValue)
         manifest.append(to: &bytes)
         bytes.appendBigEndian(start.rawValue)
         end.append(to: &bytes)
@@ -112,7 +114,6 @@ extension ArchiveState {
             bytes.appendBigEndian(prefix.newestTime.rawValue)
             bytes.appendBigEndian(prefix.size)
         }
-        return bytes
     }
 
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
@@ -136,11 +137,7 @@ extension ArchiveState {
     }
 
     /// Reads a whole payload; `nil` if it is malformed.
-    package init?(payload: [UInt8]) {
-        var reader = ByteReader(payload)
-        guard let state = try? ArchiveState(&reader), reader.isAtEnd else { return nil }
-        self = state
-    }
+    package init?(payload: [UInt8]) { self.init(decoding: payload) }
 }
 
 /// A state and the index of its entry; a class, since each snapshot of the log has it.

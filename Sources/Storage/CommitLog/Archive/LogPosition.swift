@@ -4,7 +4,7 @@ package import Bytes
 package import Records
 
 /// The place before an entry: its index, and the offset of the next record from there on.
-package struct LogPosition: Sendable, Hashable, Comparable {
+package struct LogPosition: Hashable, Comparable, ByteCodable {
     package var index: LogIndex
     package var offset: Offset
 

@@ -4,7 +4,7 @@ package import Bytes
 package import Records
 
 /// An object of a log's archive, with the size and the checksum of the part that describes it.
-package struct ObjectReference: Sendable, Hashable {
+package struct ObjectReference: Hashable, ByteCodable {
     /// The upload that has written an object; the committed uploads of a log ascend.
     package struct Serial: Sendable, Hashable, Comparable {
         package var term: Term

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Buckets
+import Bytes
 import ClusterCore
 import Records
 import SimulatedDisk

@@ -23,7 +23,7 @@ struct PeerBytesTests {
     private let wideGroup = "0000000000000001 ffffffffffffffff 0000000000000007"
     private let store = "0000000000000000 0000000000000009"
 
-    private func check<Payload: PeerPayload>(
+    private func check<Payload: ByteCodable>(
         _ value: Payload, _ hex: String, sourceLocation: SourceLocation = #_sourceLocation
     ) {
         let golden = GoldenPayload(hex)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Bytes
 import ClusterCore
 import Completions
 import ControlCore
@@ -18,7 +19,7 @@ struct MirrorCallsTests {
     private let id = TopicID(high: 1, low: 2)
     private let idHex = "0000000000000001 0000000000000002"
 
-    private func check<Payload: PeerPayload>(
+    private func check<Payload: ByteCodable>(
         _ value: Payload, _ hex: String, sourceLocation: SourceLocation = #_sourceLocation
     ) {
         let faults = GoldenPayload(hex).mismatches(of: value.encoded) {

@@ -19,7 +19,7 @@ struct PeerBytesTests {
     private let group = GroupID(high: 1, low: .max, partition: 7)
     private let wideGroup = "0000000000000001 ffffffffffffffff 0000000000000007"
 
-    private func check<Payload: PeerPayload>(
+    private func check<Payload: ByteCodable>(
         _ value: Payload, _ hex: String, sourceLocation: SourceLocation = #_sourceLocation
     ) {
         let golden = GoldenPayload(hex)
