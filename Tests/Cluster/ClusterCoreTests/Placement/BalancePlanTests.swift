@@ -59,7 +59,7 @@ struct BalancePlanTests {
         carryOut(moves, in: &state)
         #expect(state.loads.map(\.replicaCount) == [2, 2])
         #expect(self.moves(state, sizes).isEmpty)
-        #expect(self.moves(self.state(servers: 2, positions), [9, 9, 1, 1]).isEmpty, "too little")
+        #expect(self.moves(self.state(servers: 2, placements), [9, 9, 1, 1]).isEmpty, "too little")
     }
 
     @Test("avoid servers without space, those that do not answer, and those out of use")
