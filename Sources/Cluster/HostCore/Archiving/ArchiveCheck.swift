@@ -5,14 +5,16 @@ package import Buckets
 internal import Records
 package import Replication
 
-/// Verifies a log's objects before a local copy of their records is deleted.
+/// Verifies a log's objects in the bucket before a local copy of their records is deleted.
 ///
-/// The owner runs it on a thread that may wait for the bucket.
+/// It runs on a thread that may wait for the bucket.
 package struct ArchiveCheck: Sendable {
+    /// The objects that the check verifies.
     enum Subject {
         /// The objects of the segments that are to be evicted.
         case eviction(LogArchive, Range<Offset>)
-        /// All segment objects, before a member that may have the last copy of some records is dropped.
+        /// All segment objects of the log, before the leader removes or resets a replica that may
+        /// have the last copy of some records.
         case members(ArchiveInspection, any Bucket)
     }
 

@@ -7,19 +7,22 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// Tracks the uploads that the controller waits for in a round, in which it creates a restore point.
+/// Tracks the uploads that the controller waits for while it creates a restore point.
 ///
-/// ```
-/// asked ──a majority confirms the leader──▶ target known ──the committed archive reaches it──▶ row
-/// ```
+/// 1. The controller requests a log's entry, a `PointRow`, for the restore point.
+/// 2. A majority confirms the leadership, and the high watermark becomes the upload's target.
+/// 3. Once the committed archive reaches the target, the leader returns the entry.
 ///
-/// So a log's row covers every record that was committed before the round first requested the row.
+/// So the entry covers every record that was committed before the controller first requested it.
 final class ArchiveGoals {
+    /// The upload of one log that a restore point waits for.
     private struct Goal {
+        /// The id of the controller's attempt to create a restore point.
         let round: UInt64
         let term: Term
+        /// The id of the Raft read that confirms the leadership.
         let read: ReadID
-        /// The high watermark when the leadership was confirmed.
+        /// The offset up to which to upload: the high watermark when the leadership was confirmed.
         var target: Offset?
         var isUploaded = false
     }
@@ -27,8 +30,10 @@ final class ArchiveGoals {
     private let node: ReplicaNode
     private var goals: [GroupID: Goal] = [:]
     private var confirmed: [GroupID] = []
-    /// Starts at 2^63, so that the ids do not collide with those of the owner's reads, which count
-    /// from 0.
+    /// The id of the last Raft read that this type has started.
+    ///
+    /// The ids start at 2^63, so that they do not collide with the ids of the shard's other reads,
+    /// which count from 0.
     private var lastRead: UInt64 = 1 << 63
 
     init(_ node: ReplicaNode) { self.node = node }
@@ -37,16 +42,19 @@ final class ArchiveGoals {
 
     func remove(_ group: GroupID) { goals[group] = nil }
 
-    /// Removes and returns the groups whose leadership was just confirmed, which fixes their target.
+    /// Removes and returns the Raft groups whose leadership was just confirmed, so that the target
+    /// offset of their upload is now known.
     func takeConfirmed() -> [GroupID] {
         guard !confirmed.isEmpty else { return [] }
         defer { confirmed = [] }
         return confirmed
     }
 
-    /// Returns the row of a log that is led here; `nil` until it is ready.
+    /// Returns the restore point entry of a log that this shard leads; `nil` until the entry is
+    /// ready.
     ///
-    /// The first call of a round starts the leadership confirmation and the upload.
+    /// The first call for each `round`, which is one attempt to create a restore point, starts the
+    /// leadership confirmation and the upload.
     func row(of group: GroupID, for round: UInt64) -> PointRow? {
         guard let replica = node.replica(of: group), replica.isReady, replica.log.isArchiveSettled
         else { return nil }
@@ -70,7 +78,8 @@ final class ArchiveGoals {
         return row
     }
 
-    /// The restore point round that waits for a replica to upload all its committed entries, if any.
+    /// The id of the restore point attempt that waits for a replica to upload all its committed
+    /// entries, if any.
     func round(awaiting replica: Replica) -> UInt64? {
         guard let goal = goals[replica.group], let target = goal.target, !goal.isUploaded,
             goal.term == replica.raft.term, replica.isUploaded,
@@ -79,7 +88,8 @@ final class ArchiveGoals {
         return goal.round
     }
 
-    /// Records that an upload of all committed entries has finished, and its state was appended.
+    /// Records that all committed entries were uploaded, and that the new archive state was
+    /// appended to the log.
     func noteUpload(of group: GroupID, for round: UInt64) {
         if goals[group]?.round == round { goals[group]?.isUploaded = true }
     }

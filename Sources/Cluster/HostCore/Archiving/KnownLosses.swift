@@ -6,12 +6,15 @@ package import CommitLog
 package import Records
 package import Replication
 
-/// The lost objects that the metadata log has recorded, for the replicas that upload them again.
+/// The missing or damaged archive objects that the metadata log has recorded, so that replicas can
+/// upload their records again.
 package struct KnownLosses: Sendable, Equatable {
     package private(set) var byGroup: [GroupID: ArchiveLoss] = [:]
-    /// The clusters from which this cluster was restored; their folders contain some of its objects.
+    /// The clusters from which this cluster was restored; some of its objects are still under their
+    /// prefixes in the bucket.
     package private(set) var ancestors: [StoreID] = []
-    /// The losses that this server has found but cannot record at the cluster's feature level.
+    /// The lost objects that this server has found but cannot record at the cluster's feature
+    /// level.
     package var unrecorded: [ServerReport.Failure] = []
 
     package init() {}
@@ -35,8 +38,8 @@ package struct KnownLosses: Sendable, Equatable {
 /// A log in whose archive a replica has found a missing or damaged object.
 package struct SuspectArchive: Sendable, Equatable {
     package var group: GroupID
-    /// The offsets whose objects must be read in full to find the damage; `nil` if a listing
-    /// reveals it.
+    /// The offsets whose objects must be read in full to find the damage; `nil` if listing the
+    /// bucket reveals the damage.
     package var offsets: Range<Offset>?
 
     package init(_ group: GroupID, offsets: Range<Offset>? = nil) {

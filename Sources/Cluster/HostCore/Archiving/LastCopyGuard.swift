@@ -8,24 +8,26 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// Keeps a leader from removing or resetting a member that may have the last copy of archived records.
+/// Keeps a leader from removing or resetting a replica that may have the last copy of archived
+/// records.
 ///
-/// Each replica evicts independently, so one member may have segments that all other members lack.
-/// The leader lets a member drop its segments only if a recent check has found all objects, or if
-/// the recorded loss names no keeper, which is a replica that still has the lost records.
+/// Each replica evicts independently, so one replica may have segments that all other replicas
+/// lack. The leader lets a replica drop its segments only if a recent check has found all objects
+/// in the bucket, or if objects are known to be lost and no replica still has their records.
 ///
-/// Availability takes priority in two cases. An unresponsive member is replaced without a check. A
-/// follower gets its snapshot if the group cannot commit without it, or if the bucket does not
-/// respond.
+/// Availability takes priority in two cases. An unresponsive replica is replaced without a check. A
+/// follower gets the Raft snapshot that resets it if the partition cannot commit without that
+/// follower, or if the bucket does not respond.
 final class LastCopyGuard {
     private enum State {
-        /// A check is queued or running.
+        /// A check of the log's objects in the bucket is queued or running.
         case wanted(since: Int64)
-        /// The last check has found all objects.
+        /// The last check has found all of the log's objects in the bucket.
         case intact(at: Int64)
     }
 
-    /// Milliseconds for which a snapshot is withheld while no check on this host succeeds.
+    /// Milliseconds for which a Raft snapshot is withheld while no check of the bucket succeeds on
+    /// this shard.
     private static let snapshotTimeout: Int64 = 15_000
     /// Milliseconds for which the result of a successful check is valid.
     private static let checkValidity: Int64 = 5000
@@ -38,20 +40,21 @@ final class LastCopyGuard {
     private var states: [GroupID: State] = [:]
     private var due: [GroupID] = []
     private var running: Set<GroupID> = []
-    /// The time at which a check of any group last succeeded.
+    /// The time at which a check of any log's objects last succeeded.
     private var lastSuccess: Int64?
 
     init(_ node: ReplicaNode) { self.node = node }
 
     func remove(_ group: GroupID) { states[group] = nil }
 
-    /// Whether members may be removed from a group now; if not, the leader retries later.
+    /// Whether replicas may be removed from a Raft group now; if not, the leader retries later.
     func permitsRemoval(of members: [ReplicaID], by leader: Replica) -> Bool {
         let responding = leader.raft.followers.filter(\.isActive).map(\.id) + [leader.id]
         return members.filter(responding.contains).allSatisfy { permitsDrop(at: $0, by: leader) }
     }
 
-    /// Drops the snapshots that must not reset their followers yet; the leaders resend them.
+    /// Removes the Raft snapshots that must not reset their followers yet from the outgoing
+    /// messages; the leaders resend them.
     func withholdSnapshots(in outputs: inout [ReplicaNode.Output]) {
         guard isActive else { return }
         for index in outputs.indices.reversed() {
@@ -77,6 +80,8 @@ final class LastCopyGuard {
         return node.now.milliseconds - max(since, lastSuccess ?? since) >= Self.snapshotTimeout
     }
 
+    /// Whether a replica may lose its local segments; queues a check of the bucket if one is
+    /// needed.
     private func permitsDrop(at member: ReplicaID, by leader: Replica) -> Bool {
         let group = leader.group
         let now = node.now.milliseconds
@@ -96,7 +101,7 @@ final class LastCopyGuard {
         return false
     }
 
-    /// The checks to run now.
+    /// Returns the checks of archived objects to run now.
     func nextChecks(in bucket: any Bucket, of cluster: StoreID) -> [ArchiveCheck] {
         var checks: [ArchiveCheck] = []
         while running.count < ArchiveCheck.runningMax, let group = due.popLast() {

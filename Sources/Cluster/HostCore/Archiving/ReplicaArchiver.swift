@@ -9,16 +9,18 @@ internal import RaftCore
 internal import Records
 package import Replication
 
-/// Uploads the logs that a host leads, longest waiting first, and replaces their lost objects.
+/// Uploads the logs that a shard leads to the bucket, and replaces objects that the bucket has
+/// lost.
 ///
-/// The owner calls ``nextSteps()`` each turn, and ``end(_:_:)`` when a step has run.
+/// The log that has waited longest is uploaded first. The shard's thread calls ``nextSteps()`` in
+/// each iteration of its event loop, and ``end(_:_:)`` when a step has run.
 package final class ReplicaArchiver {
     /// An upload whose step is running.
     private struct RunningUpload {
         let replica: Replica
-        /// The restore point round that waits for the upload.
+        /// The id of the restore point attempt that waits for the upload, if any.
         let round: UInt64?
-        /// The loss that was recorded when the upload began.
+        /// The log's lost objects, as the metadata log had recorded them when the upload began.
         let loss: ArchiveLoss?
     }
 
@@ -29,17 +31,21 @@ package final class ReplicaArchiver {
 
     /// The most concurrent uploads on a server; its thread pool enforces the limit across shards.
     package static let uploadsMax = 4
-    /// The delay before a follower repeats a rescue upload, as a multiple of ``retryPause``.
+    /// The delay before a follower again uploads records that the bucket has lost, as a multiple of
+    /// ``retryPause``.
     private static let retryPausesPerRescue: Int64 = 12
-    /// The most upload failures that a report lists.
+    /// The most upload failures that the server's report lists.
     private static let failuresMax = 3
 
     /// Milliseconds before a failed upload is retried.
     package var retryPause: Int64 = 5000 { didSet { evictor.retryPause = retryPause } }
+    /// The number of rows in a page of a manifest.
     package var pageCount = Upload.pageCount
     package let evictor: ReplicaEvictor
+    /// The control plane's decision on whether this server may upload and evict.
     var permit = ArchivePermit() { didSet { evictor.bucket = ownsBucket ? bucket : nil } }
     var losses = KnownLosses() { didSet { applyLosses(after: oldValue) } }
+    /// The uploads that the controller waits for while it creates a restore point.
     let goals: ArchiveGoals
     let lastCopyGuard: LastCopyGuard
 
@@ -49,17 +55,20 @@ package final class ReplicaArchiver {
     private var random = SplitMix64(seed: 0)
     private var running: [GroupID: RunningUpload] = [:]
     private var failures: [GroupID: Failure] = [:]
-    /// The groups whose archives are inspected before their next upload.
+    /// The Raft groups whose archives are checked for lost objects before their next upload.
     private var groupsToInspect: Set<GroupID> = []
-    /// For each recorded loss, the term in which this replica has uploaded all the lost records
-    /// that it has.
+    /// For each log with lost objects, the term in which this replica finished uploading the lost
+    /// records that it has.
     private var mendedTerms: [GroupID: Term] = [:]
-    /// For each recorded loss, the time of the last rescue upload by a follower on this host.
+    /// For each log with lost objects, the time at which a follower on this shard last uploaded the
+    /// lost records.
     private var rescueTimes: [GroupID: Int64] = [:]
+    /// The archives that may have lost objects, and have yet to be reported to the control plane.
     private var suspects: [SuspectArchive] = []
-    /// The groups that had an upload due at the last tick; the most urgent group is last.
+    /// The Raft groups whose logs had an upload due at the last tick; the most urgent is last.
     private var due: [GroupID] = []
-    /// The groups whose new archive state is being committed; another upload may be due afterwards.
+    /// The Raft groups whose new archive state is being committed; another upload may be due
+    /// afterwards.
     private var committing: [GroupID] = []
     private var steps: [UploadStep] = []
     private var events: [(GroupID, ArchiveEvent)] = []
@@ -79,7 +88,8 @@ package final class ReplicaArchiver {
         lastCopyGuard.isActive = true
     }
 
-    /// Whether the bucket has the cluster's identity, and no copy of the cluster uses it.
+    /// Whether the bucket has this cluster's identity token, and no copy of the cluster uses the
+    /// bucket.
     package var ownsBucket: Bool { permit.cluster != nil }
 
     /// The reasons why records are not being uploaded or evicted.
@@ -88,8 +98,8 @@ package final class ReplicaArchiver {
             node.replica(of: $0.key)?.isReady == true || losses.byGroup[$0.key]?.keeper != nil
         }
         let texts = Set(own.values.map(\.text) + evictor.failureReasons)
-        // Without a bucket, the control plane reports a failure; add to it if evicted records need
-        // the bucket.
+        // If the server has no bucket, the control plane already reports a failure. Add a second
+        // message if evicted records need the bucket.
         let lacksNeededBucket =
             bucket == nil && !permit.failures.isEmpty
             && node.sortedReplicas.contains(where: \.log.hasEvictedRecords)
@@ -109,7 +119,7 @@ package final class ReplicaArchiver {
         return events
     }
 
-    /// Removes and returns the logs that the control plane should check.
+    /// Removes and returns the archives that the control plane should check for lost objects.
     func takeSuspects() -> [SuspectArchive] {
         guard !suspects.isEmpty else { return [] }
         defer { suspects = [] }
@@ -137,13 +147,13 @@ package final class ReplicaArchiver {
         }
     }
 
-    /// The checks to run now.
+    /// Returns the checks of archived objects to run now.
     package func nextChecks() -> [ArchiveCheck] {
         guard let bucket, let cluster = permit.cluster else { return [] }
         return evictor.nextChecks() + lastCopyGuard.nextChecks(in: bucket, of: cluster)
     }
 
-    /// Handles the result of a check.
+    /// Handles the result of a check of archived objects.
     package func end(_ check: ArchiveCheck, _ error: BucketError?) {
         switch check.subject {
         case .eviction: evictor.end(check, error)
@@ -170,6 +180,7 @@ package final class ReplicaArchiver {
         return Offset(keeper.offsets.lowerBound)..<Offset(keeper.offsets.upperBound)
     }
 
+    /// Whether a leader must look for lost objects in its archive, and upload their records again.
     private func needsMending(_ replica: Replica) -> Bool {
         let group = replica.group
         let isRecorded = losses.byGroup[group] != nil && mendedTerms[group] != replica.raft.term
@@ -193,9 +204,10 @@ package final class ReplicaArchiver {
         due = needs.sorted { ($0.time, $0.group) > ($1.time, $1.group) }.map(\.group)
     }
 
-    /// The time since which an upload is due; `nil` if none is due.
+    /// The time since which an upload of the log is due; `nil` if no upload is due.
     ///
-    /// Repairs return `Timestamp.none`, which sorts before all other times.
+    /// For an upload that replaces lost objects it is `Timestamp.none`, which sorts before all
+    /// other times.
     private func uploadDueTime(of replica: Replica) -> Timestamp? {
         guard running[replica.group] == nil,
             failures[replica.group].map({ node.now.milliseconds - $0.time >= retryPause }) ?? true
@@ -207,7 +219,7 @@ package final class ReplicaArchiver {
         return replica.log.uploadNeed ?? goals.round(awaiting: replica).map { _ in node.now.wall }
     }
 
-    /// The steps to run now.
+    /// Returns the upload steps to run now.
     package func nextSteps() -> [UploadStep] {
         let confirmed = goals.takeConfirmed()
         if !confirmed.isEmpty { due.insert(contentsOf: confirmed, at: 0) }

@@ -7,11 +7,11 @@ internal import CommitLog
 internal import Records
 package import Replication
 
-/// Evicts archived segments from the replicas of a host.
+/// Deletes the local copies of archived segments from the replicas of a shard.
 ///
-/// ```
-/// a cause ──▶ due ──▶ the objects are read ──▶ the cause still holds ──▶ evicted
-/// ```
+/// 1. An eviction becomes due, because of local retention, low disk space or a damaged segment.
+/// 2. A check reads the segments' objects in the bucket.
+/// 3. If the cause still holds after the check, the segments are evicted.
 ///
 /// Invariant: a segment is evicted only after this replica has read the manifest and the footers of
 /// the segment's objects from the bucket, in a check that began at most ``checkValidity`` earlier.
@@ -20,7 +20,7 @@ package final class ReplicaEvictor {
         case retention
         /// The disk is low on space, and the segments before the offset are among the oldest on it.
         case space(Offset)
-        /// The store at the path is damaged.
+        /// The segment file at the path is damaged.
         case damage(String)
     }
 
@@ -47,7 +47,8 @@ package final class ReplicaEvictor {
     /// Whether the disk is low on space, so that segments are evicted before their local retention
     /// ends.
     package var isShortOfSpace = false
-    /// `nil` while the server may not evict.
+    /// The bucket in which objects are checked before an eviction; `nil` while the server may not
+    /// evict.
     var bucket: (any Bucket)?
     /// Milliseconds before a failed check is retried.
     var retryPause: Int64 = 5000
@@ -55,10 +56,11 @@ package final class ReplicaEvictor {
 
     private let node: ReplicaNode
     private let repairs: ReplicaRepairs
-    /// The evictions that wait for a check; the most urgent eviction is last.
+    /// The evictions that wait for a check of their objects; the most urgent eviction is last.
     private var due: [(group: GroupID, cause: Cause)] = []
     private var running: [GroupID: RunningCheck] = [:]
     private var failures: [GroupID: Failure] = [:]
+    /// The path of the newest damaged segment file that waits for eviction in each log.
     private var damagedStores: [GroupID: String] = [:]
 
     init(_ node: ReplicaNode, repairs: ReplicaRepairs) {
@@ -74,8 +76,8 @@ package final class ReplicaEvictor {
         damagedStores[group] = nil
     }
 
-    /// Schedules the eviction of a damaged store; returns `false` unless all its entries are safely
-    /// archived.
+    /// Schedules the eviction of a damaged segment file; returns `false` unless all its entries are
+    /// safely archived.
     package func evict(store path: String, of group: GroupID) -> Bool {
         guard bucket != nil, failures[group]?.error.isLoss != true,
             let replica = node.replica(of: group),
@@ -116,7 +118,8 @@ package final class ReplicaEvictor {
     /// The offset up to which segments may be evicted for a cause; `nil` if no segment qualifies.
     private func end(of cause: Cause, in replica: Replica) -> Offset? {
         switch cause {
-        // Keep the segments after a loss: its cause, such as a lifecycle rule, may delete more objects.
+        // Keep expired segments while the log has lost objects: the cause of the loss, such as a
+        // lifecycle rule, may delete more objects.
         case .retention:
             losses.byGroup[replica.group] == nil ? node.expiredLocalEnd(of: replica) : nil
         case .space(let end): node.evictableSegments(of: replica).last { $0.end <= end }?.end
@@ -131,7 +134,7 @@ package final class ReplicaEvictor {
         return mayBeMended || node.now.milliseconds - failure.time >= retryPause
     }
 
-    /// The checks to run now.
+    /// Returns the checks of archived objects to run now, each of which precedes an eviction.
     func nextChecks() -> [ArchiveCheck] {
         var checks: [ArchiveCheck] = []
         while running.count < ArchiveCheck.runningMax, let (group, cause) = due.popLast() {
@@ -148,7 +151,8 @@ package final class ReplicaEvictor {
         return checks
     }
 
-    /// Handles the result of a check, and evicts if it has succeeded.
+    /// Handles the result of a check of archived objects, and evicts the segments if the check has
+    /// succeeded.
     func end(_ check: ArchiveCheck, _ error: BucketError?) {
         guard let ended = running.removeValue(forKey: check.group) else {
             preconditionFailure("no check of this group is running")

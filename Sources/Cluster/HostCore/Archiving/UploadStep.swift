@@ -4,7 +4,7 @@ package import ArchiveCore
 internal import Buckets
 package import Replication
 
-/// A step of an upload, which the owner runs on a thread that may wait for the bucket.
+/// A step of a log's upload, which runs on a thread that may wait for the bucket.
 package struct UploadStep: Sendable {
     package let group: GroupID
     let upload: Upload
@@ -20,9 +20,9 @@ package struct UploadStep: Sendable {
     }
 }
 
-/// An event of an archiver, for the server's log and the simulator's checks.
+/// An event of a ``ReplicaArchiver``, for the server's log and the simulator's checks.
 package enum ArchiveEvent: Sendable {
-    /// The state of an upload was appended.
+    /// An upload has finished, and the new archive state was appended to the log.
     case uploaded
     /// The leadership or the log has changed during the upload, so its objects are garbage.
     case fenced

@@ -8,13 +8,14 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-// A repair accepts the data loss of a store. It keeps each replaced file as `NAME.damaged`, and can
-// be run again after a crash.
+// An offline repair makes a data directory usable again by accepting its data loss. It keeps each
+// replaced file as `NAME.damaged`, and can be run again after a crash.
 extension StoreCheck {
-    /// The losses that only other servers can repair, once this server has started.
+    /// The lost or damaged files that only other servers can repair, once this server has started.
     package var lossesBeyondRepair: [Loss] { losses.filter { !isRepairable($0.name) } }
 
-    /// The paths of the folders whose topics the metadata log has lost; a start ignores them.
+    /// The paths of the replica folders whose topics the metadata log has lost; a starting server
+    /// ignores these folders.
     package var orphanPaths: [String] { orphans.map { path + "/partitions/" + $0.name } }
 
     private func isRepairable(_ name: String) -> Bool {
@@ -65,7 +66,8 @@ extension StoreCheck {
             featureLevel: mark?.featureLevel ?? ClusterState.knownLevel)
     }
 
-    /// A new `deletions` file with upper bounds, which assume that every event was a deletion.
+    /// The content for a new `deletions` file: upper bounds that assume that every metadata event
+    /// deleted a topic.
     private var restoredDeletions: DeletionCount {
         var deletions = DeletionCount()
         let term = records.map(\.state.term).reduce(metadata.electedTerm, max).rawValue
@@ -83,7 +85,7 @@ extension StoreCheck {
         if latest.state.term < metadata.electedTerm {
             latest.state = HardState(term: metadata.electedTerm, vote: nil)
         }
-        // Order matters: a group's last record overrides its earlier records.
+        // Order matters: a Raft group's last record overrides its earlier records.
         return orphans.map { HardStateRecord(group: $0.group, life: life, state: HardState()) }
             + records + [latest]
     }

@@ -13,21 +13,21 @@ internal import Replication
 /// The server's start, `debug verify` and `debug repair` all use this check. It does not look
 /// inside logs: recovery checks the logs, and replay checks the write-ahead log.
 ///
-/// | file | witness |
+/// | claim | evidence |
 /// |---|---|
-/// | `hardstate` exists | any log, since the journal is created first |
+/// | `hardstate` must exist | any log, since this journal of votes is created first |
 /// | `hardstate` is current | the elections in `meta/`, and the folders in `partitions/` |
-/// | `store.id` | the journal's records, which have half of the id; in a cluster, `meta/` |
-/// | `groups/` exists | the journal's record of it |
+/// | `store.id` is right | the journal's records, which have half of the id; in a cluster, `meta/` |
+/// | `groups/` must exist | the journal's record for the consumer groups' log |
 package final class StoreCheck {
     /// A file or folder that is missing, damaged or out of date.
     package struct Loss: Sendable, CustomStringConvertible {
-        /// The name in the data directory.
+        /// The name of the file or folder in the data directory.
         let name: String
         package let description: String
     }
 
-    /// The advice for a loss.
+    /// The advice in error messages about a missing, damaged or outdated file.
     static let remedy = """
         Without other replicas, restore from a backup or accept the loss: cordwood debug repair DIR. \
         For a server of a cluster, see docs/durability.md#damage.
@@ -39,11 +39,13 @@ package final class StoreCheck {
     let names: [String]
     /// The entries of `partitions/`.
     let partitionNames: [String]
+    /// The content of `store.id`; `nil` if the file is missing or damaged.
     let mark: StoreMark?
     let membership: StoreMembership?
     /// Whether the directory is marked for a reset, so that its content does not matter.
     let isBeingReset: Bool
-    /// The journal's latest record for each group; only the intact records if the journal is damaged.
+    /// The journal's latest record for each Raft group; only the intact records if the journal is
+    /// damaged.
     let records: [HardStateRecord]
     private let hasLogs: Bool
     /// The files that cannot be parsed.
@@ -88,7 +90,8 @@ package final class StoreCheck {
         _ = try read(DataDirectory.lostName, as: DataDirectory.lostServers)
         _ = try read(DeletionCount.fileName) { DeletionCount(lines: $0) }
         _ = try read(DefaultsFile.fileName) { DefaultsFile(lines: $0) }
-        // A server adds its start to the lineage before it votes.
+        // A server records its start in `cluster.id` before it votes, so without a recorded start
+        // it has never voted.
         let mayHaveVoted = membership.map { $0.lineage != StartLineage() } ?? false
         let journal = try Self.readJournal(in: path, on: files, isExpected: hasLogs || mayHaveVoted)
         records = journal.records
@@ -124,7 +127,7 @@ package final class StoreCheck {
     /// Whether the directory has a `cluster.id`.
     package var isMember: Bool { names.contains(DataDirectory.membershipName) }
 
-    /// Whether no other server has ever had a copy of this store's logs, or relied on its votes.
+    /// Whether no other server has ever had a copy of this server's logs, or relied on its votes.
     var isAlone: Bool {
         guard isMember else { return metadata.state.lastServer <= ClusterState.founder }
         // Require an intact metadata log: a damaged or empty log may have lost the other servers.
@@ -139,7 +142,7 @@ package final class StoreCheck {
     /// Whether the server has lost votes that other servers may rely on, so that it must rejoin.
     var hasLostVotes: Bool { isJournalLost && !isAlone }
 
-    /// All losses.
+    /// All files and folders that are missing, damaged or out of date.
     package var losses: [Loss] {
         guard !isBeingReset else { return [] }
         let known = unreadable.map(\.name)
@@ -147,11 +150,13 @@ package final class StoreCheck {
         return unreadable + found.compactMap(\.self).filter { !known.contains($0.name) }
     }
 
-    /// The half of the store's id that the journal's records contain.
+    /// The half of the store id that the journal's records contain as their incarnation id.
     var recordedIncarnation: UInt64? { (record(of: .metadata) ?? records.first)?.life }
 
     func record(of group: GroupID) -> HardStateRecord? { records.first { $0.group == group } }
 
+    /// The problem with `store.id` or `cluster.id`, if either is missing or contradicts other
+    /// files.
     private var identityLoss: Loss? {
         guard let id = mark?.id else {
             return hasLogs || !records.isEmpty
@@ -166,6 +171,7 @@ package final class StoreCheck {
         return foreignJournal
     }
 
+    /// The problem to report if the journal was written under a different store id.
     private var foreignJournal: Loss? {
         // Check only the metadata replica: later assignments have other incarnation ids.
         let life = record(of: .metadata)?.life
@@ -188,7 +194,8 @@ package final class StoreCheck {
         }
     }
 
-    /// The non-empty folders whose partition the metadata log knows neither as existing nor as deleted.
+    /// The non-empty replica folders whose partition the metadata log knows neither as existing nor
+    /// as deleted.
     var orphans: [ReplicaFolder] {
         let state = metadata.state
         let counts = Dictionary(state.topics.map { ($0.id, $0.placements.count) }) { $1 }
@@ -199,6 +206,8 @@ package final class StoreCheck {
         }
     }
 
+    /// The problem to report if the journal knows a log of consumer groups, but `groups/` is
+    /// missing.
     private var missingGroups: Loss? {
         guard record(of: .consumerGroups) != nil, !names.contains(DataDirectory.groupsName) else {
             return nil
@@ -210,7 +219,7 @@ package final class StoreCheck {
 
     // MARK: Starts
 
-    /// Throws for a loss that prevents a start.
+    /// Throws if a missing, damaged or outdated file prevents the server's start.
     ///
     /// A cluster member checks its identity against the metadata log later, using only committed
     /// events.
@@ -221,7 +230,9 @@ package final class StoreCheck {
         throw Fault(.dataLoss, loss.description, hint: Self.remedy)
     }
 
-    /// Throws for any loss of a standalone server; a cluster member rejoins its cluster instead.
+    /// Throws if a standalone server has any missing, damaged or outdated file.
+    ///
+    /// A cluster member rejoins its cluster instead.
     func requireStandaloneStore() throws(Fault) {
         if !isMember, isAlone { try refuse(losses) }
     }
@@ -245,7 +256,7 @@ extension ReplicaFolder {
 }
 
 extension FileSystem {
-    /// Lists a directory; a missing one is empty.
+    /// Lists a directory; returns no names if the directory does not exist.
     func names(in path: String) throws(Fault) -> [String] {
         do throws(FileError) {
             return try status(of: path) == nil ? [] : try list(path)

@@ -7,23 +7,29 @@ package import Faults
 internal import Records
 internal import Replication
 
-/// A closed log, with the journal's information that its recovery needs.
+/// A closed log on disk, with what the journal of votes records about it, for offline verification
+/// and repair.
 package struct StoredLog: Sendable {
     package var path: String
-    /// The hash that identifies the log in its frames; `nil` to read it from the log's files.
+    /// The hash that identifies the log in its frame headers; `nil` to read the hash from the log's
+    /// files.
     var group: UInt64?
-    /// The extent that the journal records as durable.
+    /// The part of the log that the journal records as durable.
     var vouched = DurableExtent.none
+    /// The part of a compacted log from which tombstones may have been purged.
     var purge = PurgeExtent.none
+    /// The last entry that was synced without being known to be committed; zero if there is none.
     var pinned = LogIndex.zero
+    /// The index and term of a synced entry, which reveal an outdated copy of a segment file.
     var witness = EntryWitness()
-    /// Whether two other voters exist, so that a start rebuilds the log if its stores may be outdated.
+    /// Whether two other voters exist, so that a starting server rebuilds the log if its segment
+    /// files may be outdated.
     var hasTwoOtherVoters = false
     /// Whether other servers have replicas of the log.
     var hasCopies = false
-    /// Whether the folder must exist.
+    /// Whether the log's folder must exist, so that a missing folder counts as damage.
     var needsFolder = false
-    /// Whether the folder must have files.
+    /// Whether the log's folder must have files, so that an empty folder counts as damage.
     var needsFiles = false
 
     /// A log outside of a data directory.
@@ -83,8 +89,8 @@ package struct StoredLog: Sendable {
         let report = try LogRepair.repair(
             directory: path, group: group, on: files, vouched: vouched)
         guard pinned > vouched.index else { return report }
-        // The journal has no offsets for pinned entries, so replace these entries with a gap
-        // without offsets.
+        // The journal has no offsets for the entries that were synced but not known to be
+        // committed, so replace these entries with a gap that covers no offsets.
         var extent = vouched
         extent.index = pinned
         _ = try LogRepair.repair(directory: path, group: group, on: files, vouched: extent)
@@ -95,7 +101,8 @@ package struct StoredLog: Sendable {
 extension StoreCheck {
     /// The logs that the directory has or should have: `meta/`, `groups/`, then the partitions by name.
     ///
-    /// - Throws: ``Faults/ErrorCode/unsupportedFormat`` for an event that a start would refuse.
+    /// - Throws: ``Faults/ErrorCode/unsupportedFormat`` for a metadata event that a starting server
+    ///   would refuse.
     package func logs() throws(Fault) -> [StoredLog] {
         guard !isBeingReset else { return [] }
         if let fault = metadata.unsupported { throw fault }
@@ -124,7 +131,7 @@ extension StoreCheck {
         }
         var logs = [log("meta", .metadata, GroupID.metadata.high)]
         logs[0].hasCopies = membership?.server ?? 0 > ClusterState.founder
-        // A missing `meta/` is no loss by itself, because a start creates the folder.
+        // A missing `meta/` is no loss by itself, because a starting server creates the folder.
         logs[0].needsFiles = logs[0].needsFolder && logs[0].hasCopies
         logs[0].needsFolder = logs[0].needsFolder && isJournalLost
         if names.contains(DataDirectory.groupsName) || !isMember && known[.consumerGroups] != nil {

@@ -15,7 +15,7 @@ package struct StoredMetadata: Sendable {
     private(set) var unsupported: Fault?
     private var replay = ClusterReplay(growthMin: 0)
 
-    /// Reads the stores in a folder; ignores damage, which the log's recovery reports.
+    /// Reads the segment files in a folder; ignores damage, which the log's recovery reports.
     init(in folder: String, on files: any FileSystem) {
         replay.isOnlyCopy = true
         for name in ((try? files.list(folder)) ?? []).sorted() where name.hasSuffix(".store") {

@@ -2,9 +2,9 @@
 
 package import CommitLog
 
-/// The settings of a server's compaction.
+/// The settings of a server's log compaction.
 package struct CleanerSettings: Sendable, Equatable {
-    /// The resources of a pass.
+    /// The limits on the resources that a compaction pass uses.
     package var limits = CleaningLimits()
     /// The limit of bytes read and written per second; `nil` for no limit.
     package var bytesPerSecond: Int? = 64 << 20

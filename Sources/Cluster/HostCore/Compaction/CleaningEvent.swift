@@ -5,14 +5,15 @@ package import Replication
 
 /// An event of compaction, for logs and metrics.
 package enum CleaningEvent: Sendable, Equatable {
-    /// A step has read and written these bytes.
+    /// A compaction step has read and written these numbers of bytes.
     case progressed(read: Int, written: Int)
-    /// A pass has ended.
+    /// A compaction pass has ended, and the log is compacted up to `cleanOffset`.
     case finished(cleanOffset: Int64)
     case failed(LogError)
 }
 
-/// A compaction pass that waits for the control plane to confirm that its settings are current.
+/// A compaction pass that waits for the control plane to confirm that the topic's settings are
+/// current.
 package struct PlannedPass: Sendable, Equatable {
     package var group: GroupID
     var number: UInt64

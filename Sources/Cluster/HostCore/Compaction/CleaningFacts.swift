@@ -8,12 +8,12 @@ package struct CleaningFacts: Sendable {
     package var group: GroupID
     /// The estimated bytes of closed segments that were never compacted.
     package var dirtySize: UInt64
-    /// Milliseconds for which the purge of tombstones has waited for other replicas to compact.
+    /// Milliseconds for which the removal of tombstones has waited for other replicas to compact.
     package var horizonWait: Int64
-    /// The reason why the last pass has failed, if it has.
+    /// The reason why the last compaction pass failed; `nil` if it did not fail.
     package var failure: String?
-    /// The servers whose compaction has delayed the purge of tombstones unusually long; only on a
-    /// leader.
+    /// The servers whose compaction has delayed the removal of tombstones unusually long; set only
+    /// on a leader.
     package var lateServers: [UInt32]
 }
 

@@ -3,14 +3,14 @@
 package import CommitLog
 package import Replication
 
-/// A step of a compaction pass, which the owner runs on another thread.
+/// A step of a compaction pass, which runs on a thread other than the shard's thread.
 package struct CleaningStep: Sendable {
     package let group: GroupID
     let pass: CleaningPass
-    /// Whether the pass was abandoned, so that the step only removes its temporary file.
+    /// Whether the compaction pass was abandoned, so that the step only removes its temporary file.
     let discards: Bool
 
-    /// Runs the step; blocks, and returns the error that has ended the pass, if any.
+    /// Runs the step; blocks, and returns the error that has ended the compaction pass, if any.
     package func run() -> LogError? {
         guard !discards else {
             pass.discard()

@@ -6,15 +6,17 @@ internal import RaftCore
 internal import Records
 package import Replication
 
-/// Compacts the logs of a host at a limited rate, one pass at a time and the most urgent log first.
+/// Compacts the logs of a shard at a limited rate, one log at a time and the most urgent log first.
 ///
-/// The owner calls ``nextStep()`` each turn, and ``end(_:_:)`` when a step has run.
+/// The shard's thread calls ``nextStep()`` in each iteration of its event loop, and ``end(_:_:)``
+/// when a step has run.
 ///
-/// Invariant: as with retention, a record is removed only under settings that were current at some moment
-/// after it was committed.
+/// Invariant: as with retention, a record is removed only under settings that were current at some
+/// moment after the record was committed.
 package final class ReplicaCleaner {
     private enum Phase: Equatable {
-        /// The pass waits for the control plane to confirm that its settings are current.
+        /// The compaction pass waits for the control plane to confirm that the topic's settings are
+        /// current.
         case unconfirmed(deadline: Int64)
         /// The next step may run.
         case ready
@@ -29,20 +31,24 @@ package final class ReplicaCleaner {
         let replica: Replica
         let pass: CleaningPass
         var phase = Phase.ready
-        /// Whether the pass was abandoned, so that its next step only removes its file.
+        /// Whether the compaction pass was abandoned, so that its next step only removes its
+        /// temporary file.
         var isAbandoned = false
         /// The bytes that the earlier steps have read and written.
         var readBytes = 0
         var writtenBytes = 0
     }
 
-    /// Milliseconds between polls for a commit, or for the end of another shard's pass.
+    /// Milliseconds between polls while compaction waits for a commit, or for another shard to
+    /// finish compacting.
     private static let pollInterval: Int64 = 50
-    /// Milliseconds for which a pass waits for its confirmation.
+    /// Milliseconds for which a compaction pass waits for the control plane to confirm the topic's
+    /// settings.
     private static let confirmationTimeout: Int64 = 5000
-    /// The number of scan intervals for which a log is skipped after a failed pass.
+    /// The number of scan intervals for which a log is skipped after its compaction has failed.
     private static let intervalsAfterFailure: Int64 = 4
-    /// The number of scan intervals after which a member that delays purging is reported as late.
+    /// The number of scan intervals after which a replica that delays the removal of tombstones is
+    /// reported as late.
     private static let intervalsUntilLate: Int64 = 8
 
     private var settings = CleanerSettings()
@@ -52,17 +58,18 @@ package final class ReplicaCleaner {
     private var random = SplitMix64(seed: 0)
     private var current: ActivePass?
     private var passCount: UInt64 = 0
-    /// The pass that has yet to be reported to the control plane for confirmation.
+    /// The compaction pass that has yet to be reported to the control plane, which must confirm the
+    /// topic's settings.
     private var unreportedPass: PlannedPass?
-    /// Whether this shard holds or waits for the server's cleaning turn; one shard compacts at a
-    /// time.
+    /// Whether this shard has, or waits for, the right to compact; only one shard of a server
+    /// compacts at a time.
     private var wantsCleaningTurn = false
-    /// The groups that needed compaction at the last scan; the most urgent group is last.
+    /// The Raft groups whose logs needed compaction at the last scan; the most urgent is last.
     private var due: [GroupID] = []
     private var failures: [GroupID: (error: LogError, time: Int64)] = [:]
-    /// `nil` before the first scan.
+    /// The time of the next scan for logs that need compaction; `nil` before the first scan.
     private var nextScanTime: Int64?
-    /// The earliest time of the next step that the rate limit allows.
+    /// The earliest time at which the rate limit allows the next compaction step.
     private var nextStepTime: Int64 = 0
     private var events: [(GroupID, CleaningEvent)] = []
 
@@ -72,7 +79,8 @@ package final class ReplicaCleaner {
         self.reconciler = reconciler
     }
 
-    /// Applies the settings, and seeds the hash keys and the salts of compacted stores.
+    /// Applies the settings, and seeds the random hash keys and the salts of compacted segment
+    /// files.
     package func configure(_ settings: CleanerSettings, seed: UInt64) {
         self.settings = settings
         random = SplitMix64(seed: seed)
@@ -91,7 +99,7 @@ package final class ReplicaCleaner {
         }
     }
 
-    /// The state of each compacted replica.
+    /// The compaction state of each replica of a compacted topic.
     package var facts: [CleaningFacts] {
         compacted.map { replica in
             let isLate = replica.log.horizonWait >= Self.intervalsUntilLate * settings.interval
@@ -114,27 +122,30 @@ package final class ReplicaCleaner {
         return events
     }
 
-    /// Removes and returns the pass that has to be reported for its confirmation.
+    /// Removes and returns the planned compaction pass whose topic settings the control plane must
+    /// confirm.
     func takePlanned() -> PlannedPass? { unreportedPass.take() }
 
-    /// Lets a pass run: its log now has the current settings, against which each segment swap is
-    /// checked.
+    /// Lets a planned compaction pass run, after the control plane has confirmed the topic's
+    /// settings.
+    ///
+    /// The log now has the current settings, and checks each segment replacement against them.
     func confirm(_ pass: PlannedPass) {
         guard pass.number == passCount, case .unconfirmed = current?.phase else { return }
         current?.phase = .awaitingLog
     }
 
-    /// Forgets a removed replica; the result of its running step is discarded.
+    /// Forgets a removed replica; the result of its running compaction step is discarded.
     func remove(_ group: GroupID) {
         failures[group] = nil
         guard current?.replica.group == group else { return }
         current?.isAbandoned = true
-        // Do not touch the folder, which may get another log. Reopening this log removes the pass's
-        // file.
+        // Do not touch the folder, which may get another log. Reopening this log removes the
+        // temporary file of the compaction pass.
         if current?.phase != .running { endPass() }
     }
 
-    /// The step to run now, if any.
+    /// Returns the compaction step to run now, if any.
     package func nextStep() -> CleaningStep? {
         if now >= nextScanTime ?? now { scan() }
         if case .unconfirmed(let deadline) = current?.phase, now >= deadline { endPass() }
@@ -147,7 +158,7 @@ package final class ReplicaCleaner {
         return CleaningStep(group: next.replica.group, pass: next.pass, discards: next.isAbandoned)
     }
 
-    /// Handles the result of a step.
+    /// Handles the result of a compaction step.
     package func end(_ step: CleaningStep, _ error: LogError?) {
         guard let ended = current, ended.pass === step.pass, ended.phase == .running else {
             preconditionFailure("no step of this pass is running")
@@ -167,6 +178,7 @@ package final class ReplicaCleaner {
         if ended.isAbandoned || error != nil { endPass() } else { advance() }
     }
 
+    /// Finds the logs that need compaction, and sorts them by urgency.
     private func scan() {
         nextScanTime = now + settings.interval
         var needs: [(need: Log.CleaningNeed, group: GroupID)] = []
@@ -174,7 +186,8 @@ package final class ReplicaCleaner {
         for replica in compacted {
             node.tendCleaning(
                 of: replica, allReplicasAreMembers: reconciler.confirmSettled(replica))
-            // Skip a log that waits for its rebuild: a pass would treat outdated stores as current.
+            // Skip a log that waits for its rebuild: compaction would treat outdated segment files
+            // as current.
             if replica.log.mayHaveOlderStores, groupsAwaitingRebuild.contains(replica.group) {
                 continue
             }
@@ -212,7 +225,8 @@ package final class ReplicaCleaner {
         endPass()
     }
 
-    /// Whether a wrong clock cannot cause records to be compacted before their minimum lag.
+    /// Whether the log can be compacted without the risk that a wrong clock shortens its minimum
+    /// compaction lag.
     private func mayTrustClock(for replica: Replica) -> Bool {
         replica.log.settings.compaction?.lagMin == 0 || node.now.countsAge
     }
@@ -245,8 +259,10 @@ package final class ReplicaCleaner {
         }
     }
 
-    /// Pauses the pass until its log commits; abandons it if the group has no leader, to let other
-    /// logs run.
+    /// Pauses the compaction pass until the log commits more entries.
+    ///
+    /// If the partition has no leader, the pass is abandoned instead, so that other logs can be
+    /// compacted.
     private func wait(for replica: Replica) {
         guard replica.raft.leader != nil else {
             current?.isAbandoned = true

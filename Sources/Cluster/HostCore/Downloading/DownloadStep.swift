@@ -3,7 +3,7 @@
 package import ArchiveCore
 package import Replication
 
-/// A step of a download, which the owner runs on a thread that may wait for the bucket.
+/// A step of a segment's download, which runs on a thread that may wait for the bucket.
 package struct DownloadStep: Sendable {
     package let group: GroupID
     let download: Download

@@ -10,7 +10,8 @@ package import Replication
 
 /// Downloads the evicted records of a host's replicas from the bucket, one segment at a time.
 ///
-/// The owner calls ``nextStep(isChangingFiles:)`` each turn, and ``end(_:_:)`` when the step has run.
+/// The shard's thread calls ``nextStep(isChangingFiles:)`` in each iteration of its event loop, and
+/// ``end(_:_:)`` when the step has run.
 package final class ReplicaDownloader {
     private struct ActiveDownload {
         let replica: Replica
@@ -23,15 +24,17 @@ package final class ReplicaDownloader {
         var time: Int64
     }
 
-    /// The most download failures that a report lists.
+    /// The most download failures that the server's report lists.
     private static let failuresMax = 3
 
     private let node: ReplicaNode
-    /// Provides the bucket, the permit, and whether the disk is low on space.
+    /// The archiver, which knows the bucket, whether the server may use it, and whether the disk is
+    /// low on space.
     private let archiver: ReplicaArchiver
     private let repairs: ReplicaRepairs
     private var current: ActiveDownload?
-    /// The groups that needed a download at the last tick; the next group is last.
+    /// The Raft groups whose replicas needed a download at the last tick; the next to download is
+    /// last.
     private var due: [GroupID] = []
     private var failures: [GroupID: Failure] = [:]
     private var events: [(GroupID, DownloadEvent)] = []
@@ -60,7 +63,7 @@ package final class ReplicaDownloader {
         return events
     }
 
-    /// Advances the archives that are being ended, and finds the downloads that are due.
+    /// Advances the logs that are giving up their archive, and finds the downloads that are due.
     func tick() {
         let replicas = node.sortedReplicas.filter {
             $0.log.archiveEnding != .none
@@ -78,9 +81,10 @@ package final class ReplicaDownloader {
         replica.log.archiveEnding == .downloading && replica.log.hasEvictedRecords
     }
 
-    /// The step to run now, if there is one.
+    /// Returns the download step to run now, if any.
     ///
-    /// - Parameter isChangingFiles: Whether a job of the owner changes the files of a group.
+    /// - Parameter isChangingFiles: Whether a background job changes the files of a Raft group's
+    ///   replica.
     package func nextStep(isChangingFiles: (GroupID) -> Bool) -> DownloadStep? {
         if let current, !current.isRunning {
             installOrDiscard(current, mayInstall: !isChangingFiles(current.replica.group))
@@ -92,7 +96,7 @@ package final class ReplicaDownloader {
         return DownloadStep(group: next.replica.group, download: next.download)
     }
 
-    /// Handles the result of a step.
+    /// Handles the result of a download step.
     package func end(_ step: DownloadStep, _ failure: Download.Failure?) {
         guard let replica = current?.replica, current?.download === step.download else {
             preconditionFailure("this download is not running")
@@ -164,7 +168,8 @@ package final class ReplicaDownloader {
         if case .bucket(let error) = failure, error.isLoss { replaceObject(of: replica, text) }
     }
 
-    /// Gets the records of a lost object from another replica, if any replica has them.
+    /// Gets the records of an object that the bucket has lost from another replica, if any replica
+    /// has them.
     private func replaceObject(of replica: Replica, _ reason: String) {
         let group = replica.group
         let start = replica.log.localStart

@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Decides whether the reconciler must check a replica again.
+/// Decides whether the ``GroupReconciler`` must check a replica again.
 ///
 /// Checking every replica once a second would keep a server with a thousand idle partitions busy.
 /// So a replica is skipped while neither it nor the cluster changes.
 struct ChangeTracker {
-    /// The state at the last check.
+    /// The replica's input count and the version of the goals at the last check.
     private var lastChecked: (inputCount: UInt64, view: UInt64)?
-    /// The number of checks of that state.
+    /// The number of checks since `lastChecked` last changed.
     private var checkCount = 0
 
-    /// The number of checks of an unchanged state; two, because the owner compares consecutive checks.
+    /// How often an unchanged replica is checked: twice, because the shard's thread compares the
+    /// results of consecutive checks.
     private static let checksMax = 2
 
     /// Whether the replica needs another check even if nothing changes.
@@ -20,7 +21,7 @@ struct ChangeTracker {
     ///
     /// - Parameters:
     ///   - inputCount: See ``Replication/Replica/inputCount``.
-    ///   - view: A version that changes with each command that may affect the replica.
+    ///   - view: A version number that changes with each command that may affect the replica.
     mutating func isDue(inputCount: UInt64, view: UInt64) -> Bool {
         if lastChecked?.inputCount != inputCount || lastChecked?.view != view {
             lastChecked = (inputCount, view)

@@ -5,14 +5,16 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// Whether released replicas may lose their votes and their folders.
+/// Says whether a server may delete the Raft votes and the folders of replicas that are no longer
+/// assigned to it.
 package enum DiscardPermit: Sendable {
-    /// The metadata events that justify the discard are durable.
+    /// Votes and folders may be deleted: the metadata events that remove the replicas are durable.
     case granted
-    /// The events may not be durable, because the disk is full. Folders are removed to free space;
-    /// votes stay.
+    /// Only folders may be deleted, to free space: the disk is full, so the metadata events that
+    /// remove the replicas may not be durable.
     case forced
-    /// The events cannot be made durable now, so votes and folders stay.
+    /// Nothing may be deleted: the metadata events that remove the replicas cannot be made durable
+    /// now.
     case withheld
 }
 
@@ -24,13 +26,14 @@ package enum DiscardPermit: Sendable {
 struct DiscardBarrier {
     /// The commit index of the metadata log when the wait began; `nil` while nothing waits.
     private var awaitedCommit: LogIndex?
-    /// The length of the journal when it first recorded that commit index.
+    /// The journal's record count when the journal first contained `awaitedCommit`.
     private var recordCount: UInt64?
 
-    /// Returns a permit if the wait is over; otherwise has the journal written or synced, and
-    /// returns `nil`.
+    /// Returns whether replicas may be discarded, or `nil` while the metadata log's commit index is
+    /// not yet durable in the journal.
     ///
-    /// The call after a permit begins a new wait.
+    /// Before it returns `nil`, it starts the journal write or sync that is still missing. After
+    /// any other result, the next call begins a new wait.
     mutating func pass(at node: ReplicaNode) -> DiscardPermit? {
         guard let permit = decide(at: node) else { return nil }
         awaitedCommit = nil

@@ -6,9 +6,10 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// Brings each group that is led here to its ``GroupGoal``: first the members, then the leader.
+/// Brings each Raft group that this shard leads to its ``GroupGoal``: first the members, then the
+/// preferred leader.
 ///
-/// A group refuses a change that is not possible yet, and the reconciler retries at the next tick.
+/// If Raft refuses a change that is not possible yet, the reconciler retries at the next tick.
 ///
 /// Invariant: a leader changes the members only toward a goal that was current at some time in its
 /// term. An older goal could undo an earlier leader's change, and bring back replicas that are
@@ -16,48 +17,55 @@ internal import Replication
 final class GroupReconciler {
     /// The reconciler's state for an open replica.
     private final class ReplicaState {
+        /// The log's sync policy while no other server has a replica of the log.
         var syncingAlone: SyncPolicy
-        /// Whether `syncingAlone` applies even if the group has other replicas.
+        /// Whether `syncingAlone` applies even if the partition has other replicas.
         var isRelaxed = false
         /// Whether the replica waits to be rebuilt, so that another replica should lead.
         var isUnsound = false
         var changeTracker = ChangeTracker()
-        /// The in-sync voters that were last reported.
+        /// The in-sync voters that were last reported to the control plane, and the term of that
+        /// report.
         var inSync: (term: Term, servers: [UInt32])?
-        /// When the replica was elected or began a transfer, in milliseconds of the monotonic clock.
+        /// When the replica was elected or began a leadership transfer, in milliseconds of the
+        /// monotonic clock.
         var lastTransfer: Int64?
 
-        /// The term in which the goal was last confirmed to be current.
+        /// The term in which the control plane last confirmed that the Raft group's goal is
+        /// current.
         var confirmedTerm: Term?
 
         init(syncingAlone: SyncPolicy) { self.syncingAlone = syncingAlone }
     }
 
-    /// The most transfers to preferred leaders per second.
+    /// The most leadership transfers to preferred leaders per second.
     private static let transfersMax = 10
-    /// The most transfers per second away from a server that may not lead.
+    /// The most leadership transfers per second away from a server that may not lead.
     private static let handoversMax = 100
-    /// Milliseconds between two attempts of an ineligible server to hand over a group.
+    /// Milliseconds between two attempts to transfer a leadership that this server must give up.
     private static let handoverPause: Int64 = 5000
 
     private let node: ReplicaNode
     private let permits: StopPermits
     private let lastCopyGuard: LastCopyGuard
-    /// Milliseconds between two transfers of one group.
+    /// The minimum milliseconds between a replica's election or leadership transfer and its next
+    /// transfer.
     private let leaderPause: Int64
     private var states: [GroupID: ReplicaState] = [:]
-    /// Kept apart from the replicas' states: a goal may arrive before its replica opens, and
-    /// survives reopening.
+    /// The wanted members and leader of each Raft group.
+    ///
+    /// They are kept apart from `states`, because a goal may arrive before its replica opens, and
+    /// must survive when the replica is reopened.
     private var goals: [GroupID: GroupGoal] = [:]
-    /// The goals whose confirmation the next tick requests.
+    /// The goals that the next tick asks the control plane to confirm as current.
     private var unconfirmed: [UnconfirmedGoal] = []
-    /// `nil` until the control plane has set it.
+    /// The conditions for leadership transfers; `nil` until the control plane has set them.
     var policy: LeaderPolicy? { didSet { version &+= 1 } }
-    /// Incremented with each change of a goal or the policy.
+    /// A counter that is incremented whenever a goal or the leader policy changes.
     private var version: UInt64 = 0
 
     private var localServer: UInt32 { UInt32(truncatingIfNeeded: node.settings.node) }
-    /// Whether this server may not lead, and must hand over all its groups.
+    /// Whether this server may not lead, and must transfer all its leaderships.
     private var isIneligible: Bool { policy.map { !$0.eligible.contains(localServer) } ?? false }
 
     init(
@@ -82,7 +90,9 @@ final class GroupReconciler {
         version &+= 1
     }
 
-    /// Starts the member changes of confirmed goals, unless the leader or the term has changed since.
+    /// Starts the membership changes for goals that the control plane has confirmed as current.
+    ///
+    /// Skips a Raft group whose leader or term has changed since it asked for the confirmation.
     func confirm(_ goals: [UnconfirmedGoal]) {
         for goal in goals {
             guard let replica = node.replica(of: goal.group), replica.isReady,
@@ -93,10 +103,11 @@ final class GroupReconciler {
         }
     }
 
-    /// Whether a leader's placement is settled; if its goal may be outdated, requests a confirmation.
+    /// Returns whether a leader knows that no reassignment of its partition is in progress.
     ///
-    /// Until a placement is settled, a replica that has left the group keeps its log, and another
-    /// reassignment can bring it back.
+    /// If the leader's goal may be outdated, this asks the control plane to confirm the goal, and
+    /// returns `false`. Until a reassignment is complete, a replica that has left the Raft group
+    /// keeps its log, and another reassignment can bring that replica back.
     func confirmSettled(_ leader: Replica) -> Bool {
         // A standalone server has no goals.
         guard let goal = goals[leader.group] else { return true }
@@ -117,7 +128,8 @@ final class GroupReconciler {
         states[group]?.changeTracker.renew()
     }
 
-    /// Reconciles the replicas that may have changed, and returns them.
+    /// Takes the next step toward the goal of each replica that may have changed, and returns these
+    /// replicas.
     func tick(into reports: inout [ReplicaReport]) -> [Replica] {
         var active: [Replica] = []
         var settled: [SettledGroup] = []
@@ -174,7 +186,7 @@ final class GroupReconciler {
 
     // MARK: Members
 
-    /// Takes the next step to the wanted members.
+    /// Proposes the next Raft membership change toward the members in the goal, if it is safe now.
     private func changeMembers(of replica: Replica) {
         guard let wanted = goals[replica.group]?.members, replica.raft.membersAreSettled else {
             return
@@ -187,7 +199,8 @@ final class GroupReconciler {
                 current: (current.voters, current.learners),
                 wanted: (wanted.voters, wanted.learners), caughtUp: Set(current.learners))
         else { return }
-        // Wake the group: a quiet group would not notice that a learner has caught up.
+        // Wake the Raft group: an idle group sends no heartbeats, so it would not notice that a
+        // learner has caught up.
         node.perform(.wake, of: replica.group)
         guard next.voters == current.voters || canCommit(next.voters, replica) else { return }
         let leaving = current.members.filter { !(next.voters + next.learners).contains($0) }
@@ -198,8 +211,8 @@ final class GroupReconciler {
 
     /// Whether a majority of the given voters is in sync and not about to stop.
     ///
-    /// Otherwise a change to these voters stalls the group, permanently if a voter needs a leader
-    /// for its rebuild.
+    /// Otherwise a change to these voters stalls the Raft group, and does so permanently if a voter
+    /// needs a leader for its rebuild.
     private func canCommit(_ voters: [ReplicaID], _ leader: Replica) -> Bool {
         let inSync = (leader.raft.followers.filter(\.isInSync).map(\.id) + [leader.id])
             .filter { !permits.isHeld(by: $0, from: leader) }
@@ -233,10 +246,11 @@ final class GroupReconciler {
 
     // MARK: Leaders
 
-    /// Transfers groups to their preferred leaders, once no replicas are being moved.
+    /// Transfers leaderships to the preferred leaders, once no replicas are being moved in the
+    /// cluster.
     ///
-    /// A server in maintenance or with a full disk hands over all its groups without waiting for
-    /// that. A replica that waits to be rebuilt hands over its own group.
+    /// A server in maintenance or with a full disk transfers all its leaderships without waiting
+    /// for the moves. So does a single replica that waits to be rebuilt.
     private func moveLeaders(of replicas: [Replica]) {
         guard let policy else { return }
         let now = node.now.milliseconds
@@ -267,7 +281,7 @@ final class GroupReconciler {
         }
     }
 
-    /// Begins to transfer a group to a server.
+    /// Begins to transfer the leadership of a Raft group to the given server.
     func transfer(_ group: GroupID, to server: UInt32) throws(Fault) {
         guard let replica = node.replica(of: group), replica.isReady else {
             throw Fault(.notLeader, "another server leads the Raft group")
@@ -277,7 +291,8 @@ final class GroupReconciler {
         node.perform(.transfer(to: target.id), of: group)
     }
 
-    /// Begins to transfer all groups that have other voters, and returns them.
+    /// Begins to transfer each leadership for which another voter is responding, and returns the
+    /// Raft groups concerned.
     func handOver() -> [GroupID] {
         node.sortedReplicas.filter { $0.raft.role == .leader }.compactMap { replica in
             let voters = replica.raft.configuration.voters

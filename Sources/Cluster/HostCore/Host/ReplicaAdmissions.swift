@@ -10,8 +10,12 @@ package import Replication
 
 /// The role of a batch in a transaction, as stated by its sender.
 package enum TransactionPart: Sendable, Equatable {
-    /// Records of a producer; with `adds`, they add their partition to the transaction (KIP-890).
+    /// A producer's records within a transaction.
+    ///
+    /// If `adds` is set, the records implicitly add their partition to the transaction (KIP-890).
+    /// `grant` is the coordinator's permission to begin the transaction in this partition.
     case records(TransactionalID, adds: Bool, grant: TransactionGrant? = nil)
+    /// The commit or abort marker that ends a transaction.
     case marker(TransactionIdentity)
 
     fileprivate var role: TransactionRole {
@@ -22,32 +26,35 @@ package enum TransactionPart: Sendable, Equatable {
     }
 }
 
-/// A batch that waits to be appended to a replica's log, with the owner's data for it.
+/// A batch that waits to be appended to a replica's log, with any data that the caller keeps for
+/// it.
 package protocol QueuedBatch {
     var buffer: BatchBuffer { get }
-    /// `nil` outside of transactions.
+    /// The batch's role in its transaction; `nil` if the batch is not transactional.
     var part: TransactionPart? { get set }
 }
 
-/// Admits transactional batches to the log of a leader.
+/// Holds transactional batches back at a partition's leader until the transaction coordinator has
+/// verified their transaction.
 ///
-/// The log refuses a batch whose transaction is not open in it. That batch, and later batches of
-/// the same producer, are parked here until the transaction's coordinator replies. In each step the
-/// owner appends the batches from ``takeGranted(at:)``, then its queue, and passes refused batches
-/// to ``park(_:after:at:)``.
+/// The log refuses a batch whose transaction is not open in the log. That batch, and later batches
+/// of the same producer, are parked here until the coordinator replies. The caller first appends
+/// the batches from ``takeGranted(at:)``, then its own queue, and passes refused batches to
+/// ``park(_:after:at:)``.
 package struct ReplicaAdmissions<Batch: QueuedBatch> {
     private var gate = AdmissionGate<Batch>()
     /// The term in which the batches were parked.
     private var term = Term.zero
-    /// The transactions that the last append has ended.
+    /// The transactions whose markers were in the last append.
     private var lastEnded: [TransactionIdentity] = []
 
     package init() {}
 
-    /// Whether granted batches are ready for the owner's next step.
+    /// Whether any parked batch has the coordinator's permission, and can now be appended.
     package var hasGrants: Bool { gate.hasGrants }
 
-    /// Removes and returns the batches that may begin their transactions now.
+    /// Removes and returns the parked batches whose transactions the coordinator has allowed to
+    /// begin.
     package mutating func takeGranted(at replica: Replica) -> [Batch] {
         guard gate.hasGrants, replica.leads(in: term) else { return [] }
         return gate.takeGranted().map { batch, grant in
@@ -76,8 +83,10 @@ package struct ReplicaAdmissions<Batch: QueuedBatch> {
         return try node.append(batches.map { $0.buffer }, as: roles, bytes: bytes, to: replica)
     }
 
-    /// Parks a batch that the log has refused only for lack of admission; returns whether it was
-    /// parked.
+    /// Parks a batch that the log has refused only because the coordinator has not yet verified its
+    /// transaction.
+    ///
+    /// - Returns: Whether the batch was parked.
     package mutating func park(_ batch: Batch, after error: ProducerError, at replica: Replica)
         -> Bool
     {
@@ -98,15 +107,18 @@ package struct ReplicaAdmissions<Batch: QueuedBatch> {
         return true
     }
 
-    /// Removes and returns the pending calls to coordinators; the owner must pass back a reply to each.
+    /// Removes and returns the requests to send to transaction coordinators.
+    ///
+    /// The caller must pass back a reply to each request.
     package mutating func takeQuestions() -> [TransactionCall] { gate.takeQuestions() }
 
-    /// Handles a coordinator's reply, and returns the batches that the reply refuses.
+    /// Handles a transaction coordinator's reply, and returns the parked batches that it refuses.
     package mutating func note(_ reply: TransactionReply, to call: TransactionCall) -> [Batch] {
         gate.note(reply, to: call)
     }
 
-    /// Removes and returns all batches if their term has ended, or if the replica is gone.
+    /// Removes and returns all parked batches if the replica is gone, or no longer leads in the
+    /// term in which they were parked.
     package mutating func takeStale(at replica: Replica?) -> [Batch] {
         gate.isEmpty || replica?.leads(in: term) == true ? [] : gate.takeAll()
     }
@@ -126,7 +138,7 @@ extension GroupID {
 }
 
 extension Fault {
-    /// The fault for a step of a transaction that its coordinator has refused.
+    /// The fault for a transactional request that the transaction coordinator has refused.
     package init(_ error: TransactionError, of id: TransactionalID) {
         let (code, reason): (ErrorCode, String) =
             switch error {

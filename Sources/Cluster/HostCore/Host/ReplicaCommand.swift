@@ -14,21 +14,22 @@ package enum ReplicaCommand: Sendable {
     /// - Parameter areNew: Whether the replicas have just been assigned, so that their folders are
     ///   made together, with one sync.
     case open([ReplicaSpec], areNew: Bool)
-    /// Close replicas permanently and forget their votes; their files are not touched afterwards.
+    /// Close replicas permanently and forget their Raft votes; their files are not touched
+    /// afterwards.
     ///
-    /// Like a removal, it waits for ``ReplicaHost/permitDiscard()``.
+    /// Like ``remove(_:)``, this command waits for ``ReplicaHost/permitDiscard()``.
     case release([GroupID], because: Fault)
-    /// Remove folders in the background.
+    /// Remove the folders of replicas in the background.
     case remove([ReplicaFolder])
     /// Apply a topic's settings to its open replicas, and to replicas that wait to be reopened.
     case configure([GroupID], TopicSettings)
-    /// A command that needs no I/O of the owner.
+    /// A command for the ``ReplicaHost``, for which the shard's thread opens or removes no files.
     case host(HostCommand)
 }
 
 /// A command to a ``ReplicaHost``.
 package enum HostCommand: Sendable {
-    /// Set the goal toward which a group's leader works; `nil` for no goal.
+    /// Set the members and the leader that a Raft group should have; `nil` clears the goal.
     case setGoal(GroupGoal?, of: GroupID)
     /// Act on the goals of a ``ReplicaReport/unconfirmed(_:)`` report, which are now known to be
     /// current.
@@ -38,22 +39,25 @@ package enum HostCommand: Sendable {
     case refuse(Set<UInt32>)
     case peerFound(UInt32)
     case peerLost(UInt32)
-    /// Delete the records of a ``ReplicaReport/expired(_:)`` report: the settings are now known to
-    /// be current.
+    /// Delete the records of a ``ReplicaReport/expired(_:)`` report: the retention settings are now
+    /// known to be current.
     case applyRetention([ExpiredRecords])
-    /// Run the pass of a ``ReplicaReport/planned(_:)`` report: the settings are now known to be
-    /// current.
+    /// Run the compaction pass of a ``ReplicaReport/planned(_:)`` report: the topic's settings are
+    /// now known to be current.
     case clean(PlannedPass)
     case setCopyRate(bytesPerSecond: Int)
-    /// Stop the replicas of a ``ReplicaReport/unsound(_:)`` report, whose groups can do without them.
+    /// Stop the damaged replicas of a ``ReplicaReport/unsound(_:)`` report: their Raft groups have
+    /// a majority without them.
     case stop([StopPermit])
-    /// Stop unsound leaders that still cannot commit.
+    /// Stop the damaged replicas that lead these Raft groups, if they still cannot commit.
     case stopStalled([GroupID])
-    /// Rebuild stopped replicas from the other members of their groups.
+    /// Rebuild stopped replicas from the other members of their Raft groups.
     case rebuild([GroupID])
     /// Check the files of a replica that could not be read.
     case check(GroupID)
+    /// Set whether the server may upload to the bucket and evict archived segments.
     case permitArchiving(ArchivePermit)
+    /// Set the archived objects that are known to be missing or damaged.
     case noteLosses(KnownLosses)
 
     /// Whether the command may overtake earlier commands that wait for the disk.
@@ -75,22 +79,28 @@ package enum HostRequest: Sendable {
     case flush
     case listReplicas
     case listLeaderships
-    /// Return ``HostResponse/durableEventsEnd``.
+    /// Return ``HostResponse/durableEventsEnd``, the offset up to which metadata events survive a
+    /// crash.
     case findDurableEvents
-    /// Make replicas the only voters of their groups.
+    /// Make surviving replicas the only voters of their Raft groups, which have lost their
+    /// majority.
     case restore([GroupRestoration])
-    /// Begin to transfer the leadership of a group that is led here.
+    /// Begin to transfer the leadership of a Raft group from this server to another server.
     case transfer(GroupID, to: UInt32)
-    /// Begin to transfer all leaderships; each group ends with a ``ReplicaReport/transferEnded(_:)``.
+    /// Begin to transfer all leaderships; a ``ReplicaReport/transferEnded(_:)`` report follows for
+    /// each transfer.
     case handOver
-    /// Return stop permits for unsound replicas on a server, in groups that are led here.
+    /// Ask the leaders on this server to permit a server's damaged replicas to stop for a rebuild.
     case permitStops([GroupID], on: UInt32)
-    /// Upload the committed entries of groups that are led here; the controller polls until it gets
-    /// their rows.
+    /// Upload the committed entries of the logs that this server leads, for a restore point.
+    ///
+    /// The controller repeats the request until the response has each log's entry for the restore
+    /// point. `round` identifies the controller's attempt to create the restore point.
     case archive([GroupID], round: UInt64)
-    /// Return the archive states and the local offsets of the groups' replicas.
+    /// Return the archive state and the local offsets of each of these replicas.
     case listArchives([GroupID])
-    /// Append to mirrored partitions that are led here, and return their positions.
+    /// Append to the mirrored partitions that this server leads, and return the state of their
+    /// logs.
     case mirror([MirrorStep])
 }
 
@@ -101,18 +111,24 @@ package struct HostResponse: Sendable {
     /// The replicas that are being repaired or wait for a repair; set by
     /// ``HostRequest/listLeaderships``.
     package var failures: [ServerReport.Failure] = []
-    /// The state of each compacted replica; set by ``HostRequest/listLeaderships``.
+    /// The compaction state of each compacted replica; set by ``HostRequest/listLeaderships``.
     package var cleanings: [CleaningFacts] = []
-    /// The groups whose transfer has begun.
+    /// The Raft groups whose leadership transfer has begun.
     package var transfers: [GroupID] = []
+    /// The permissions for damaged replicas to stop, which the leaders on this server have given.
     package var permits: [StopPermit] = []
+    /// The restore point entries of the logs whose uploads have finished.
     package var archived: [PointRow] = []
+    /// The archive state and the local offsets of each requested replica.
     package var archives: [ArchiveHolding] = []
+    /// The state of each mirrored partition's log after the requested append.
     package var mirrored: [MirrorPosition] = []
     /// The server's errors with the bucket; set by ``HostRequest/listLeaderships``, like the next
     /// two fields.
     package var archiveFailures: [String] = []
+    /// The lost archive objects that the cluster's feature level cannot record.
     package var unrecordedLosses: [ServerReport.Failure] = []
+    /// The bytes of closed segments that the leaders have yet to upload.
     package var uploadBacklog: UInt64 = 0
     /// The offset in the metadata log up to which a restart after a crash would apply all events.
     package var durableEventsEnd = Offset.zero
@@ -136,11 +152,12 @@ package struct HostResponse: Sendable {
     }
 }
 
-/// The members and the leader that a group should have.
+/// The members and the leader that a Raft group should have.
 package struct GroupGoal: Sendable, Equatable {
     /// The members that the group should have; `nil` if no change is pending.
     package var members: Configuration?
-    /// The assignment to report as settled once the group has these members; 0 for the metadata log.
+    /// The number of the replica assignment to report as complete once the Raft group has these
+    /// members; 0 for the metadata log.
     package var assignment: UInt32
     /// The server that should lead; `nil` for any.
     package var leader: UInt32?
@@ -152,9 +169,9 @@ package struct GroupGoal: Sendable, Equatable {
     }
 }
 
-/// The conditions under which leaders transfer their groups to other servers.
+/// The conditions under which leaders transfer their leadership to other servers.
 package struct LeaderPolicy: Sendable, Equatable {
-    /// The servers that may lead: connected, open to leaderships, and with free disk space.
+    /// The servers that may lead: they are connected, accept leaderships, and have free disk space.
     package var eligible: Set<UInt32>
     /// Whether replicas are being moved anywhere in the cluster, which defers transfers to
     /// preferred leaders.

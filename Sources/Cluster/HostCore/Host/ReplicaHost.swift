@@ -11,45 +11,50 @@ package import Replication
 /// The open replicas of one log shard: a ``Replication/ReplicaNode`` that follows the control
 /// plane's commands.
 ///
-/// The owner appends and completes I/O directly at the ``node``. It adds and removes replicas,
-/// delivers messages and ends turns through the host, so that the host can report on them and block
-/// lost servers.
+/// The shard's thread appends records and completes I/O directly at the ``node``. It goes through
+/// the host to add and remove replicas, to deliver messages and to end each iteration of its event
+/// loop, so that the host can report changes and block servers that were declared lost.
 package final class ReplicaHost {
     /// The replicas, and the loop that runs them.
     package let node: ReplicaNode
-    /// The repairs of the replicas; the owner takes their work after each turn.
+    /// Repairs damaged replicas; the shard's thread fetches and performs the resulting work.
     package let repairs: ReplicaRepairs
-    /// The compaction of the replicas' logs; the owner runs its steps.
+    /// Compacts the replicas' logs; the shard's thread schedules the compaction steps.
     package let cleaner: ReplicaCleaner
-    /// The uploads and evictions of the replicas' logs; the owner runs its steps.
+    /// Uploads the replicas' logs and evicts archived segments; the shard's thread schedules the
+    /// upload steps.
     package let archiver: ReplicaArchiver
-    /// The downloads of evicted records; the owner runs its steps.
+    /// Downloads evicted records from the bucket; the shard's thread schedules the download steps.
     package let downloader: ReplicaDownloader
-    /// The appends of mirrors.
+    /// Appends the records that mirrors copy from their source clusters.
     let mirrors: ReplicaMirrors
-    /// The schedule for asking coordinators about long-running transactions.
+    /// The schedule for asking transaction coordinators about long-running transactions.
     package var inquiries = InquirySchedule()
     private let reconciler: GroupReconciler
     private let stopPermits: StopPermits
-    /// The name of each replica in messages.
+    /// The name of each replica, for error messages.
     private var names: [GroupID: String] = [:]
+    /// The servers that were declared permanently lost, with which no messages are exchanged.
     private var lostServers: Set<UInt32> = []
-    /// The groups of a ``HostRequest/handOver`` whose transfer has not ended.
+    /// The Raft groups whose leadership transfer for a ``HostRequest/handOver`` has not ended.
     private var pendingHandovers: Set<GroupID> = []
-    /// The term in which the replica of the metadata log was last reported to lead.
+    /// The term in which this server was last reported to lead the metadata log; `nil` if it does
+    /// not lead.
     private var controllingTerm: Term?
     private var reports: [ReplicaReport] = []
-    /// `nil` on a standalone server, which commits its whole metadata log at each start.
+    /// Delays the deletion of replicas until the metadata events that remove them are durable.
+    ///
+    /// It is `nil` on a standalone server, which commits its whole metadata log at each start.
     private var barrier: DiscardBarrier?
-    /// The folders whose removal was not permitted.
+    /// The replica folders whose removal was not permitted yet, and must be retried.
     private var withheldFolders: [ReplicaFolder] = []
     /// Whether the report of the metadata log's voters is deferred until the log's rebuild ends.
     private var hasUnreportedVoters = false
 
     /// A host without replicas.
     ///
-    /// - Parameter leaderPause: Milliseconds for which a group keeps its leader before the preferred
-    ///   one takes over.
+    /// - Parameter leaderPause: Milliseconds for which a Raft group keeps its leader before the
+    ///   preferred leader takes over.
     package init(_ node: ReplicaNode, leaderPause: Int64) {
         self.node = node
         repairs = ReplicaRepairs(node)
@@ -76,15 +81,16 @@ package final class ReplicaHost {
         repairs.add(replica)
     }
 
-    /// The permit for the next ``ReplicaCommand/release(_:because:)`` or ``ReplicaCommand/remove(_:)``.
+    /// Returns whether the next ``ReplicaCommand/release(_:because:)`` or
+    /// ``ReplicaCommand/remove(_:)`` may delete votes and folders.
     ///
-    /// Only the host with the metadata log issues permits, for all shards. After `nil`, the owner
-    /// asks again after each sync.
+    /// The host with the metadata log decides this for all shards. A result of `nil` means that the
+    /// decision waits for the journal, and the caller asks again after each sync.
     package func permitDiscard() -> DiscardPermit? {
         barrier == nil ? .granted : barrier?.pass(at: node)
     }
 
-    /// Returns the folders that the owner may remove now, and keeps the withheld folders for
+    /// Returns the replica folders that may be removed now, and keeps the other folders for
     /// ``takeWithheldFolders()``.
     package func filterRemovable(_ folders: [ReplicaFolder], by permit: DiscardPermit)
         -> [ReplicaFolder]
@@ -94,13 +100,13 @@ package final class ReplicaHost {
         return []
     }
 
-    /// Removes and returns the folders whose removal the owner should retry.
+    /// Removes and returns the replica folders whose removal the caller should retry.
     package func takeWithheldFolders() -> [ReplicaFolder] {
         defer { withheldFolders = [] }
         return withheldFolders
     }
 
-    /// Whether a running sync prevents the removal of any of the groups' replicas.
+    /// Whether a running sync prevents the removal of the replica of any of these Raft groups.
     package func isSyncing(any groups: [GroupID]) -> Bool {
         node.isSyncing || groups.contains { node.replica(of: $0)?.isSyncing == true }
     }
@@ -111,7 +117,7 @@ package final class ReplicaHost {
         node.writeAheadLog?.holdsRecords(ofLogIn: spec.path(in: directory)) != true
     }
 
-    /// Removes a replica; with a granted permit, also deletes its term and vote.
+    /// Removes a replica; if `permit` is `.granted`, also deletes its Raft term and vote.
     package func remove(_ group: GroupID, discardingBy permit: DiscardPermit? = nil) {
         // If the vote is kept, a reopened replica can tell from it that its records are gone.
         node.remove(group, forgetting: permit == .granted)
@@ -132,7 +138,9 @@ package final class ReplicaHost {
         try node.configure(replica, settings.logSettings, reconciler.syncing(of: replica))
     }
 
-    /// Repairs a damaged store: evicts it if it is archived, and otherwise fetches it from other
+    /// Starts the repair of a segment file that may be damaged.
+    ///
+    /// An archived segment is evicted. Any other segment is checked, and repaired from other
     /// replicas.
     package func suspect(_ group: GroupID, store path: String) {
         // Prefer eviction: the other replicas may have evicted these entries already.
@@ -219,7 +227,8 @@ package final class ReplicaHost {
 
     /// Processes a message from another server, unless that server was declared lost.
     ///
-    /// A lost server that comes back could otherwise help to elect a second leader of a restored group.
+    /// A lost server that comes back could otherwise help to elect a second leader of a Raft group
+    /// that was restored without it.
     package func receive(_ message: NodeMessage) {
         if !isLost(message.from) { node.receive(message) }
     }
@@ -228,7 +237,8 @@ package final class ReplicaHost {
         UInt32(exactly: node).map { !lostServers.isEmpty && lostServers.contains($0) } ?? true
     }
 
-    /// Takes the next step towards each group's goal; the owner calls this once a second.
+    /// Does the periodic work, such as the next step toward each Raft group's goal; called once a
+    /// second.
     ///
     /// - Returns: The replicas that have changed recently.
     package func tend() -> [Replica] {
@@ -241,9 +251,10 @@ package final class ReplicaHost {
         return reconciler.tick(into: &reports)
     }
 
-    /// Returns inquiries about long-running transactions; the owner calls this once a second.
+    /// Returns the requests that ask coordinators about long-running transactions; called once a
+    /// second.
     ///
-    /// The owner need not pass the replies back.
+    /// The caller need not pass the replies back.
     package func takeInquiries() -> [TransactionCall] {
         guard node.now.milliseconds >= inquiries.nextTime else { return [] }
         let open = node.sortedReplicas.filter(\.isReady).flatMap { replica in
@@ -252,10 +263,10 @@ package final class ReplicaHost {
         return inquiries.inquiries(about: open, at: node.now.milliseconds)
     }
 
-    /// Ends the node's turn, and returns its outputs.
+    /// Ends an iteration of the event loop, and returns the node's outputs.
     ///
-    /// The owner takes the reports before it performs the outputs, and ignores
-    /// ``Replication/ReplicaNode/Output/expired(_:)``.
+    /// The caller takes the reports before it performs the outputs. It ignores
+    /// ``Replication/ReplicaNode/Output/expired(_:)``, which the host turns into a report.
     package func endTurn() -> [ReplicaNode.Output] {
         var outputs = node.endTurn()
         for output in outputs { handle(output) }
@@ -265,7 +276,7 @@ package final class ReplicaHost {
         return outputs
     }
 
-    /// Checks the invariants that hold after each turn.
+    /// Checks the invariants that hold after each iteration of the event loop.
     package func checkInvariants() {
         precondition(
             names.count == node.sortedReplicas.count,
@@ -325,6 +336,7 @@ package final class ReplicaHost {
         }
     }
 
+    /// Reports the voters of the metadata log to the control plane.
     private func reportControllers(of replica: Replica) {
         guard replica.group == .metadata else { return }
         // Do not report during a rebuild, which replays outdated configurations.
@@ -333,6 +345,7 @@ package final class ReplicaHost {
         reports.append(.controllers(replica.raft.configuration.voters.map(\.server)))
     }
 
+    /// Reports to the control plane when this server begins or ceases to lead the metadata log.
     private func reportControl(of replica: Replica?) {
         let leader = replica.flatMap { replica in
             replica.isReady && replica.log.failure == nil && node.journalFailure == nil
@@ -360,7 +373,10 @@ extension RemainingReplica {
 }
 
 extension ServerReport.Leadership {
-    /// Reports a follower with a stop permit as out of sync, so that no server relies on it.
+    /// Describes a leader and its followers for the server's report.
+    ///
+    /// A follower that has permission to stop for a rebuild counts as out of sync, so that no
+    /// server relies on it.
     fileprivate init(_ replica: Replica, _ permits: StopPermits) {
         let commit = replica.raft.commit
         self.init(
@@ -378,8 +394,8 @@ extension ServerReport.Leadership {
 extension ReplicaNode.Settings {
     /// The settings of a server's node, with default timers and limits.
     ///
-    /// - Parameter hasPeers: Whether settings can change at other servers, so that retention has to be
-    ///   confirmed.
+    /// - Parameter hasPeers: Whether topic settings can change at other servers, so that the
+    ///   control plane must confirm them before retention deletes records.
     package init(_ identity: NodeIdentity, hasPeers: Bool) {
         self.init(
             node: UInt64(identity.server), cluster: identity.cluster,

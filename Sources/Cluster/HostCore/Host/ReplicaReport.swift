@@ -12,31 +12,33 @@ package enum ReplicaReport: Sendable {
     case leader(GroupID, server: UInt32?, term: Term)
     /// A replica on this server was elected; always follows a ``leader(_:server:term:)`` report.
     case elected(GroupID, term: Term, voters: [UInt32])
-    /// The in-sync voters of a group that is led here, ascending; reported once a term and after
-    /// each change.
+    /// The in-sync voters of a Raft group that this server leads, ascending; reported once a term
+    /// and after each change.
     case inSync(GroupID, term: Term, [UInt32])
     /// The voters of the metadata log, as the replica here knows them.
     case controllers([UInt32])
     /// This server leads the metadata log, with this term and high watermark; `nil` when it stops
     /// leading.
     case controlling((term: Term, end: Offset)?)
-    /// Groups that are led here have reached their assigned members; repeated until their goals change.
+    /// Raft groups that this server leads now have their assigned members; repeated until their
+    /// goals change.
     case settled([SettledGroup])
-    /// Groups that are led here wait for their goals to be confirmed before they change members.
+    /// Leaders on this server ask the control plane to confirm that their goals are current, which
+    /// they need before they change members.
     case unconfirmed([UnconfirmedGoal])
     /// Records have exceeded their retention, and are deleted once the settings are confirmed as
     /// current.
     case expired([ExpiredRecords])
-    /// A compaction pass may run, if the settings are current.
+    /// A compaction pass is planned, and runs once the topic's settings are confirmed as current.
     case planned(PlannedPass)
-    /// The transfer of a group in a ``HostRequest/handOver`` has succeeded or failed.
+    /// A leadership transfer that ``HostRequest/handOver`` began has succeeded or failed.
     case transferEnded(GroupID)
     /// Replicas need a rebuild; repeated until they are rebuilt.
     case unsound([UnsoundReplica])
-    /// Replicas have found missing or damaged objects.
+    /// Replicas have found missing or damaged objects in the bucket.
     case suspectArchives([SuspectArchive])
 
-    // The owner of the hosts sends the remaining reports.
+    // The remaining reports concern the whole server, so the code that runs the shards sends them.
 
     /// Whether appends are refused for lack of space.
     case diskIsFull(Bool)
@@ -46,13 +48,14 @@ package enum ReplicaReport: Sendable {
     case failed(Fault)
 }
 
-/// A group that is led here and has the members of an assignment.
+/// A Raft group that this server leads, and whose members now match a replica assignment.
 package struct SettledGroup: Sendable, Equatable {
     package var group: GroupID
     package var assignment: UInt32
 }
 
-/// A group whose leader has not yet confirmed in its term that the group's goal is current.
+/// A Raft group whose leader needs the control plane to confirm, in the leader's term, that the
+/// group's goal is current.
 package struct UnconfirmedGoal: Sendable, Equatable {
     package var group: GroupID
     package var term: Term
@@ -63,8 +66,8 @@ package struct RemainingReplica: Sendable, Equatable {
     package var group: GroupID
     package var survivor: Survivor
     package var end: Offset
-    /// The sequence number of its latest manifest; 0 if that manifest is from before the log's last
-    /// term.
+    /// The sequence number of the replica's latest archive manifest; 0 if that manifest is from
+    /// before the log's last term.
     ///
     /// It is `nil` if the log has no archive, or if the server's release does not report it.
     package var uploadCount: UInt32?
@@ -76,15 +79,15 @@ package struct RemainingReplica: Sendable, Equatable {
     }
 }
 
-/// A command to restore a group from one surviving replica.
+/// A command to restore a Raft group that has lost its majority from one surviving replica.
 package struct GroupRestoration: Sendable, Equatable {
     package var group: GroupID
     /// The last entry of the replica's log when it was chosen as the most up-to-date survivor.
     package var lastIndex: LogIndex
     package var lastTerm: Term
-    /// The new term.
+    /// The term with which the restored Raft group begins.
     package var term: Term
-    /// The other surviving replicas.
+    /// The other surviving replicas, which become learners.
     package var learners: [ReplicaID]
 
     package init(

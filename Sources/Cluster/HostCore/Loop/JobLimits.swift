@@ -3,7 +3,8 @@
 internal import DequeModule
 internal import Replication
 
-/// Limits the concurrent jobs of a shard by kind, so that no kind takes all I/O threads from the syncs.
+/// Limits a shard's concurrent background jobs by kind, so that no kind occupies the I/O threads
+/// that syncs need.
 struct JobLimits {
     /// Jobs that share a limit.
     enum Kind {
@@ -22,10 +23,11 @@ struct JobLimits {
     }
 
     private var runningCounts: [Kind: Int] = [:]
-    /// The jobs that wait for their kind's limit, oldest first; at most one per folder, segment
-    /// range or log.
+    /// The jobs that wait because their kind is at its limit, oldest first.
+    ///
+    /// There is at most one job per folder, segment range or log.
     private var waiting: [Kind: Deque<ShardJob>] = [:]
-    /// The number of jobs that change each group's files.
+    /// The number of running and waiting jobs that change each replica's files.
     private var groupCounts: [GroupID: Int] = [:]
 
     var isEmpty: Bool { runningCounts.values.allSatisfy { $0 == 0 } }
@@ -33,7 +35,7 @@ struct JobLimits {
     /// Whether a job of a kind would start at once.
     func hasRoom(for kind: Kind) -> Bool { runningCounts[kind, default: 0] < kind.runningMax }
 
-    /// Whether a job changes a group's files, or waits to do so.
+    /// Whether a running or waiting job changes the files of a Raft group's replica.
     func isChangingFiles(of group: GroupID) -> Bool { groupCounts[group] != nil }
 
     /// Adds a job; returns whether it may start now.

@@ -12,16 +12,18 @@ struct PendingReopen<Handle> {
     /// The condition for the next attempt.
     enum Schedule {
         case immediately
-        /// The last attempt has met a shortage; the time is that of the monotonic clock.
+        /// The last attempt lacked disk space, file descriptors or memory; retry at this time of
+        /// the monotonic clock.
         case retry(at: Int64)
         /// The log is damaged, and stays closed until the control plane orders its rebuild.
         case awaitingRebuild
     }
 
     let partition: Handle
-    /// The spec with the current settings.
+    /// The description from which the replica is opened, with the topic's current settings.
     var spec: ReplicaSpec
-    /// Whether the files are set aside first, so that the replica is rebuilt.
+    /// Whether the log's files are first moved to a `.damaged` folder, so that the replica is
+    /// rebuilt.
     var setsAside = false
     var schedule = Schedule.immediately
     /// Milliseconds to wait after a failed attempt, since each attempt may copy the end of a log.
@@ -35,11 +37,12 @@ struct PendingReopen<Handle> {
         }
     }
 
-    /// Schedules a retry after an attempt that has met a shortage.
+    /// Schedules a retry after an attempt that lacked disk space, file descriptors or memory.
     mutating func backOff(at now: Int64) { schedule = .retry(at: now + backoff.next()) }
 }
 
 extension Fault {
-    /// Whether the fault is a temporary shortage, so that opening the log may succeed later.
+    /// Whether the fault is a temporary lack of disk space, file descriptors or memory, so that
+    /// opening the log may succeed later.
     var isShortage: Bool { code == .diskFull || code == .overloaded }
 }

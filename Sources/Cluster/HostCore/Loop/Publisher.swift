@@ -6,10 +6,14 @@ internal import RaftCore
 package import Records
 package import Replication
 
-/// Decides which state of a replica its callers see.
+/// Decides which state of a replica is visible to producers and consumers.
+///
+/// After a log is reopened or rebuilt, readers keep the earlier snapshot until the log has caught
+/// up.
 package struct Publisher {
-    /// The next state for callers.
+    /// The state of a replica to make visible to producers and consumers.
     package struct Publication {
+        /// The snapshot of the log that readers see next.
         package enum Readers {
             /// Readers keep the snapshot from before the log was reopened.
             case keep
@@ -22,15 +26,20 @@ package struct Publisher {
         package var readers: Readers
         /// The error that keeps the replica from accepting records.
         package var failure: FileError?
-        /// The term in which the replica leads.
+        /// The term in which the replica leads; `nil` if callers must not treat it as the leader.
         package var term: Term?
     }
 
-    /// The error of the journal, which fails all replicas.
+    /// The error of the journal of Raft terms and votes, which fails all replicas.
     package var journalFailure: FileError?
+    /// Whether the log was reopened or is being rebuilt, and readers still see the earlier
+    /// snapshot.
     private var isSucceeding: Bool
 
-    /// - Parameter isSucceeding: Whether the replica takes over a partition that callers already use.
+    /// Creates the publisher of a replica that was just opened.
+    ///
+    /// - Parameter isSucceeding: Whether the replica replaces an earlier replica of a partition
+    ///   that callers already use.
     package init(of replica: Replica, isSucceeding: Bool) {
         self.isSucceeding = isSucceeding || replica.raft.isRebuilding
     }
@@ -42,7 +51,7 @@ package struct Publisher {
 
     /// Returns the state to publish.
     ///
-    /// - Parameter shown: The high watermark that readers see.
+    /// - Parameter shown: The high watermark that readers currently see.
     package mutating func next(of replica: Replica, after shown: @autoclosure () -> Offset)
         -> Publication
     {

@@ -8,17 +8,20 @@ package import Faults
 package import Records
 package import Replication
 
-/// Slow work of a ``ShardLoop``, which shares no state with the loop while it runs.
+/// Blocking work that a ``ShardLoop`` runs on another thread; it shares no state with the loop
+/// while it runs.
 package enum ShardJob: Sendable {
-    /// Reopen a log, with its group's record from the journal.
+    /// Reopen a log, with the replica's term and vote from the journal.
     case reopen(ReplicaSpec, HardStateRecord?, setsAside: Bool)
     case check(DamageCheck)
     case clean(CleaningStep)
-    /// Runs on the upload threads, since it may wait for the bucket.
+    /// Upload part of a log; runs on the upload threads, since it may wait for the bucket.
     case upload(UploadStep)
-    /// Runs on separate threads, so that it does not queue behind uploads.
+    /// Verify a log's objects in the bucket; runs on separate threads, so that it does not queue
+    /// behind uploads.
     case confirm(ArchiveCheck)
-    /// Runs on the upload threads; it only writes to a file that is already open.
+    /// Download part of an evicted segment; runs on the upload threads, and only writes to a file
+    /// that is already open.
     case download(DownloadStep)
     case removeSegments(GroupID, SegmentRemoval)
     /// Delete the old files of a replica that was rebuilt.
@@ -32,11 +35,12 @@ package enum ShardJob: Sendable {
         case uploaded(Result<Upload, Upload.Failure>)
         case confirmed(BucketError?)
         case downloaded(Download.Failure?)
-        /// After an error, the next start removes the remaining files.
+        /// A removal has ended; after an error, the server removes the remaining files at its next
+        /// start.
         case removed(FileError?)
     }
 
-    /// A job that has run.
+    /// A job that has run, with its outcome.
     ///
     /// `@unchecked Sendable`: the thread that has opened a replica does not use the replica afterwards.
     package struct Ended: @unchecked Sendable {
@@ -44,7 +48,7 @@ package enum ShardJob: Sendable {
         package let outcome: Outcome
     }
 
-    /// The group whose files the job changes.
+    /// The Raft group whose replica's files the job changes, if any.
     var group: GroupID? {
         switch self {
         case .reopen(let spec, _, _), .removeAside(let spec): spec.group
@@ -54,7 +58,7 @@ package enum ShardJob: Sendable {
         }
     }
 
-    /// Does the work; blocks.
+    /// Runs the job on the calling thread; blocks.
     package func run(in directory: DataDirectory, now: Timestamp, seed: UInt64) -> Ended {
         Ended(job: self, outcome: outcome(in: directory, now: now, seed: seed))
     }

@@ -8,19 +8,20 @@ package import Faults
 internal import RaftCore
 package import Replication
 
-/// The state machine of one log shard, which orders commands, permits, reopening and shutdown.
+/// The state machine of one log shard, which sequences commands, the removal and reopening of
+/// replicas, and shutdown.
 ///
 /// ```
 /// running ──stop──▶ stopping ──endTurn──▶ finishing ──synced──▶ vouching ──synced, close──▶ closed
 /// ```
 ///
-/// In each turn the owner sets the node's time, passes in the inputs, and calls ``advance()`` and
-/// ``endTurn()``. It performs the outputs after each call. Appends, reads and completed syncs go to
-/// the ``node``.
+/// In each turn, which is one iteration of its event loop, the shard's thread sets the node's time,
+/// passes in the inputs, and calls ``advance()`` and ``endTurn()``. It performs the outputs after
+/// each call. Appends, reads and completed syncs go directly to the ``node``.
 package final class ShardLoop<Open: ShardReplica> {
     private enum Phase: Comparable {
         case running
-        /// The owner appends the last records.
+        /// The shard's thread appends the last queued records.
         case stopping
         /// The last records are being synced.
         case finishing
@@ -45,12 +46,15 @@ package final class ShardLoop<Open: ShardReplica> {
     private let directory: DataDirectory
     private var phase = Phase.running
     private var outputs: Deque<ShardOutput<Open>> = []
-    /// The first order that has to wait, and all later orders.
+    /// The queued commands and requests: the first that has to wait, and all that arrived after it.
     private var backlog: Deque<BacklogItem> = []
-    /// The permits for the releases and removals in the backlog, in their order.
+    /// The decisions on whether the queued `release` and `remove` commands may delete data, in the
+    /// order of these commands.
     private var permits: Deque<DiscardPermit> = []
-    /// The callbacks of the shards that wait for a discard permit from this shard.
+    /// The callbacks of the shards that wait for this shard to decide whether they may delete
+    /// replicas.
     private var permitRequests: Deque<(DiscardPermit) -> Void> = []
+    /// The partitions whose logs are closed and wait to be reopened.
     private var reopens: [GroupID: PendingReopen<Open.Handle>] = [:]
     private var jobs = JobLimits()
 
@@ -62,31 +66,32 @@ package final class ShardLoop<Open: ShardReplica> {
 
     /// Whether the shard accepts new records.
     package var isRunning: Bool { phase == .running }
-    /// Whether everything is durable after a ``ShardOrder/stop``, so that the owner may call
-    /// ``close()``.
+    /// Whether everything is durable after a ``ShardOrder/stop``, so that ``close()`` may be
+    /// called.
     package var isFinished: Bool { phase == .vouching && node.isSynced }
     /// Whether the loop has released all replicas, and accepts no new replicas.
     package var isClosed: Bool { phase == .closed }
-    /// Whether a job has yet to end.
+    /// Whether any background job is running.
     package var hasJobs: Bool { !jobs.isEmpty }
 
-    /// Milliseconds until the next turn is due if no input arrives.
+    /// Milliseconds for which the shard's thread may sleep if no input arrives.
     package var idleMilliseconds: Int64 {
         guard runsBackgroundWork else { return node.idleMilliseconds }
         return min(node.idleMilliseconds, max(now, host.cleaner.wakeTime) - now)
     }
 
-    /// The open replicas, sorted by group.
+    /// The open replicas, sorted by Raft group.
     package var replicas: [Open] { node.sortedReplicas.compactMap { $0.owner as? Open } }
 
     package func replica(of group: GroupID) -> Open? { node.replica(of: group)?.owner as? Open }
 
-    /// Removes and returns the next action for the owner.
+    /// Removes and returns the next action for the shard's thread to perform.
     package func nextOutput() -> ShardOutput<Open>? { outputs.popFirst() }
 
     private var now: Int64 { node.now.milliseconds }
-    /// Whether compaction, uploads and downloads may run; the next start removes their unfinished
-    /// files.
+    /// Whether compaction, uploads and downloads may run.
+    ///
+    /// If they are cut short, the server removes their unfinished files at its next start.
     private var runsBackgroundWork: Bool { phase == .running && !isRetired }
 
     private func partition(of group: GroupID) -> Open.Handle? {
@@ -127,8 +132,9 @@ package final class ShardLoop<Open: ShardReplica> {
         runBacklog()
     }
 
-    /// Responds after all earlier orders, except to leadership queries and handovers, which skip
-    /// the queue.
+    /// Responds to a request after all earlier commands have taken effect.
+    ///
+    /// The requests `listLeaderships` and `handOver` skip the queue.
     package func request(
         _ request: HostRequest, then reply: @escaping (Result<HostResponse, Fault>) -> Void
     ) {
@@ -140,13 +146,15 @@ package final class ShardLoop<Open: ShardReplica> {
         }
     }
 
-    /// Issues a discard permit to a shard, once the metadata events committed so far are durable.
+    /// Tells a shard whether it may delete replicas, once the metadata events committed so far are
+    /// durable or cannot be made so.
     package func issuePermit(to requester: @escaping (DiscardPermit) -> Void) {
         permitRequests.append(requester)
         runBacklog()
     }
 
-    /// Receives the permit for the oldest unanswered ``ShardOutput/needsPermit``.
+    /// Receives the answer to the oldest unanswered ``ShardOutput/needsPermit``, which says whether
+    /// replicas may be deleted.
     package func receive(_ permit: DiscardPermit) { permits.append(permit) }
 
     /// Handles the result of a job; the replicas may have changed since the job started.
@@ -171,9 +179,11 @@ package final class ShardLoop<Open: ShardReplica> {
 
     // MARK: Turns
 
-    /// Runs the orders, repairs and background work that this turn's inputs have made possible.
+    /// Runs the queued commands, repairs and background work that the latest inputs have made
+    /// possible.
     ///
-    /// It precedes ``endTurn()``, which may start a sync that would delay a release or a rebuild again.
+    /// Call it before ``endTurn()``, which may start a sync that would again delay the release or
+    /// the rebuild of a replica.
     package func advance() {
         runBacklog()
         performRepairs()
@@ -197,8 +207,9 @@ package final class ShardLoop<Open: ShardReplica> {
         for (group, event) in host.archiver.takeEvents() { emit(.archive(event), of: group) }
     }
 
-    /// Ends the turn; the owner performs the loop's outputs first, and then the returned outputs of
-    /// the node.
+    /// Ends an iteration of the event loop, and returns the node's outputs.
+    ///
+    /// The caller performs the loop's own outputs first, and then the returned outputs.
     ///
     /// The loop handles expired records and the removal of segments itself.
     package func endTurn() -> [ReplicaNode.Output] {
@@ -226,8 +237,8 @@ package final class ShardLoop<Open: ShardReplica> {
         performRepairs()
         guard hasReads else { return ended }
         advanceUploads()
-        // Publish the replica before its confirmation, because callers read as soon as they are
-        // confirmed.
+        // Publish the replica's state before each `readReady` event, because a caller reads as soon
+        // as the leadership is confirmed.
         for index in ended.indices.reversed() {
             guard case .event(let replica, .readReady) = ended[index] else { continue }
             ended.insert(.changed(replica), at: index)
@@ -255,7 +266,7 @@ package final class ShardLoop<Open: ShardReplica> {
 
     /// Releases all replicas, and refuses all further commands.
     ///
-    /// - Returns: The replicas, whose logs the owner closes.
+    /// - Returns: The replicas, whose logs the caller must close.
     package func close() -> [Open] {
         phase = .closed
         node.endLastTurn()
@@ -269,7 +280,7 @@ package final class ShardLoop<Open: ShardReplica> {
         return open
     }
 
-    /// Checks the invariants that hold after each turn.
+    /// Checks the invariants that hold after each iteration of the event loop.
     package func checkInvariants() {
         host.checkInvariants()
         jobs.checkInvariants()
@@ -280,7 +291,7 @@ package final class ShardLoop<Open: ShardReplica> {
 
     // MARK: Orders
 
-    /// Performs the queued orders, up to the first order that has to wait.
+    /// Performs the queued commands and requests, up to the first that has to wait.
     private func runBacklog() {
         while !permitRequests.isEmpty, let permit = host.permitDiscard() {
             permitRequests.removeFirst()(permit)
@@ -304,7 +315,7 @@ package final class ShardLoop<Open: ShardReplica> {
             let permit = permits.popFirst()
             for group in groups { release(group, because: fault, by: permit) }
         case .order(.remove(let folders)):
-            // The next start removes the folders.
+            // After the shard has closed, leave the folders for the server's next start to remove.
             guard !isClosed else { return }
             for folder in host.filterRemovable(folders, by: permits.removeFirst()) {
                 add(.removeFolder(folder))
@@ -342,7 +353,7 @@ package final class ShardLoop<Open: ShardReplica> {
         }
     }
 
-    /// Releases a group; its files are not touched afterwards.
+    /// Closes a Raft group's replica permanently; its files are not touched afterwards.
     private func release(_ group: GroupID, because fault: Fault, by permit: DiscardPermit?) {
         let open = replica(of: group)
         if let partition = partition(of: group) {
@@ -377,7 +388,9 @@ package final class ShardLoop<Open: ShardReplica> {
 
     // MARK: Reopening
 
-    /// Schedules the reopening of a partition's log: after a shortage has passed, or after a rebuild.
+    /// Schedules the reopening of a partition's log.
+    ///
+    /// If `fault` is neither `nil` nor a temporary lack of resources, the log waits for a rebuild.
     private func scheduleReopening(
         _ partition: Open.Handle, by spec: ReplicaSpec, after fault: Fault?
     ) {

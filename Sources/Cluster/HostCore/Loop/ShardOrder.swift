@@ -4,16 +4,20 @@ package import ClusterCore
 package import Faults
 package import Replication
 
-/// A command from the control plane to a ``ShardLoop``; orders take effect in sequence.
+/// A command from the control plane to a ``ShardLoop``; commands take effect in the order of their
+/// arrival.
 package enum ShardOrder<Handle> {
-    /// Waits for a discard permit, and for all syncs and jobs that use the groups' files.
+    /// Close the replicas of these Raft groups permanently.
+    ///
+    /// The command waits for a ``DiscardPermit``, and for all syncs and jobs that use the replicas'
+    /// files.
     case release([GroupID], because: Fault)
-    /// Waits for a discard permit.
+    /// Remove the folders of replicas; the command waits for a ``DiscardPermit``.
     case remove([ReplicaFolder])
     /// Reopen a partition's log later; the fault is that of a failed attempt to open it.
     case reopen(Handle, ReplicaSpec, after: Fault?)
     case configure([GroupID], TopicSettings)
-    /// An urgent command overtakes the orders that wait.
+    /// A command for the ``ReplicaHost``; if it is urgent, it skips the queue.
     case host(HostCommand)
     /// Make all records durable; ``ShardLoop/isFinished`` tells when that is done.
     case stop

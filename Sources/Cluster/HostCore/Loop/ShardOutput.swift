@@ -5,9 +5,10 @@ package import Disk
 package import Faults
 package import Replication
 
-/// An action for the owner of a ``ShardLoop``, to be performed in order.
+/// An action that a ``ShardLoop`` asks the shard's thread to perform; actions are performed in
+/// order.
 package enum ShardOutput<Open: ShardReplica> {
-    /// Publish a newly opened replica, and append the batches that wait for it.
+    /// Make a newly opened replica visible to callers, and append the batches that wait for it.
     case adopted(Open)
     /// Fail the calls in progress on a closed log; queued batches wait until the log is reopened.
     case closed(Open)
@@ -17,20 +18,21 @@ package enum ShardOutput<Open: ShardReplica> {
     case refuseUnadmitted(Open, Fault)
     /// Refuse all calls until a new copy of the log has caught up.
     case rebuilding(Open.Handle)
-    /// Fail the callers of a replica, since terms and votes cannot be saved.
+    /// Fail the callers of a replica, since Raft terms and votes cannot be saved.
     case journalFailed(Open, FileError)
     /// Fail the callers of a partition permanently.
     case ended(Open.Handle, Open?, because: Fault, DiscardPermit?)
-    /// The group's replica was released, so a new replica may be opened with this journal record.
+    /// The Raft group's replica was closed permanently, so a new replica may be opened with this
+    /// journal record.
     case released(GroupID, HardStateRecord?)
-    /// Append the queued batches, and refuse new batches.
+    /// The shard is stopping: append the queued batches, and refuse new batches.
     case appendLast(Open)
-    /// Call ``ShardLoop/issuePermit(to:)`` on the shard with the metadata log, and pass the permit
-    /// back.
+    /// Ask whether replicas may be deleted: call ``ShardLoop/issuePermit(to:)`` on the shard with
+    /// the metadata log, and pass the answer back.
     case needsPermit
     /// Run a job on another thread; then call ``ShardLoop/end(_:)``.
     case run(ShardJob, for: Open.Handle?)
-    /// Call ``ReplicaSpec/markIncomplete(in:)``.
+    /// Record on disk that the replica has lost entries, with ``ReplicaSpec/markIncomplete(in:)``.
     case mark(Open)
     case reply(() -> Void)
     /// An event for logs and metrics.

@@ -2,16 +2,20 @@
 
 package import Replication
 
-/// The state that the owner of a ``ShardLoop`` keeps for an open replica, such as its waiting callers.
+/// The state that the thread of a ``ShardLoop`` keeps for an open replica, such as its waiting
+/// callers.
 package protocol ShardReplica: AnyObject {
     /// The partition as callers know it, which stays the same when its log is reopened.
     associatedtype Handle: AnyObject
 
     var partition: Handle { get }
     var replica: Replica { get }
-    /// The spec from which the log was opened, with the current settings.
+    /// The description from which the replica was opened, with the topic's current settings.
     var spec: ReplicaSpec { get set }
 
-    /// - Parameter isSucceeding: Whether the replica takes over a partition that callers already use.
+    /// Creates the state for a replica that was just opened.
+    ///
+    /// - Parameter isSucceeding: Whether the replica replaces an earlier replica of a partition
+    ///   that callers already use.
     init(partition: Handle, replica: Replica, spec: ReplicaSpec, isSucceeding: Bool)
 }

@@ -9,7 +9,8 @@ package struct SourceBatch: Sendable {
     package var offsets: Range<Offset>
     /// The batch's leader epoch in the source cluster.
     package var epoch: Int32
-    /// `nil` for a batch that becomes a gap.
+    /// The batch's bytes; `nil` if the batch is not copied, so that its offsets become a gap in the
+    /// log.
     package var buffer: BatchBuffer?
 
     package init(offsets: Range<Offset>, epoch: Int32, buffer: BatchBuffer?) {
@@ -22,16 +23,19 @@ package struct SourceBatch: Sendable {
 /// Asks the leader of a mirrored partition for its ``MirrorPosition``, after an optional append.
 package struct MirrorStep: Sendable {
     package struct Append: Sendable {
-        /// The expected term and end of the log; the append is dropped if either differs.
+        /// The term and the end offset that the log is expected to have; the append is dropped if
+        /// either differs.
         package var term: Term
         package var end: Offset
-        /// The offset up to which to pad the log, because the source has deleted those records; 0
-        /// for none.
+        /// The offset up to which the log is filled with gaps, because the source has deleted those
+        /// records; 0 for no gaps.
         package var padEnd = Offset.zero
         /// The batches in offset order, starting at or after both `end` and `padEnd`.
         package var batches: [SourceBatch] = []
+        /// The log start offset of the source partition.
         package var sourceStart = Offset.zero
-        /// The value of ``CommitLog/MirrorMark/caughtUp`` before this append.
+        /// The time at which the log last had all of the source's records, before this append; see
+        /// ``CommitLog/MirrorMark/caughtUp``.
         package var caughtUp = Timestamp.none
 
         package init(after position: MirrorPosition) {
@@ -49,7 +53,7 @@ package struct MirrorStep: Sendable {
     }
 }
 
-/// The log of a mirrored partition at its leader, after a ``MirrorStep``.
+/// The state of a mirrored partition's log at its leader, after a ``MirrorStep``.
 package struct MirrorPosition: Sendable {
     package var group: GroupID
     package var term: Term
@@ -58,12 +62,14 @@ package struct MirrorPosition: Sendable {
     package var highWatermark: Offset
     /// The offset after the last record, which may not be committed.
     package var end: Offset
+    /// The latest mirror state entry in the log; `nil` if the log has none.
     package var mark: MirrorMark?
-    /// Whether the seal is committed, so that it survives a change of leader.
+    /// Whether the entry that ends mirroring and opens the log to producers is committed, so that
+    /// it survives a change of leader.
     package var isSealed: Bool
     package var hasOpenTransaction: Bool
     /// The reason why the log accepts no records from the source; `nil` if it accepts them.
     package var obstacle: String?
-    /// The number of the step's batches that were appended; `nil` if the append was dropped.
+    /// The number of the request's batches that were appended; `nil` if the append was dropped.
     package var takenCount: Int?
 }

@@ -6,20 +6,33 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// Appends to mirrored partitions at their leaders: source batches, gaps, marks and the seal.
+/// Appends the records of a source cluster to the mirrored partitions that a shard leads, and ends
+/// the mirroring when a topic is promoted.
 ///
-/// ```
-/// copying   mark ─▶ padding ─▶ forget, once the log starts after it ─▶ mark of an epoch ─▶ batches, gaps
-/// sealing   mark ─▶ padding ─▶ abort markers ─▶ sealed
-/// ```
+/// Besides batches, a mirrored log has two kinds of entries. A gap covers offsets without records.
+/// A state entry, a `MirrorMark`, records the progress of the mirror.
 ///
-/// It stores no progress: each step follows from the log's last mark, so any leader can continue.
+/// To copy records, the leader appends:
+///
+/// 1. A state entry, if the log has none or the source has deleted records that were not copied.
+/// 2. Gaps for the deleted records.
+/// 3. A state entry that forgets the producers, if a transaction is open from before these gaps. It
+///    waits until the log start offset has passed the gaps.
+/// 4. The batches and the gaps between them, with a state entry for each new source leader epoch.
+///
+/// To seal a log, which ends the mirroring, the leader appends a state entry, gaps up to the first
+/// offset for producers, abort markers for the open transactions, and a final state entry.
+///
+/// This type stores no progress. Each step follows from the log's last state entry, so any leader
+/// can continue.
 final class ReplicaMirrors {
-    /// Milliseconds by which the `caughtUp` time in the last mark may lag before a new mark is written.
+    /// Milliseconds by which the `caughtUp` time in the log's last mirror state entry may lag
+    /// before a new entry is written.
     private static let markInterval: Int64 = 600_000
     /// The target size of one write, in bytes.
     private static let writeSize = 1 << 20
-    /// The most gaps in one step, because every second gap starts a new segment.
+    /// The most gap entries that one request appends, because every second gap entry starts a new
+    /// segment.
     private static let gapsMax = 16
 
     /// Whether the disk has free space, and the shard is not stopping.
@@ -35,18 +48,21 @@ final class ReplicaMirrors {
         self.settings[group] = settings
     }
 
-    /// Continues padding and sealing the logs; called once a second.
+    /// Continues to fill the mirrored logs with gaps, and to end the mirroring of promoted topics;
+    /// called once a second.
     func tick() {
         for replica in node.sortedReplicas where replica.log.isMirroring { _ = advance(replica) }
     }
 
-    /// Performs a step; `nil` unless the replica leads.
+    /// Performs the requested append, if any, and returns the state of the log; `nil` unless the
+    /// replica leads.
     func perform(_ step: MirrorStep) -> MirrorPosition? {
         guard let replica = node.replica(of: step.group), replica.isReady else { return nil }
         let log = replica.log
         var takenCount: Int?
         if let append = step.append {
-            // Accept an end within the padding, which grows between steps.
+            // Accept a log that has grown only by the gaps up to `padEnd`, which are also appended
+            // between requests.
             let padded = append.end...max(append.end, log.mirrorMark?.padEnd ?? .zero)
             if append.term == replica.raft.term, padded.contains(log.nextOffset), isCopying(replica)
             {
@@ -69,6 +85,7 @@ final class ReplicaMirrors {
             && replica.log.mirrorMark?.phase ?? .copying == .copying
     }
 
+    /// The reason why the log accepts no records from the source; `nil` if it accepts them.
     private func obstacle(of replica: Replica) -> String? {
         guard isCopying(replica) else { return "the log is sealed for its promotion" }
         guard mayWrite else { return "the disk takes no records" }
@@ -81,7 +98,7 @@ final class ReplicaMirrors {
 
     // MARK: Copying
 
-    /// Returns the number of batches that were appended.
+    /// Appends batches from the source, and returns the number of batches that were appended.
     private func copy(_ append: MirrorStep.Append, to replica: Replica) -> Int {
         let log = replica.log
         log.sourceStart = append.sourceStart
@@ -96,7 +113,10 @@ final class ReplicaMirrors {
         return append.batches.count - rest.count
     }
 
-    /// Appends the log's first mark, or a mark that skips the records which the source has deleted.
+    /// Appends a mirror state entry if the log has none, or if the log must skip records that the
+    /// source has deleted.
+    ///
+    /// - Returns: `false` if the entry was needed but could not be appended.
     private func markPadding(of append: MirrorStep.Append, in replica: Replica) -> Bool {
         let last = replica.log.mirrorMark
         let end = replica.log.nextOffset
@@ -113,8 +133,8 @@ final class ReplicaMirrors {
         return write(mark, to: replica)
     }
 
-    /// Appends the mark and the gaps that precede or replace a batch; returns whether all were
-    /// appended.
+    /// Appends the mirror state entry and the gaps that precede or replace a batch; returns whether
+    /// all were appended.
     private func prepare(_ replica: Replica, for batch: SourceBatch, caughtUp: Timestamp) -> Bool {
         let log = replica.log
         guard var mark = log.mirrorMark else {
@@ -151,13 +171,15 @@ final class ReplicaMirrors {
 
     // MARK: Padding and sealing
 
-    /// Continues padding or sealing; returns whether the log accepts further records from the source.
+    /// Appends the outstanding gaps, or continues to end the mirroring of a promoted topic.
+    ///
+    /// - Returns: Whether the log accepts further records from the source.
     private func advance(_ replica: Replica) -> Bool {
         let log = replica.log
         gapsLeft = Self.gapsMax
         guard replica.isReady else { return false }
-        // A log without mirror settings belongs to a promoted topic whose seal a restore or
-        // recovery has lost.
+        // A log without mirror settings belongs to a promoted topic. A restore or a recovery has
+        // lost the entry that ended its mirroring.
         let isPromoted = settings[replica.group]?.phase ?? .promoted >= .sealing
         guard !isPromoted, log.mirrorMark?.phase != .sealing else {
             seal(replica)
@@ -166,12 +188,14 @@ final class ReplicaMirrors {
         guard let mark = log.mirrorMark else { return true }
         guard pad(replica, to: mark.padEnd) else { return false }
         guard let open = log.firstOpenOffset, open < mark.padEnd else { return true }
-        // Open transactions may have lost their markers. Forget them only once readers cannot reach
-        // their records.
+        // The commit or abort markers of open transactions may be among the skipped records. Forget
+        // these transactions only once readers cannot reach their records.
         guard log.logStartOffset >= mark.padEnd else { return false }
         return write(mark, to: replica, forgetting: true)
     }
 
+    /// Ends the mirroring: skips to the first offset for producers, aborts the open transactions,
+    /// and opens the log to producers.
     private func seal(_ replica: Replica) {
         let log = replica.log
         var mark = log.mirrorMark ?? MirrorMark(caughtUp: .none)
@@ -194,8 +218,8 @@ final class ReplicaMirrors {
 
     // MARK: Writing
 
-    /// Appends gaps one by one, so that the segment can roll; returns whether the log has reached
-    /// `end`.
+    /// Appends gap entries one by one, so that the segment can roll; returns whether the log has
+    /// reached `end`.
     private func pad(_ replica: Replica, to end: Offset) -> Bool {
         while replica.log.nextOffset < end {
             let gap = replica.log.gap(before: end)

@@ -4,16 +4,16 @@ package import CommitLog
 package import RaftCore
 package import Replication
 
-/// An action of ``ReplicaRepairs`` for the owner of the replicas.
+/// An action that ``ReplicaRepairs`` asks the shard's thread to perform.
 package enum RepairWork: Sendable {
-    /// Run the check on another thread; then call ``ReplicaRepairs/end(_:_:)``.
+    /// Scan a segment for damage on another thread; then call ``ReplicaRepairs/end(_:_:)``.
     case check(DamageCheck)
-    /// Remove the replica if it is open, set its files aside, and open it again with these
-    /// ``ReplicaSpec/formerMembers``.
+    /// Close the replica if it is open, move its files to a `.damaged` folder, and open it again
+    /// with these ``ReplicaSpec/formerMembers``.
     case rebuild(GroupID, formerMembers: [ReplicaID])
     /// Mark the replica on disk as incomplete, so that it does not vote until it has caught up.
     case mark(GroupID)
-    /// Remove the files that were set aside: the new copy is complete.
+    /// Remove the replica's old files, because its rebuild is complete.
     case removeAside(GroupID)
     /// An event for logs and metrics.
     case event(GroupID, RepairEvent)
@@ -30,9 +30,9 @@ package struct DamageCheck: Sendable {
 package enum RepairEvent: Sendable, Equatable {
     /// A segment has damaged frames, which are rewritten in place.
     case damageFound(path: String)
-    /// All known damage is rewritten.
+    /// All known damaged frames have been rewritten.
     case repaired
-    /// The replica will be rebuilt as soon as its group can do without it.
+    /// The replica will be rebuilt as soon as its Raft group has a majority without it.
     case rebuildNeeded(reason: String)
     case rebuildBegan
     case rebuilt
@@ -40,11 +40,12 @@ package enum RepairEvent: Sendable, Equatable {
     case keepsFailing
 }
 
-/// A replica that needs a rebuild.
+/// A damaged replica that needs a rebuild, as reported to the control plane.
 package struct UnsoundReplica: Sendable, Equatable {
     package var group: GroupID
-    /// Whether the replica has stopped taking part in its group.
+    /// Whether the replica has stopped taking part in its Raft group.
     package var isStopped: Bool
-    /// If the replica leads but cannot commit: the voter sets in which a successor needs a majority.
+    /// The sets of voters in each of which a new leader needs a majority; empty unless the replica
+    /// leads but cannot commit.
     package var stalledVoters: [[UInt32]] = []
 }

@@ -15,32 +15,36 @@ package import Replication
 ///                         │
 ///                   anything else
 ///                         ▼
-/// a write, a sync or ──▶ stop ──▶ set the files aside ──▶ copy the log, without a vote ──▶ remove them
-/// the opening fails
+/// a write, a sync or ──▶ stop ──▶ move the old files away ──▶ copy the log ──▶ remove the old files
+/// the opening fails                                           (without voting)
 /// ```
 ///
-/// The group's leader permits the stop and the rebuild only if the group has a majority without the
-/// replica. So a repair never reduces availability more than the damage already has.
+/// The leader permits a replica to stop and be rebuilt only if the Raft group has a majority
+/// without the replica. So a repair never reduces availability more than the damage already has.
 package final class ReplicaRepairs {
     /// The repair state of a replica that is damaged or suspected of damage.
     private struct RepairState {
         /// The reason why the replica needs a rebuild; `nil` if it needs none.
         var rebuildReason: String?
-        /// Whether its log contradicts the leader's; it is then kept, since it may have the only
-        /// copy of records.
+        /// Whether the replica's log contradicts the leader's log.
+        ///
+        /// Such a log is not rebuilt, since it may have the only copy of some records.
         var isContradicted = false
+        /// Whether the replica's log could not be opened.
         var isUnopened = false
         var isRebuilding = false
         /// The time at which damaged entries were found; `nil` once all are rewritten.
         var damagedSince: Int64?
+        /// Whether the event ``RepairEvent/keepsFailing`` was already emitted.
         var isFailingReported = false
-        /// The paths of the stores to check.
+        /// The paths of the segment files that wait to be scanned for damage.
         var storesToCheck: [String] = []
-        /// The time of each store's last check.
+        /// The time at which each segment file was last scanned for damage.
         var checkTimes: [String: Int64] = [:]
         var isChecking = false
     }
 
+    /// The hourly limits on a replica's repairs.
     private struct Budgets {
         var rewrites = RepairBudget(perHour: 100)
         var rebuilds = RepairBudget(perHour: 3)
@@ -48,14 +52,15 @@ package final class ReplicaRepairs {
 
     /// Milliseconds before a segment with known damage is checked again.
     private static let recheckPause: Int64 = 10_000
-    /// Milliseconds for which to request damaged entries that the other replicas may have deleted.
+    /// Milliseconds for which a replica requests damaged entries that the other replicas may have
+    /// deleted, before it asks for a rebuild instead.
     private static let expiredEntriesTimeout: Int64 = 5000
 
     private let node: ReplicaNode
     private var states: [GroupID: RepairState] = [:]
     private var budgets: [GroupID: Budgets] = [:]
     private var work: [RepairWork] = []
-    /// Whether a replica has become unsound since the last report.
+    /// Whether the replicas that need a rebuild must be reported to the control plane again.
     private var isReportDue = false
 
     init(_ node: ReplicaNode) { self.node = node }
@@ -63,7 +68,7 @@ package final class ReplicaRepairs {
     private var now: Int64 { node.now.milliseconds }
     private var hasPeers: Bool { node.settings.cluster != 0 }
 
-    /// Removes and returns the owner's work.
+    /// Removes and returns the actions that the shard's thread must perform.
     package func takeWork() -> [RepairWork] {
         guard !work.isEmpty else { return [] }
         defer { work = [] }
@@ -91,7 +96,7 @@ package final class ReplicaRepairs {
         }
     }
 
-    /// Notes a replica whose log cannot be opened.
+    /// Schedules the rebuild of a replica whose log cannot be opened.
     package func noteUnopened(_ group: GroupID, because fault: Fault) {
         // The files of a newer release are not damaged.
         guard hasPeers, fault.code != .unsupportedFormat else { return }
@@ -116,8 +121,9 @@ package final class ReplicaRepairs {
                 because: "entry \(index) is damaged, and another replica's copy does not fit")
         case .observed(.lostEntries) where replica.raft.hasLostEntries:
             states[replica.group, default: RepairState()].isRebuilding = true
-            // Lost pinned entries need no mark: the journal reveals them, and `debug repair` can
-            // replace them.
+            // Do not mark the replica as incomplete if it has lost pinned entries, which were
+            // synced but not known to be committed. The journal reveals their loss, and `debug
+            // repair` can replace them.
             if !replica.raft.lacksPinnedEntries { work.append(.mark(replica.group)) }
         case .roleChanged(let report) where report.leader != nil && replica.needsRebuild:
             // The replica had lost the entries that name the other voters; now it knows a leader to
@@ -125,8 +131,8 @@ package final class ReplicaRepairs {
             guard hasPeers, report.role == .follower else { return }
             scheduleRebuild(replica.group, because: lossDescription(of: replica))
         case .failed(.unusable(let path, let reason)) where replica.raft.lacksPinnedEntries:
-            // The store is known to be damaged, so the conflict may come from an outdated copy of
-            // the store.
+            // The segment file is known to be damaged, so the conflict with the leader may come
+            // from an outdated copy of that file.
             scheduleRebuild(replica.group, because: "\(path) \(reason)")
         case .failed(.unusable(let path, let reason)):
             guard hasPeers, states[replica.group]?.rebuildReason == nil else { return }
@@ -144,7 +150,8 @@ package final class ReplicaRepairs {
         replica.log.recovery.damages.first?.description ?? "entries are lost"
     }
 
-    /// Schedules the rebuild of a replica, which starts once its group permits it.
+    /// Schedules the rebuild of a replica, which starts once the leader of its Raft group permits
+    /// it.
     func scheduleRebuild(_ group: GroupID, because reason: String) {
         guard states[group]?.rebuildReason == nil else { return }
         states[group, default: RepairState()].rebuildReason = reason
@@ -155,8 +162,9 @@ package final class ReplicaRepairs {
 
     // MARK: Checks
 
-    /// Schedules a check of a store in which a read has failed; of all stores of the log if `path`
-    /// is `nil`.
+    /// Schedules a scan for damage of a segment file in which a read has failed.
+    ///
+    /// If `path` is `nil`, all segment files of the log are scanned.
     package func suspect(_ group: GroupID, store path: String?) {
         guard let replica = node.replica(of: group), replica.hasCopies,
             states[group]?.rebuildReason == nil
@@ -184,7 +192,7 @@ package final class ReplicaRepairs {
         }
     }
 
-    /// Handles the result of a check.
+    /// Handles the result of scanning a segment for damage.
     package func end(_ check: DamageCheck, _ result: SegmentCheck.Result) {
         let group = check.group
         guard let replica = node.replica(of: group), states[group]?.isChecking == true else {
@@ -210,6 +218,7 @@ package final class ReplicaRepairs {
         beginCheck(of: replica)
     }
 
+    /// Emits ``RepairEvent/repaired`` once the replica's log has no damaged entries left.
     private func endRewrite(of replica: Replica) {
         guard !replica.log.hasDamagedEntries, states[replica.group]?.damagedSince != nil else {
             return
@@ -220,7 +229,8 @@ package final class ReplicaRepairs {
 
     // MARK: Rebuilds
 
-    /// Stops the replicas whose permits are still valid.
+    /// Stops damaged replicas with their leaders' permission, unless a replica has since seen a
+    /// later term.
     func stop(by permits: [StopPermit]) {
         let valid = permits.filter { permit in
             node.replica(of: permit.group).map { $0.raft.term <= permit.term } ?? false
@@ -228,12 +238,12 @@ package final class ReplicaRepairs {
         stop(valid.map(\.group))
     }
 
-    /// Stops the leaders that still cannot commit.
+    /// Stops the damaged replicas that lead these Raft groups, if they still cannot commit.
     func stopStalled(_ groups: [GroupID]) {
         stop(groups.filter { report(of: $0)?.stalledVoters.isEmpty == false })
     }
 
-    /// Stops unsound replicas; a replica that leads names its successor first.
+    /// Stops replicas that need a rebuild; a replica that leads names the next leader first.
     private func stop(_ groups: [GroupID]) {
         for group in groups where states[group]?.rebuildReason != nil {
             guard let replica = node.replica(of: group) else { continue }
@@ -259,8 +269,10 @@ package final class ReplicaRepairs {
         budgets[group]?.rebuilds.isSpent(at: now) ?? false
     }
 
-    /// The report for a replica that needs a rebuild; `nil` if the rebuild is postponed and the
-    /// group can commit.
+    /// Describes a replica that needs a rebuild, for the control plane; `nil` if no rebuild may
+    /// start.
+    ///
+    /// After too many recent rebuilds, a replica is reported only if it leads and cannot commit.
     private func report(of group: GroupID) -> UnsoundReplica? {
         guard let repair = states[group], repair.rebuildReason != nil, !repair.isContradicted,
             node.journalFailure == nil
@@ -311,8 +323,8 @@ package final class ReplicaRepairs {
         else {
             return
         }
-        // Keep the rebuild's mark while the journal has the old copy's log start, which would apply
-        // without it.
+        // Keep the `.damaged` folder while the journal still has the old log's start offset.
+        // Without the folder, recovery would apply that offset to the rebuilt log.
         guard !repair.isRebuilding || !replica.hasOutdatedStart else { return }
         if repair.isRebuilding {
             states[group]?.isRebuilding = false
@@ -321,19 +333,20 @@ package final class ReplicaRepairs {
         if repair.damagedSince == nil, repair.storesToCheck.isEmpty { states[group] = nil }
     }
 
-    /// The groups whose replicas need a rebuild, ascending.
+    /// The Raft groups whose replicas need a rebuild, ascending.
     var groupsAwaitingRebuild: [GroupID] {
         states.filter { $0.value.rebuildReason != nil }.keys.sorted()
     }
 
-    /// The unsound replicas to report to the control plane; empty unless a report is due.
+    /// Returns the replicas that need a rebuild, for the control plane; empty unless a report is
+    /// due.
     func takeUnsound() -> [UnsoundReplica] {
         guard isReportDue else { return [] }
         isReportDue = false
         return states.keys.sorted().compactMap(report)
     }
 
-    /// The replicas that are known to be unsound, with the state of their repair.
+    /// The replicas that are known to be damaged, with the state of their repair.
     package var failures: [ServerReport.Failure] {
         states.sorted { $0.key < $1.key }.compactMap { group, repair in
             let reason: String

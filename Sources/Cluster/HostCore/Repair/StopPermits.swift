@@ -4,7 +4,9 @@ internal import RaftCore
 package import Records
 package import Replication
 
-/// A leader's permission for an unsound replica to stop; void once the replica knows a later term.
+/// A leader's permission for a damaged replica to stop for a rebuild.
+///
+/// It becomes invalid once the replica knows a later term.
 package struct StopPermit: Sendable, Equatable {
     package var group: GroupID
     package var term: Term
@@ -15,24 +17,28 @@ package struct StopPermit: Sendable, Equatable {
     }
 }
 
-/// Decides which unsound replicas may stop, for the groups that are led here.
+/// Decides which damaged replicas may stop for a rebuild, in the Raft groups that this shard leads.
 ///
-/// Invariant: a majority of the voters is in sync and holds no valid permit. A leader counts each
-/// permit holder as absent for the rest of its term, whether or not the permit was delivered. A
-/// later leader counts only replicas that have responded in its term, which voids their permits.
-/// Safety depends on no clock.
+/// Invariant: a majority of the voters is in sync and has no valid permission to stop. Once a
+/// leader has given a replica permission, it counts that replica as absent for the rest of its
+/// term, whether or not the permission was delivered. A later leader counts only replicas that have
+/// responded in its term, which invalidates their permissions. Safety depends on no clock.
 ///
-/// An unused permit would block the other voters, so the leader then ends its term by a transfer.
+/// A permission that is never used would keep the other voters from stopping, so the leader then
+/// ends its term by transferring the leadership.
 final class StopPermits {
-    /// The permits of one term.
+    /// The permissions to stop that a leader has given in one term.
     private struct TermPermits {
         let term: Term
-        /// For each permit holder's server, the time by which its replica should have stopped.
+        /// For each server whose replica may stop, the time by which the replica should have
+        /// stopped.
         var deadlines: [UInt32: Int64] = [:]
+        /// The number of leadership transfers that the leader has tried in order to end this term.
         var transferCount = 0
     }
 
-    /// Milliseconds for a replica to use its permit, and for the leader to notice the stop.
+    /// Milliseconds for a replica to stop after it was permitted to, and for the leader to notice
+    /// the stop.
     private static let permitTimeout: Int64 = 10_000
 
     private let node: ReplicaNode
@@ -40,7 +46,8 @@ final class StopPermits {
 
     init(_ node: ReplicaNode) { self.node = node }
 
-    /// Whether a member of a leader's group holds a permit, and so may stop at any moment.
+    /// Whether the leader has permitted a member to stop in this term, so that the member may stop
+    /// at any moment.
     func isHeld(by member: ReplicaID, from leader: Replica) -> Bool {
         guard let permits = permitsByGroup[leader.group], permits.term == leader.raft.term else {
             return false
@@ -48,7 +55,8 @@ final class StopPermits {
         return permits.deadlines[member.server] != nil
     }
 
-    /// Permits the replica on a server to stop, if its group is led here and has a majority without it.
+    /// Permits a server's replica to stop, if this shard leads its Raft group and the group has a
+    /// majority without it.
     func grant(_ group: GroupID, to server: UInt32) -> StopPermit? {
         guard let leader = node.replica(of: group), leader.isReady else { return nil }
         let raft = leader.raft
@@ -67,8 +75,8 @@ final class StopPermits {
     private func hasMajority(_ leader: Replica, without member: ReplicaID) -> Bool {
         let raft = leader.raft
         // Count only followers that have been in sync for a while: a rebuilt replica votes only
-        // after a heartbeat has told it the commit index. A quiet group has had that heartbeat, and
-        // counts no ticks.
+        // after a heartbeat has told it the commit index. An idle Raft group that has stopped
+        // ticking has already sent that heartbeat.
         let steady = raft.followers.filter {
             $0.isInSync && (raft.isQuiet || $0.closeTicks >= raft.settings.electionTicks / 2)
         }
@@ -80,7 +88,7 @@ final class StopPermits {
         }
     }
 
-    /// Revokes the permits that were not used in time; the owner calls this once a second.
+    /// Revokes the permissions of replicas that have not stopped in time; called once a second.
     func tick() {
         for (group, permits) in permitsByGroup.sorted(by: { $0.key < $1.key }) {
             guard let leader = node.replica(of: group), leader.raft.term == permits.term else {
@@ -98,14 +106,14 @@ final class StopPermits {
 
     private func revoke(from holder: FollowerReport, by leader: Replica) {
         let group = leader.group
-        // Just drop a learner's permit: no majority depends on it, and a sole voter could not end
-        // its term.
+        // Simply forget a learner's permission to stop: no majority depends on a learner, and a
+        // sole voter could not end its term.
         guard holder.isVoter else {
             permitsByGroup[group]?.deadlines[holder.id.server] = nil
             return
         }
-        // Try the holder first, since a leader gets its permit without the network; then the other
-        // voters.
+        // Transfer the leadership to the damaged replica first, since a leader gets permission to
+        // stop without using the network. Then try the other voters.
         let others = leader.raft.followers.filter { $0.isVoter && $0.isInSync }.map(\.id)
         let successors = [holder.id] + others.filter { $0 != holder.id }
         let attempt = permitsByGroup[group]?.transferCount ?? 0
@@ -117,7 +125,7 @@ final class StopPermits {
 }
 
 extension Replica {
-    /// The voter sets in each of which this leader, or its successor, needs a majority.
+    /// The sets of voters in each of which this leader, or the next leader, needs a majority.
     var quorums: [[ReplicaID]] {
         let members = raft.configuration
         return members.isJoint

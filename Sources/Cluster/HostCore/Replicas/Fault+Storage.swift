@@ -112,11 +112,11 @@ extension Fault {
         }
     }
 
-    /// The hint for all faults that the bucket causes, which have no error code of their own.
+    /// The hint for all faults that the bucket causes, since they have no error code of their own.
     package static let bucketHint =
         "cordwood remote check, on the machine of a server, tests the bucket."
 
-    /// The fault for a failed call of the bucket.
+    /// The fault for a failed request to the bucket.
     package init(_ error: BucketError) {
         let hint = error.isLoss ? nil : Self.bucketHint
         guard error.reason != .stopped else {

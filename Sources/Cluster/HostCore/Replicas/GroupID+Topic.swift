@@ -4,12 +4,12 @@ package import ClusterCore
 package import Replication
 
 extension GroupID {
-    /// The group of a topic's partition.
+    /// The id of the Raft group that replicates a topic's partition.
     package init(topic: TopicID, partition: Int) {
         self.init(
             high: topic.high, low: topic.low, partition: UInt32(truncatingIfNeeded: partition))
     }
 
-    /// The topic of a partition's group.
+    /// The topic whose partition this Raft group replicates.
     package var topic: TopicID { TopicID(high: high, low: low) }
 }

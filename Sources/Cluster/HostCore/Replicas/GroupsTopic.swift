@@ -8,7 +8,8 @@ package enum GroupsTopic {
     package static let name = TopicName.internalPrefix + "groups"
     /// The topic's id, the same in every cluster.
     package static let id = TopicID.groupLog
-    /// The number of partitions; it never changes, because groups are assigned to partitions by hash.
+    /// The number of partitions; it never changes, because consumer groups are assigned to
+    /// partitions by hash.
     package static let partitionCount = 8
     /// The largest batch in bytes; all records of one request to a coordinator form one batch.
     package static let batchSizeMax = 64 << 20
@@ -16,9 +17,10 @@ package enum GroupsTopic {
     /// them.
     package static let segmentSize = 1 << 20
 
-    /// The settings of the topic, whatever the defaults of other topics are.
+    /// The topic's settings, which do not depend on the defaults for other topics.
     ///
-    /// Facts are synced before they are acknowledged, and removed only after a snapshot of them.
+    /// Records are synced before they are acknowledged, and deleted only after a snapshot has
+    /// replaced them.
     package static let settings = [
         ("compression.type", "producer"), ("durability", "fsync"),
         ("max.message.bytes", "\(batchSizeMax)"), ("message.timestamp.type", "CreateTime"),

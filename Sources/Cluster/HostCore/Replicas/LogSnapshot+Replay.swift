@@ -7,11 +7,11 @@ package import Records
 extension LogSnapshot {
     /// Passes all committed records from an offset on to `body`, in order.
     ///
-    /// Blocks. Begins at the log start if that is beyond the offset. Ends at the last stable offset, and leaves
-    /// out aborted transactions.
+    /// Blocks. Begins at the log start offset if that is higher than `start`. Ends at the last
+    /// stable offset, and leaves out aborted transactions.
     ///
     /// - Parameters:
-    ///   - name: The log's name in messages.
+    ///   - name: The log's name, for error messages.
     ///   - damagedIndex: Called with the base offset of each segment whose index needs a rebuild.
     ///   - fault: Replaces the default conversion of a read error into a fault.
     /// - Returns: The offset after the last record, even if a repair has discarded that record.
@@ -29,7 +29,8 @@ extension LogSnapshot {
                 result = try stable.read(from: offset, bytesMax: 1 << 20, verifying: true)
             } catch {
                 if let fault { throw fault(error) }
-                // Omit the usual hint to read on after the damage: a replay cannot skip records.
+                // Omit the usual hint to resume reading after the damage: a replay cannot skip
+                // records.
                 guard case .damaged(let damage) = error else { throw Fault(error, of: name) }
                 throw Fault(.dataLoss, "\(name): \(damage)")
             }

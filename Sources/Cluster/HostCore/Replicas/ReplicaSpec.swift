@@ -8,12 +8,13 @@ package import RaftCore
 package import Records
 package import Replication
 
-/// A replica's id, and the members with which its group begins.
+/// A replica's id, and the initial members of its Raft group.
 package struct ReplicaPlace: Sendable, Equatable {
     package var id: ReplicaID
     /// The initial voters, starting with the preferred leader.
     ///
-    /// Empty for a replica that joins its group later and learns the members from the log.
+    /// It is empty for a replica that joins its Raft group later and learns the members from the
+    /// log.
     package var voters: [ReplicaID]
     package var learners: [ReplicaID]
 
@@ -23,7 +24,7 @@ package struct ReplicaPlace: Sendable, Equatable {
         self.learners = learners
     }
 
-    /// The membership of a group with a single replica.
+    /// The membership of a Raft group with a single replica.
     package init(only id: ReplicaID) { self.init(id: id, voters: [id]) }
 }
 
@@ -33,9 +34,10 @@ package struct ReplicaSpec: Sendable, Equatable {
     package enum Content: Sendable, Equatable {
         /// A partition of a topic.
         case partition(ReplicaFolder, TopicSettings)
-        /// A log that the server keeps for its own use, in a folder of the data directory.
+        /// An internal log of the server, in a folder of the data directory.
         ///
-        /// - Parameter logGroup: The hash that identifies the log in its frames.
+        /// - Parameter logGroup: The hash that identifies the log in the frame headers of its
+        ///   files.
         case own(folder: String, logGroup: UInt64, LogSettings)
     }
 
@@ -43,24 +45,27 @@ package struct ReplicaSpec: Sendable, Equatable {
     /// The name of the topic or of the internal log.
     package var topic: String
     package var content: Content
+    /// The replica's id, and the initial members of its Raft group.
     package var place: ReplicaPlace
-    /// The term before the group's first election.
+    /// The term before the Raft group's first election.
     package var initialTerm = Term.zero
-    /// The idle ticks after which the group goes quiet and sends no heartbeats; `nil` for never.
+    /// The number of idle ticks after which the Raft group stops sending heartbeats; `nil` for
+    /// never.
     package var quietTicks: Int?
+    /// Whether the server is a member of a cluster, rather than standalone.
     private let hasPeers: Bool
     /// Whether the topic's relaxed durability applies even with other replicas.
     ///
     /// It is meant for benchmarks only: a power cut may then lose acknowledged records.
     package var relaxesReplication = false
-    /// Whether the metadata places replicas on other servers.
+    /// Whether the cluster's metadata assigns replicas of this log to other servers.
     ///
     /// The replica's own log cannot tell: damage may have destroyed its configuration entries.
     package var hasCopies = false
-    /// Whether the metadata shows that a replica on another server votes.
+    /// Whether the cluster's metadata shows that a replica on another server is a voter.
     package var hasOtherVoters = false
-    /// The group's members before this process set the replica's files aside; `nil` if it has not
-    /// done so.
+    /// The Raft group's members before this process moved the replica's files away for a rebuild;
+    /// `nil` if it has not done so.
     package var formerMembers: [ReplicaID]?
     package var limits = HistoryLimits()
 
@@ -71,12 +76,12 @@ package struct ReplicaSpec: Sendable, Equatable {
         self.topic = topic
         self.content = content
         self.place = place
-        // A standalone replica sends no heartbeats, so it can go quiet at once.
+        // A standalone replica needs no heartbeats, so it can stop ticking as soon as it is idle.
         self.hasPeers = hasPeers
         quietTicks = hasPeers ? 20 : 1
     }
 
-    /// The replica of the metadata log.
+    /// Describes the server's replica of the metadata log.
     ///
     /// - Parameter segmentSize: In bytes; events before a snapshot are deleted in whole segments.
     package static func metadata(
@@ -100,7 +105,7 @@ package struct ReplicaSpec: Sendable, Equatable {
         return spec
     }
 
-    /// `topic-number`, for messages.
+    /// The replica's name in error messages, in the form `topic-partition`.
     package var name: String { "\(topic)-\(group.partition)" }
 
     /// The folder of a topic's partition; `nil` for an internal log.
@@ -113,7 +118,8 @@ package struct ReplicaSpec: Sendable, Equatable {
         if case .partition(_, let settings) = content { settings } else { nil }
     }
 
-    /// Replaces the settings of a topic's partition, for the next opening.
+    /// Replaces the topic settings with which the replica is next opened; does nothing for an
+    /// internal log.
     package mutating func configure(_ settings: TopicSettings) {
         if let folder { content = .partition(folder, settings) }
     }
@@ -136,7 +142,8 @@ package struct ReplicaSpec: Sendable, Equatable {
 
     /// Prepares another attempt to open the replica; blocks.
     ///
-    /// - Parameter settingAside: Whether to move the replica's files aside for a rebuild.
+    /// - Parameter settingAside: Whether to move the replica's files to a `.damaged` folder, so
+    ///   that the replica is rebuilt.
     package func prepareReopening(in directory: DataDirectory, settingAside: Bool) throws(Fault) {
         try onDisk { () throws(FileError) in
             // The failed attempt may have made the folder without a sync.
@@ -144,13 +151,14 @@ package struct ReplicaSpec: Sendable, Equatable {
         }
     }
 
-    /// Marks the replica as incomplete, so that it starts without a vote until
-    /// ``removeAside(in:)``; blocks.
+    /// Records on disk that the replica has lost entries; blocks.
+    ///
+    /// Until ``removeAside(in:)`` is called, the replica starts without the right to vote.
     package func markIncomplete(in directory: DataDirectory) throws(Fault) {
         try onDisk { () throws(FileError) in try aside(in: directory).markLoss() }
     }
 
-    /// Removes the files that were set aside; blocks.
+    /// Removes the `.damaged` folder with the replica's files from before its rebuild; blocks.
     package func removeAside(in directory: DataDirectory) throws(FileError) {
         try aside(in: directory).remove()
     }
@@ -159,13 +167,13 @@ package struct ReplicaSpec: Sendable, Equatable {
     ///
     /// Blocks while the log is recovered.
     ///
-    /// - Parameter record: The group's latest record in the journal, which may be of an earlier
-    ///   replica.
+    /// - Parameter record: The Raft group's latest record in the journal, which may belong to an
+    ///   earlier replica on this server.
     /// - Throws: Also ``Faults/ErrorCode/partitionReadOnly`` for a damaged internal log.
     package func open(
         in directory: DataDirectory, record: HardStateRecord?, now: Timestamp, seed: UInt64
     ) throws(Fault) -> Replica {
-        // Ignore the record of an earlier replica of the group on this server.
+        // Ignore the journal record of an earlier replica of the Raft group on this server.
         let own = record.flatMap { $0.life == place.id.life ? $0 : nil }
         var settings: ReplicaSettings
         let logGroup: UInt64
@@ -185,8 +193,8 @@ package struct ReplicaSpec: Sendable, Equatable {
         let isMarked = try prepareFolder(in: directory, hasVoted: own?.isForgotten == false)
         if isMarked, let folder { settings.isFreshCopy = try checkFreshCopy(folder, in: directory) }
         do throws(WALError) {
-            // A replica that is being rebuilt may lose parked records, since it fetches all records
-            // again.
+            // Replay the write-ahead log records that were saved for this log. A replica that is
+            // being rebuilt may lose these records, since it fetches all records again.
             if let folder {
                 try LogReplay.replayParked(folder.name, in: directory.wal, acceptsLoss: isMarked)
             }
@@ -235,9 +243,11 @@ package struct ReplicaSpec: Sendable, Equatable {
             return replica
         } catch {
             var fault = Fault(error, of: name)
-            // Drop the hint to read on after the damage: a log that does not open serves no record.
+            // Drop the hint to resume reading after the damage: a log that does not open serves no
+            // record.
             if case .damaged = error { fault.hint = nil }
-            // Report a shortage as temporary: the next attempt opens the log afresh.
+            // Report a lack of space, file descriptors or memory as temporary: the next attempt
+            // opens the log afresh.
             if case .failed(let file) = error, file.isPassing {
                 fault = Fault(LogError.file(file), of: name)
             }
@@ -245,8 +255,9 @@ package struct ReplicaSpec: Sendable, Equatable {
         }
     }
 
-    /// Returns whether a log under rebuild is a fresh copy: it has lost nothing, and has no parked
-    /// records.
+    /// Returns whether a log that is being rebuilt has lost nothing since it was started empty.
+    ///
+    /// Write-ahead log records that still wait to be replayed into the log count as a loss.
     private func checkFreshCopy(
         _ folder: ReplicaFolder, in directory: DataDirectory
     ) throws(Fault) -> Bool {
@@ -260,18 +271,21 @@ package struct ReplicaSpec: Sendable, Equatable {
 
     private func isUsable(_ replica: Replica) -> Bool {
         guard folder != nil else { return !replica.isDamaged && !replica.log.hasDamagedEntries }
-        // Refuse a log that has lost its configuration: it would elect itself while other voters exist.
+        // Refuse a log that has lost its list of voters: the replica would elect itself while other
+        // voters exist.
         let lacksMembers = replica.isDamaged || replica.log.termHistory.configurations.isEmpty
         return !(lacksMembers && replica.isAlone && hasOtherVoters)
     }
 
-    /// Returns whether the replica is being rebuilt; otherwise throws if its files are missing.
+    /// Returns whether the replica is being rebuilt, and creates the folder of the new log if so.
+    ///
+    /// Otherwise throws if the replica has voted and its files are missing.
     private func prepareFolder(in directory: DataDirectory, hasVoted: Bool) throws(Fault) -> Bool {
         let aside = aside(in: directory)
         let path = path(in: directory)
         guard try onDisk({ () throws(FileError) in try aside.exists }) else {
-            // Check for the files here: the journal may have a vote, but no durable entry that
-            // recovery would miss.
+            // Check for missing files here: if the journal has a vote but no durable entry, the
+            // log's recovery would not notice the loss.
             let files = directory.fileSystem
             let isGone = try onDisk { () throws(FileError) -> Bool in
                 guard hasVoted else { return false }
@@ -306,8 +320,9 @@ package struct ReplicaSpec: Sendable, Equatable {
         var settings = ReplicaSettings(
             id: place.id, group: group,
             bootstrap: Configuration(voters: place.voters, learners: place.learners), log: log)
-        // With several replicas, an acknowledgement promises that each has synced the record. The
-        // host tightens the policy if the log knows of members that were added later.
+        // With several replicas, an acknowledgement promises that the record is synced on each
+        // replica that counts toward it. The host tightens the policy if the log names members that
+        // were added later.
         settings.syncing =
             place == ReplicaPlace(only: place.id) || relaxesReplication ? syncingAlone : .always
         settings.leadsFirst = place.voters.first == place.id

@@ -5,7 +5,7 @@ package import CommitLog
 package import Replication
 
 extension SyncPolicy {
-    /// The policy that gives a topic's durability.
+    /// The sync policy that implements a topic's `durability` setting.
     package init(_ durability: TopicSettings.Durability) {
         switch durability {
         case .fsync: self = .always

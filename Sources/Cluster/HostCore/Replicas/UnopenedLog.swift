@@ -4,12 +4,13 @@ internal import ClusterCore
 internal import Disk
 package import Replication
 
-/// A directory that may contain records of a group, but has no open replica.
+/// A directory that may contain records of a Raft group, but has no open replica.
 package struct UnopenedLog: Sendable, Hashable {
     package var group: GroupID
-    /// The assignment that brought the replica to its server; 0 for the metadata log.
+    /// The number of the replica assignment that placed the replica on its server; 0 for the
+    /// metadata log.
     package var assignment: UInt32
-    /// Whether the directory holds the old files that a rebuild has set aside.
+    /// Whether the directory holds the replica's files from before a rebuild.
     package var isAside: Bool
 
     package init(group: GroupID, assignment: UInt32, isAside: Bool) {

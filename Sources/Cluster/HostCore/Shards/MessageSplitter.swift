@@ -2,10 +2,11 @@
 
 package import Replication
 
-/// Splits the messages from other servers among the log shards, and keeps each group's order.
+/// Splits the messages from other servers among the log shards, and keeps the order within each
+/// Raft group.
 ///
-/// Every message counts as a heartbeat for all shards, because the sender shards its groups
-/// differently.
+/// Every message counts as a heartbeat for all shards, because the sender divides the Raft groups
+/// among its own shards differently.
 package struct MessageSplitter: Sendable {
     /// The minimum milliseconds between two heartbeats that are derived from one sender's messages.
     private static let heartbeatInterval: Int64 = 50

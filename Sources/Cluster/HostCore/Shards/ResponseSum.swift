@@ -4,6 +4,7 @@ package import Faults
 
 /// Merges the responses of several shards; the first failure becomes the result.
 package struct ResponseSum: Sendable {
+    /// The number of shards that have yet to respond.
     private var missingCount: Int
     private var sum: Result<HostResponse, Fault> = .success(HostResponse())
 

@@ -2,7 +2,7 @@
 
 package import Replication
 
-/// Divides a server's groups, and the commands for them, among its log shards.
+/// Divides a server's Raft groups, and the commands for them, among its log shards.
 ///
 /// The first shard has the metadata log. The number of shards may change at each start.
 package struct ShardRouter: Sendable {
@@ -16,7 +16,7 @@ package struct ShardRouter: Sendable {
         self.count = count
     }
 
-    /// The shard of a group; a topic's partitions are assigned round-robin.
+    /// The shard of a Raft group; a topic's partitions are assigned to the shards round-robin.
     package func shard(of group: GroupID) -> Int {
         Int((group.low &+ UInt64(group.partition)) % UInt64(count))
     }

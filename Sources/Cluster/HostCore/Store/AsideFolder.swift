@@ -2,10 +2,11 @@
 
 internal import Disk
 
-/// The folder that keeps a replica's old files until its rebuild is complete.
+/// The `.damaged` folder, which keeps a replica's old files until its rebuild is complete.
 ///
-/// The folder is also the durable mark of the rebuild. While it exists, the replica starts without
-/// a vote, unless its log is a fresh copy that has caught up.
+/// The folder's existence is also the durable record that a rebuild is in progress. While it
+/// exists, the replica starts without the right to vote, unless its log was started empty after the
+/// latest loss and has caught up.
 struct AsideFolder {
     /// The suffix that is appended to the name of the replica's folder.
     static let suffix = ".damaged"
@@ -28,6 +29,8 @@ struct AsideFolder {
     /// The replica's old folder, after it was moved into this folder.
     private var oldLogPath: String { path + "/log" }
 
+    /// An empty directory whose existence shows that the log was started empty after the latest
+    /// loss.
     private var freshPath: String { path + "/fresh" }
 
     /// Whether the replica's log was started empty after the latest loss.
@@ -35,7 +38,7 @@ struct AsideFolder {
         get throws(FileError) { try files.status(of: freshPath) != nil }
     }
 
-    /// Durably marks the current log as having lost entries.
+    /// Records durably that the current log has lost entries.
     func markLoss() throws(FileError) {
         try files.createDirectory(path)
         try files.removeTree(freshPath)
@@ -43,8 +46,10 @@ struct AsideFolder {
         try files.syncDirectory(parent)
     }
 
-    /// Moves the replica's files aside; if an unfinished rebuild has already done so, deletes them
-    /// instead.
+    /// Moves the replica's files into this folder.
+    ///
+    /// If this folder already has the files of an unfinished rebuild, the replica's current files
+    /// are deleted instead.
     func moveLogAside() throws(FileError) {
         try markLoss()
         if try files.status(of: oldLogPath) != nil {
@@ -58,8 +63,10 @@ struct AsideFolder {
         try files.syncDirectory(path)
     }
 
-    /// Replaces the new copy with the old files, and keeps the mark; returns `false` if there are
-    /// no old files.
+    /// Replaces the partly rebuilt log with the old files; returns `false` if there are no old
+    /// files.
+    ///
+    /// This folder stays, so the replica still counts as being rebuilt.
     func restore() throws(FileError) -> Bool {
         guard try files.status(of: oldLogPath) != nil else { return false }
         try markLoss()
@@ -70,7 +77,7 @@ struct AsideFolder {
         return true
     }
 
-    /// Makes the folder of the new copy, unless it exists.
+    /// Creates the folder of the rebuilt log, unless it exists.
     func makeLogFolder() throws(FileError) {
         try files.createDirectory(logPath)
         try files.syncDirectory(parent)
@@ -78,7 +85,8 @@ struct AsideFolder {
 
     func remove() throws(FileError) {
         guard try exists else { return }
-        // Remove the old files first: that takes long, and the `fresh` mark must exist until the end.
+        // Remove the old files first: that takes long, and the `fresh` directory must exist until
+        // the end.
         try files.removeTree(oldLogPath)
         try files.removeTree(path)
         try files.syncDirectory(parent)
@@ -86,7 +94,7 @@ struct AsideFolder {
 }
 
 extension FileSystem {
-    /// Removes a file, or a directory with its content; a missing one is no error.
+    /// Removes a file, or a directory with its content; does nothing if the path does not exist.
     ///
     /// Follows no symbolic link below `path`.
     func removeTree(_ path: String) throws(FileError) {

@@ -7,12 +7,13 @@ package import ClusterCore
 package import Disk
 package import Faults
 
-/// The file `cluster.bucket`: the cluster's identity token, and where this server last found it.
+/// The content of `cluster.bucket`: the token that identifies the cluster's data in the bucket, and
+/// where this server last found that token.
 ///
 /// The file distinguishes an emptied bucket from wrong settings, and `cordwood remote check` reads
 /// it. Earlier releases ignore it.
 package struct BucketMark: Sendable, Equatable {
-    /// An identity token that the server has found in a bucket.
+    /// An identity token that the server has found in a bucket, with the bucket's location.
     package struct Sighting: Sendable, Equatable {
         package var token: UInt64
         /// The endpoint, the bucket and the prefix, in one line.
@@ -25,9 +26,13 @@ package struct BucketMark: Sendable, Equatable {
     }
 
     package var cluster: StoreID
-    /// `nil` once the cluster has given its bucket up.
+    /// The token that identifies the cluster's data in the bucket; `nil` once the cluster has
+    /// abandoned its bucket.
     package var token: UInt64?
+    /// Whether another cluster has written a restore point to this cluster's prefix in the bucket,
+    /// or has claimed the prefix.
     package var isDisputed: Bool
+    /// The token that this server last found in a bucket, and where it found the token.
     package var sighting: Sighting?
 
     private static let fileName = "cluster.bucket"

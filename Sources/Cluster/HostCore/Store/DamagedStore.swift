@@ -5,15 +5,18 @@ internal import Disk
 package import Faults
 internal import Replication
 
-/// Replaces a cluster member's store with an empty store, if its votes or metadata log are damaged.
+/// Replaces a cluster member's data with an empty store under a new id, if its Raft votes or its
+/// metadata log are damaged.
 ///
-/// ```
-/// admitted as the successor ──▶ move the votes, then all logs ──▶ replace store.id ──▶ replace cluster.id
-/// ```
+/// After the cluster has admitted the new store id, the steps are:
+///
+/// 1. Move the journal of votes, and then all logs, to a `damaged-` folder.
+/// 2. Replace `store.id`.
+/// 3. Replace `cluster.id`.
 ///
 /// The cluster admits the new store only if other servers have all the data. Until the last step,
-/// the store has a membership but no votes, so a restart after a crash finds it damaged and
-/// continues.
+/// the directory has a cluster membership but no votes, so a restart after a crash finds it damaged
+/// and continues.
 package struct DamagedStore {
     private let directory: DataDirectory
 
@@ -27,19 +30,21 @@ package struct DamagedStore {
     /// The same directory with the id of the replacement store.
     package var successor: DataDirectory { DataDirectory(succeeding: directory) }
 
-    /// Whether a start has failed because the store's own state is damaged; reads the journal.
+    /// Whether the fault of a failed server start is due to damaged votes or a damaged metadata
+    /// log; may read the journal.
     package func explains(_ fault: Fault) -> Bool {
         switch fault.code {
         case .dataLoss, .partitionReadOnly: true
-        // This code has other causes too, so check the journal; an error here leaves the fault
-        // unexplained.
+        // This error code has other causes too, so check the journal. If that check fails, assume
+        // another cause.
         case .dataDirectoryUnusable:
             (try? StoreCheck(directory.path, on: files))?.hasLostVotes ?? false
         default: false
         }
     }
 
-    /// Moves the votes and logs aside, and gives the directory the successor's id.
+    /// Moves the votes and logs to ``asidePath``, and writes the id of the replacement store to
+    /// `store.id`.
     package func replace() throws(Fault) {
         do throws(FileError) {
             let level = try? directory.readFeatureLevel()

@@ -4,7 +4,7 @@ package import ClusterCore
 internal import Disk
 package import Faults
 
-// The files that record a store's membership in its cluster.
+// The files that record a data directory's membership in its cluster.
 extension DataDirectory {
     static let membershipName = "cluster.id"
     static let promiseName = "cluster.promise"
@@ -14,7 +14,10 @@ extension DataDirectory {
 
     private func file(_ name: String) -> LineFile { LineFile(name, in: path, on: fileSystem) }
 
-    /// Whether the path now leads to no store, or to a store other than this store or its predecessor.
+    /// Whether another directory is now at this path, as after a remount.
+    ///
+    /// That is so if `store.id` is missing, or names neither this store nor the damaged store that
+    /// this store replaces.
     private var isReplaced: Bool {
         // An unreadable `store.id` is no evidence that the directory was replaced.
         do throws(Fault) {
@@ -47,8 +50,10 @@ extension DataDirectory {
         try write(membership.lines, to: Self.membershipName)
     }
 
-    /// Reads `cluster.promise`; ignores damage once `cluster.id` exists, which makes the promise
-    /// obsolete.
+    /// Reads `cluster.promise`, which names the founder of the cluster that this server has agreed
+    /// to join.
+    ///
+    /// Ignores damage once `cluster.id` exists, which makes the promise obsolete.
     package func readPromise() throws(Fault) -> StoreID? {
         let promise = file(Self.promiseName)
         guard try file(Self.membershipName).readLines() != nil else {
@@ -57,18 +62,18 @@ extension DataDirectory {
         return try promise.readLines().flatMap(Self.promise)
     }
 
-    /// Parses `cluster.promise`: a header line, and the id of the founder whose cluster this store
-    /// will join.
+    /// Parses `cluster.promise`, which has a header line and then the store id of the founder whose
+    /// cluster this server will join.
     static func promise(in lines: [Substring]) -> StoreID? {
         lines.count == 2 && lines[0] == promiseHeader ? StoreID(text: String(lines[1])) : nil
     }
 
-    /// Creates `cluster.promise`.
+    /// Creates `cluster.promise`, which commits this server to joining the founder's cluster.
     package func write(promise founder: StoreID) throws(Fault) {
         try write([Self.promiseHeader, founder.text], to: Self.promiseName)
     }
 
-    /// Reads `cluster.lost`.
+    /// Reads the servers that were declared permanently lost from `cluster.lost`.
     package func readLostServers() throws(Fault) -> Set<UInt32> {
         try file(Self.lostName).read(as: Self.lostServers) ?? []
     }

@@ -5,7 +5,8 @@ package import Faults
 package import Replication
 
 extension DataDirectory {
-    /// Opens the journal of terms and votes, unless the directory has a loss that prevents a start.
+    /// Opens the journal of Raft terms and votes; throws if a missing or damaged file prevents the
+    /// server's start.
     package func openJournal(
         sizeMax: UInt64 = HardStateJournal.sizeMax
     ) throws(Fault) -> HardStateJournal {
@@ -17,8 +18,9 @@ extension DataDirectory {
         }
     }
 
-    /// Throws if a standalone store has a loss; call it before founding a cluster, which would hide
-    /// the loss.
+    /// Throws if a standalone server's directory has a missing, damaged or outdated file.
+    ///
+    /// Call it before founding a cluster, which would hide the loss.
     package func checkBeforeFounding() throws(Fault) {
         try StoreCheck(path, on: fileSystem).requireStandaloneStore()
     }

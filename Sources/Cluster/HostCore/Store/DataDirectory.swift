@@ -17,8 +17,8 @@ package import Faults
 /// wal/                       the write-ahead log, while the server runs and after a crash
 /// arrivals                   the times at which records arrived
 /// groups/                    the log of consumer groups, created with its first record
-/// partitions/ID-NUMBER/      one log each, by topic id: names never become paths; replicas that came
-///                            later than their partition have their assignment behind the number
+/// partitions/ID-NUMBER/      one log each, named by topic id and partition, never by topic name;
+///                            a replica that was added later has its assignment as a suffix
 /// restoring/                 a replica while it is built from the bucket
 /// meta.damaged/              the earlier files of a log while it is rebuilt; also in partitions/
 /// damaged-STORE/             the files of an earlier store, whose votes or metadata log were damaged
@@ -37,7 +37,7 @@ package struct DataDirectory: Sendable {
 
     package func path(of folder: ReplicaFolder) -> String { path + "/partitions/\(folder.name)" }
 
-    /// The path of the file that reserves space in a data directory.
+    /// The path of the file that reserves disk space, which the server frees when the disk is full.
     package static func reservePath(in directory: String) -> String { directory + "/reserve" }
 
     /// Locks a data directory against other servers for the lifetime of the lock; creates it if needed.
@@ -69,8 +69,8 @@ package struct DataDirectory: Sendable {
     /// Opens a locked data directory and creates missing subfolders.
     ///
     /// - Parameter newID: A random id, which the directory gets if it has none.
-    /// - Throws: ``Faults/ErrorCode/unsupportedFormat`` if a newer release has raised its level, and
-    ///   ``Faults/ErrorCode/dataLoss`` if a standalone server has lost its id.
+    /// - Throws: ``Faults/ErrorCode/unsupportedFormat`` if a newer release has raised the feature
+    ///   level, and ``Faults/ErrorCode/dataLoss`` if a standalone server has lost its id.
     package init(_ path: String, on fileSystem: any FileSystem, newID: StoreID) throws(Fault) {
         self.path = path
         self.fileSystem = fileSystem
@@ -90,7 +90,8 @@ package struct DataDirectory: Sendable {
         }
     }
 
-    /// Throws if a start would refuse a directory's `store.id` or `cluster.id`; changes nothing.
+    /// Throws if a starting server would refuse the directory's `store.id` or `cluster.id`; changes
+    /// nothing.
     package static func checkIdentity(in path: String, on fileSystem: any FileSystem) throws(Fault)
     {
         _ = try readMark(in: path, on: fileSystem)
@@ -99,6 +100,7 @@ package struct DataDirectory: Sendable {
         }
     }
 
+    /// Reads `store.id`; throws if this release does not support the feature level in it.
     private static func readMark(
         in path: String, on fileSystem: any FileSystem
     ) throws(Fault) -> StoreMark? {
@@ -115,7 +117,7 @@ package struct DataDirectory: Sendable {
         storeID = directory.storeID.successor
     }
 
-    /// Lists the folders of replicas, and the names of stray files.
+    /// Lists the replicas' folders in `partitions/`, and the names of all other entries there.
     package func partitions() throws(Fault) -> (known: [ReplicaFolder], strays: [String]) {
         let names: [String]
         do throws(FileError) {
@@ -193,7 +195,8 @@ package struct DataDirectory: Sendable {
 }
 
 extension FileSystem {
-    /// The most replicas that a server may write at once; it reserves files for readers and
-    /// internal logs.
+    /// The most replicas that a server may have open for writing.
+    ///
+    /// It leaves some file descriptors for readers and internal logs.
     package var replicasMax: Int { max(1, writtenFilesMax - 32) }
 }

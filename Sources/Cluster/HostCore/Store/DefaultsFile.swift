@@ -7,14 +7,15 @@ package import Faults
 /// The content of `topic.defaults`: the topic defaults that a standalone server has last applied.
 ///
 /// ```
-/// cordwood-topic-defaults-1
-/// NAME=VALUE                   for each default
-/// the CRC32C of the lines before, without their ends, as a decimal number
+/// cordwood-topic-defaults-1    the header
+/// NAME=VALUE                   one line for each default
+/// CHECKSUM                     the CRC32C of the preceding lines without newlines, in decimal
 /// ```
 ///
 /// Earlier releases ignore the file, so it does not prevent a rollback.
 package struct DefaultsFile {
-    /// `nil` if the directory is new, was written by an earlier release, or has lost the file.
+    /// The last applied defaults; `nil` if the directory is new, was written by an earlier release,
+    /// or has lost the file.
     package let defaults: TopicDefaults?
 
     static let fileName = "topic.defaults"

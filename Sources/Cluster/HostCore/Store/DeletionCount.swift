@@ -3,13 +3,13 @@
 internal import ClusterCore
 package import Faults
 
-/// The content of the file `deletions`: the count and the terms of a standalone server's deleted
-/// topics.
+/// The content of the file `deletions`: how many topics a standalone server has deleted, and a
+/// bound on their Raft terms.
 ///
 /// Earlier releases ignore the file, so a deletion does not prevent a rollback.
 package struct DeletionCount {
     package var count: UInt64 = 0
-    /// A term above the terms of all deleted topics.
+    /// A Raft term above the terms of all deleted topics.
     package var termFloor: UInt64 = 0
 
     static let fileName = "deletions"

@@ -18,7 +18,7 @@ package struct GroupFolder: Sendable {
     /// The folder's path while it is being removed.
     private var emptiedPath: String { path + ".moved" }
 
-    /// The replica of the log.
+    /// Describes the only replica of the consumer groups' log.
     package static func spec(of identity: NodeIdentity) -> ReplicaSpec {
         var settings = LogSettings()
         settings.segmentSizeMax = GroupsTopic.segmentSize
@@ -41,9 +41,10 @@ package struct GroupFolder: Sendable {
         }
     }
 
-    /// Removes the folder after its facts have moved to a cluster.
+    /// Removes the folder after its consumer group data has moved to the cluster.
     ///
-    /// It is renamed first, because a half-deleted folder would look like an older state of the log.
+    /// The folder is renamed first, because a half-deleted folder would look like an older state of
+    /// the log.
     package func remove() throws(Fault) {
         if try exists() {
             try onDisk { () throws(FileError) in try files.rename(path, to: emptiedPath) }

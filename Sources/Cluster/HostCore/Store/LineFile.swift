@@ -18,7 +18,7 @@ struct LineFile {
         self.fileSystem = fileSystem
     }
 
-    /// Parses the lines; `nil` if there is no such file.
+    /// Reads the file and parses its lines; `nil` if there is no such file.
     ///
     /// - Parameter parse: Returns `nil` for invalid lines.
     func read<Value>(as parse: ([Substring]) -> Value?) throws(Fault) -> Value? {

@@ -3,17 +3,18 @@
 package import ClusterCore
 package import RaftCore
 
-/// The ids of a server, its store and its cluster, as used in replication.
+/// The ids of a server, its data directory and its cluster, as used in replication.
 package struct NodeIdentity: Sendable {
-    /// The server's number.
+    /// The server's number in its cluster.
     package var server = ClusterState.founder
     package var store: StoreID
     /// The id of the server's cluster, in messages between replicas.
     package var cluster: UInt64 = 0
-    /// The number of the server's current start.
+    /// A counter that increases with each start of the server.
     package var incarnation: UInt64 = 1
 
-    /// The identity of a store's server; `membership` is `nil` for a standalone server.
+    /// Creates a server's identity from its store id; `membership` is `nil` for a standalone
+    /// server.
     package init(store: StoreID, membership: StoreMembership? = nil) {
         self.store = store
         guard let membership else { return }
@@ -22,7 +23,7 @@ package struct NodeIdentity: Sendable {
         incarnation = membership.start.incarnation
     }
 
-    /// The id of this store's first replica of a group.
+    /// The id of this server's replica in a Raft group to whose initial assignment it belongs.
     package var replica: ReplicaID { ReplicaID(server, of: store, assignment: 1) }
 
     /// Whether the metadata log was written by another server or by another cluster.
@@ -37,7 +38,7 @@ package struct NodeIdentity: Sendable {
 }
 
 extension ReplicaID {
-    /// The id of a replica that an assignment has brought to a server.
+    /// The id of the replica that the given replica assignment has placed on a server.
     package init(_ server: UInt32, of store: StoreID, assignment: UInt32) {
         self.init(node: UInt64(server), life: store.life(assignment: assignment))
     }

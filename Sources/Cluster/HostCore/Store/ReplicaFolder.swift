@@ -9,7 +9,8 @@ package import ClusterCore
 package struct ReplicaFolder: Hashable, Sendable {
     package var topic: TopicID
     package var partition: Int
-    /// The assignment that brought the replica to its server.
+    /// The number of the replica assignment that placed the replica on its server; 1 for an initial
+    /// replica.
     package var assignment: UInt32 = 1
 
     package init(topic: TopicID, partition: Int, assignment: UInt32 = 1) {

@@ -3,15 +3,15 @@
 internal import ClusterCore
 internal import Faults
 
-/// The content of `store.id`.
+/// The content of `store.id`: the data directory's id and its feature level.
 ///
-/// ```
-/// cordwood-store-1        cordwood-store-2
-/// 32 digits of the id     32 digits of the id
-///                         the feature level, 4 or more
-/// ```
+/// The file has one of two formats, with one field a line:
 ///
-/// Releases up to level 3 refuse the second form. Otherwise they would mistake newer formats for
+/// - Version 1: `cordwood-store-1`, and the 32 digits of the id.
+/// - Version 2: `cordwood-store-2`, the 32 digits of the id, and the feature level, which is 4 or
+///   more.
+///
+/// Releases up to feature level 3 refuse version 2. Otherwise they would mistake newer formats for
 /// damage.
 struct StoreMark {
     var id: StoreID
@@ -19,7 +19,7 @@ struct StoreMark {
     var featureLevel = StoreMark.unmarkedLevel
 
     static let fileName = "store.id"
-    /// The highest feature level that is written in the first form.
+    /// The highest feature level that is written in version 1 of the file, which states no level.
     static let unmarkedLevel = ClusterState.accessLevel
     private static let firstHeader = "cordwood-store-1"
     private static let secondHeader = "cordwood-store-2"
@@ -29,7 +29,8 @@ struct StoreMark {
             ? [Self.secondHeader, id.text, "\(featureLevel)"] : [Self.firstHeader, id.text]
     }
 
-    /// Throws if a newer release has raised the level of the directory at a path.
+    /// Throws if a newer release has raised the directory's feature level beyond what this release
+    /// supports.
     func requireKnownLevel(in path: String) throws(Fault) {
         guard featureLevel > ClusterState.knownLevel else { return }
         throw Fault(

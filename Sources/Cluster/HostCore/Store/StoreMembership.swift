@@ -2,15 +2,19 @@
 
 public import ClusterCore
 
-/// A store's membership in its cluster.
+/// The content of `cluster.id`: a data directory's membership in its cluster.
 public struct StoreMembership: Sendable, Equatable {
-    /// The cluster's id, which is the id of its founding store.
+    /// The cluster's id, which is the store id of the server that founded the cluster.
     public var cluster: StoreID
     /// This server's number in the cluster.
     public var server: UInt32
-    /// The current start; the server increments its incarnation before it does anything else.
+    /// The id of the server's current start; the server increments the incarnation in it before it
+    /// does anything else.
     public var start = StartID.admission
-    /// The starts that the cluster may have on record; includes the current start once it is submitted.
+    /// The starts of this server, any of which may be the latest start that the cluster has
+    /// recorded.
+    ///
+    /// The current start is included once the server has asked the cluster to record it.
     public var lineage = StartLineage()
 
     package init(cluster: StoreID, server: UInt32, start: StartID = .admission) {
@@ -20,11 +24,17 @@ public struct StoreMembership: Sendable, Equatable {
     }
 }
 
-/// The lines of `cluster.id`: a header, the cluster id, the server's number, the incarnation and
-/// the mark of the current start, and then the incarnation and mark of each start in the lineage.
+/// The format of `cluster.id`, which has these lines:
+///
+/// - the header
+/// - the cluster id
+/// - the server's number
+/// - the incarnation of the current start
+/// - the random number of the current start, in hexadecimal
+/// - one line for each start in `lineage`, with its incarnation and its random number
 extension StoreMembership {
     private static let header = "cordwood-cluster-2"
-    /// The header line of files without a lineage.
+    /// The header line of the earlier format, which does not list the starts in `lineage`.
     private static let earlierHeader = "cordwood-cluster-1"
 
     var lines: [String] {
@@ -47,12 +57,12 @@ extension StoreMembership {
                 lineage.starts.count == starts.count
             else { return nil }
             self.lineage = lineage
-            // The file has no checksum. If damage lowered the incarnation, this store would look
-            // like a stale copy.
+            // The file has no checksum. If damage lowered the incarnation, this data directory
+            // would look like an outdated copy.
             self.start.incarnation = lineage.starts.map(\.incarnation).reduce(
                 start.incarnation, max)
         case Self.earlierHeader[...] where lines.count == 5:
-            // This format has no lineage, so the lineage begins at the stored start.
+            // The earlier format lists no other starts, so the lineage begins at the stored start.
             lineage = StartLineage(since: start)
         default: return nil
         }

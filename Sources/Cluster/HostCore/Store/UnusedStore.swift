@@ -9,11 +9,12 @@ internal import Replication
 /// Detects and empties a data directory in which no client has stored anything.
 ///
 /// ```
-/// replace cluster.id by a marker ──▶ remove logs and votes ──▶ remove cluster.id
+/// replace cluster.id by a reset marker ──▶ remove logs and votes ──▶ remove cluster.id
 /// ```
 ///
-/// A start that finds the marker finishes the removal. Earlier releases cannot parse the marker and
-/// refuse to start, so they cannot store data that the removal would then delete.
+/// A starting server that finds the reset marker finishes the removal. Earlier releases cannot
+/// parse the marker and refuse to start, so they cannot store data that the removal would then
+/// delete.
 package struct UnusedStore {
     private let directory: DataDirectory
 
@@ -21,16 +22,18 @@ package struct UnusedStore {
 
     /// The only line of `cluster.id` while the directory is emptied.
     static let marker = "cordwood-reset-1"
-    /// The largest log file that is inspected, in bytes; a larger file counts as use.
+    /// The size of the largest log file that is inspected, in bytes; with a larger file, the
+    /// directory counts as used.
     private static let fileSizeMax: UInt64 = 16 << 20
 
     private var files: any FileSystem { directory.fileSystem }
 
     // MARK: Inspection
 
-    /// Whether the directory holds only what a server writes when it starts alone.
+    /// Whether the directory holds only what a server writes by itself when it starts alone.
     ///
-    /// Changes nothing. Any damaged, unknown or unreadable file counts as use.
+    /// Changes nothing. With any damaged, unknown or unreadable file, the directory counts as used.
+    /// `bookTopic` is the topic that the server creates by itself for the `log.v1` service.
     package func isUnused(by store: StoreID, bookTopic: String) -> Bool {
         do {
             guard try files.status(of: directory.path + "/" + DataDirectory.groupsName) == nil,
@@ -51,7 +54,8 @@ package struct UnusedStore {
             // The journal may know of records that are gone.
             return try areEmpty && check.logs().allSatisfy { try $0.verify(on: replayed).isSound }
         } catch {
-            // The server's start reports the error afterwards.
+            // The error can be dropped: the server runs into it again when it starts, and reports
+            // it.
             return false
         }
     }
@@ -84,13 +88,14 @@ package struct UnusedStore {
 
     // MARK: Removal
 
-    /// Replaces `cluster.id` by the marker.
+    /// Begins to empty the directory, by replacing the content of `cluster.id` with the reset
+    /// marker.
     package func beginReset() throws(Fault) {
         try directory.write([Self.marker], to: DataDirectory.membershipName)
     }
 
-    /// If `cluster.id` is the marker, removes everything that the server has written except the
-    /// store's id.
+    /// If `cluster.id` contains the reset marker, removes everything that the server has written
+    /// except the store id.
     package func finishReset() throws(Fault) {
         do throws(FileError) {
             let path = directory.path + "/" + DataDirectory.membershipName
