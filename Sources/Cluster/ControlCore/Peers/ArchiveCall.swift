@@ -5,11 +5,14 @@ package import Bytes
 internal import ClusterCore
 package import Completions
 
-/// Asks a server for the rows of logs that it leads: u64 round, then a topic id and a u32 for each log.
+/// Asks a server for the restore point entries of the logs that it leads.
 ///
-/// The controller repeats the call until it has all rows.
+/// The controller repeats the call until it has an entry for every log. The request has:
+///
+/// - `round` (u64)
+/// - for each log, its topic id and partition (u32)
 package struct ArchiveCall: PeerCall {
-    /// The rows that are ready, as in a restore point.
+    /// The restore point entries that are ready, encoded as in a restore point.
     package struct Response: ByteCodable {
         var rows: [PointRow]
     }
@@ -17,6 +20,7 @@ package struct ArchiveCall: PeerCall {
     package static let kind = PeerCallKind.archive
     package static let timeout = Duration.seconds(5)
 
+    /// A random id that stays the same while the controller repeats a request for the same entries.
     var round: UInt64
     var logs: [LogID]
 }

@@ -7,10 +7,18 @@ package import Completions
 package import HostCore
 internal import Records
 
-/// Asks a server for the archives and the local offsets of its replicas: a topic id and a u32 for each log.
+/// Asks a server for the archive state and the local offsets of some of its replicas.
+///
+/// The request has a topic id and a partition (u32) for each log.
 package struct ArchiveStatesCall: PeerCall {
-    /// For each open replica: topic id, u32 partition, u8 1 if it leads, i64 first and end of the offsets
-    /// that it could upload, u8 1 and the state of the archive, or 0.
+    /// The archive state and the local offsets of each requested replica that is open.
+    ///
+    /// Each entry has:
+    ///
+    /// - the topic id and the partition (u32)
+    /// - whether the replica leads (u8)
+    /// - the first and the end offset of the records that the replica could upload (i64 each)
+    /// - whether the log has an archive (u8), and if so the archive's state
     package struct Response: ByteCodable {
         var holdings: [ArchiveHolding]
     }

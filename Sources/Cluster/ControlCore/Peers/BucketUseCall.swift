@@ -5,7 +5,7 @@ internal import Completions
 
 /// Asks a server whether it reaches the cluster's bucket.
 struct BucketUseCall: PeerCall, EmptyPayload {
-    /// One byte, which is 1 if it does.
+    /// One byte: 1 if the server reaches the bucket, and otherwise 0.
     struct Response: ByteCodable {
         var isInUse: Bool
     }

@@ -5,9 +5,13 @@ internal import Completions
 package import HostCore
 internal import Replication
 
-/// Asks a server which of some directories have files; the response lists those.
+/// Asks a server which of the listed replica directories contain files.
 ///
-/// For each: the group, the u32 assignment, and u8 1 for the files that were set aside or else 0.
+/// The response lists the directories that do. Each entry of the request and the response has:
+///
+/// - the topic id and the partition (u32)
+/// - the replica's assignment number (u32)
+/// - 1 for the old files that a rebuild has set aside, or 0 for the current files (u8)
 struct FilesCall: PeerCall {
     typealias Response = FilesCall
 

@@ -3,9 +3,11 @@
 package import Bytes
 package import Replication
 
-// Calls whose fields all have 64 bits name a group by its topic id and a u64 partition.
+// Some peer calls encode a Raft group as its topic id and a u64 partition, instead of the usual
+// u32.
 
 extension ByteReader {
+    /// Reads the id of a Raft group: a topic id and a u64 partition.
     package mutating func readWideGroup() throws(Malformed) -> GroupID {
         GroupID(
             high: try read(), low: try read(),
@@ -14,6 +16,7 @@ extension ByteReader {
 }
 
 extension [UInt8] {
+    /// Writes the id of a Raft group: a topic id and a u64 partition.
     package mutating func write(wideGroup group: GroupID) {
         write(group.high)
         write(group.low)

@@ -4,12 +4,16 @@ package import Bytes
 package import Completions
 internal import Replication
 
-/// Asks the leader of a group to transfer it: the group, and the u32 server that is to lead.
+/// Asks the leader of a Raft group to transfer the leadership to another server.
+///
+/// The request has the topic id, the partition (u32) and the number of the new leader's server
+/// (u32).
 package struct TransferCall: PeerCall {
     package static let kind = PeerCallKind.transfer
     package static let timeout = Duration.seconds(5)
 
     var group: GroupID
+    /// The server that is to become the leader.
     var heir: UInt32
 }
 
@@ -25,19 +29,29 @@ extension TransferCall {
     }
 }
 
-/// Asks which groups some servers lead that the caller cannot reach: a list of u32.
+/// Asks a server which Raft groups are led by servers that the caller cannot reach.
+///
+/// The request is the list of the unreachable servers' numbers (u32 each).
 package struct LeadersCall: PeerCall {
-    /// A list of u32 servers, then a list of: u32 server, list of leader notes, each after its u32 size.
+    /// The responding server's connections, and the leaderships of the requested servers.
+    ///
+    /// The encoding has:
+    ///
+    /// - `connected`, as a list of server numbers (u32 each)
+    /// - `led`, as a list of pairs: a server number (u32), and a list of ``LeaderNote``s that each
+    ///   begin with their size (u32)
     package struct Response: ByteCodable {
-        /// The other servers that the asked one reaches.
+        /// The other servers that the responding server reaches.
         var connected: [UInt32]
-        /// The groups of each server of the request that it reaches.
+        /// For each requested server that the responding server reaches, the Raft groups that it
+        /// leads.
         var led: [UInt32: [LeaderNote]]
     }
 
     package static let kind = PeerCallKind.leaders
     package static let timeout = Duration.milliseconds(900)
 
+    /// The servers that the caller cannot reach.
     var servers: [UInt32]
 }
 
@@ -50,7 +64,7 @@ extension LeadersCall {
 }
 
 extension LeadersCall.Response {
-    /// The groups that one server leads.
+    /// The Raft groups that one server leads.
     fileprivate struct Entry {
         var server: UInt32
         var notes: [LeaderNote]
@@ -68,7 +82,7 @@ extension LeadersCall.Response {
     }
 }
 
-/// Each note has a size, because its last field extends to its end.
+/// Each ``LeaderNote`` is prefixed with its size, because its last field has no length of its own.
 extension LeadersCall.Response.Entry: ByteCodable {
     fileprivate init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         server = try reader.read()

@@ -5,9 +5,11 @@ package import ClusterCore
 package import Completions
 package import Records
 
-/// Asks the controller to commit an event: the request id, then the event.
+/// Asks the controller to commit a metadata event.
+///
+/// The request has the request id, followed by the event.
 package struct ChangeCall: PeerCall {
-    /// The offset after the event as an i64, then its outcome.
+    /// The result of a committed event: the offset after the event (i64), and the event's outcome.
     package struct Response: ByteCodable {
         var end: Offset
         var outcome: ClusterOutcome
@@ -44,7 +46,10 @@ extension ChangeCall.Response {
     }
 }
 
-/// Asks a server to answer once the events before an offset act on its replicas: an i64.
+/// Asks a server to respond once the metadata events before an offset have taken effect on its
+/// replicas.
+///
+/// The request is that offset (i64).
 package struct FollowCall: PeerCall {
     package static let kind = PeerCallKind.follow
     package static let timeout = Duration.seconds(30)
@@ -60,7 +65,8 @@ extension FollowCall {
     package func append(to bytes: inout [UInt8]) { bytes.write(end) }
 }
 
-/// Asks the controller to confirm its role, and for the offset after all committed events.
+/// Asks the controller to confirm that it still leads, and to return the offset after all committed
+/// events.
 package struct CommittedCall: PeerCall, EmptyPayload {
     package typealias Response = Offset
 
@@ -70,9 +76,10 @@ package struct CommittedCall: PeerCall, EmptyPayload {
     package init() {}
 }
 
-/// Asks the controller to change the topic defaults: a `configure` event with the topic id 0.
+/// Asks the controller to change the topic defaults.
 ///
-/// The response is an offset after the change.
+/// The request is encoded as a `configure` event with the topic id 0. The response is an offset of
+/// the metadata log after the change.
 package struct DefaultsCall: PeerCall {
     package typealias Response = Offset
 
@@ -98,15 +105,23 @@ extension DefaultsCall {
     }
 }
 
-/// Asks a member to admit a store: the u32 size of an `admit` event, that event, and a `start` event.
+/// Asks a member to admit a new server to the cluster.
+///
+/// The request has:
+///
+/// - the size of the following event (u32)
+/// - an `admit` event, with the new server's data directory id and name
+/// - a `start` event, with the new server's addresses and feature level
 package struct AdmitCall: PeerCall {
-    /// The cluster's state, in which the store has its number, as a snapshot event.
+    /// The cluster's state after the admission, which includes the new server's number.
+    ///
+    /// It is encoded as a snapshot event.
     package struct Response: ByteCodable {
         package var state: ClusterState
     }
 
     package static let kind = PeerCallKind.admit
-    /// Longer than the asked server waits for the controller.
+    /// The timeout of the call, which is longer than the called member waits for a controller.
     package static let timeout = Duration.seconds(15)
 
     var store: StoreID
@@ -117,7 +132,8 @@ package struct AdmitCall: PeerCall {
         self.store = store
         self.name = name
         self.start = start
-        // The feature level is not known yet; the server registers them once it is a member.
+        // Leave out the named listeners, since the cluster's feature level is not known yet. The
+        // server registers them once it is a member.
         self.start.namedListeners = []
     }
 
@@ -147,7 +163,7 @@ extension AdmitCall.Response {
     package func append(to bytes: inout [UInt8]) { bytes.write(ClusterEvent.state(state)) }
 }
 
-/// Asks a server for its report on itself.
+/// Asks a server for its status report.
 package struct ReportCall: PeerCall, EmptyPayload {
     package struct Response: ByteCodable {
         package var report: ServerReport
@@ -162,7 +178,7 @@ package struct ReportCall: PeerCall, EmptyPayload {
     }
 
     package static let kind = PeerCallKind.report
-    /// Operators wait for the reports.
+    /// The timeout of the call, which is short because an operator may be waiting for the reports.
     package static let timeout = Duration.milliseconds(900)
 
     package init() {}

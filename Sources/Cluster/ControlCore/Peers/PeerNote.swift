@@ -8,15 +8,20 @@ package import Replication
 
 /// A one-way message between servers; later releases may append fields.
 package enum PeerNote: Sendable, Equatable {
-    /// The sender leads a group.
+    /// The sender leads a Raft group.
     case leader(LeaderNote)
-    /// One byte: 1 if the sender takes records, 0 while its disk is full.
+    /// Whether the sender's disk is full.
+    ///
+    /// The payload is one byte: 1 if the sender accepts records, and 0 while its disk is full.
     case room(isFull: Bool)
-    /// Four i64: total bytes, free bytes, bytes of replicas, and the most replicas.
+    /// The sender's capacity for replicas.
+    ///
+    /// The payload is four i64 values: total disk bytes, free disk bytes, bytes used by replicas,
+    /// and the maximum number of replicas.
     case capacity(ServerCapacity)
-    /// An i64 of milliseconds since the Unix epoch.
+    /// The sender's wall-clock time, in milliseconds since the Unix epoch (i64).
     case clock(Timestamp)
-    /// The sender has handed its groups over, and stops; the note has no content.
+    /// The sender has transferred its leaderships and is shutting down; there is no payload.
     case stopping
 
     private enum Kind: UInt16 {
@@ -37,7 +42,7 @@ package enum PeerNote: Sendable, Equatable {
         }
     }
 
-    /// Decodes a note; `nil` if it is malformed, or of a kind from a newer release.
+    /// Decodes a message; returns `nil` if it is malformed, or if its kind is from a newer release.
     package init?(kind: UInt16, payload: [UInt8]) {
         var reader = ByteReader(payload)
         do throws(ByteReader.Malformed) {
@@ -71,13 +76,14 @@ extension ServerCapacity: ByteCodable {
     }
 }
 
-/// A group that a server leads: its id, the term and the servers in sync.
+/// A server's announcement that it leads a Raft group, with the term and the in-sync replicas.
 ///
 /// ```
-///  0  16  topic id
-/// 16   4  partition
-/// 20   8  term
-/// 28   …  u32 each: a server whose replica votes and has nearly all records
+/// offset  size  field
+///      0    16  topic id
+///     16     4  partition
+///     20     8  term
+///     28     …  the in-sync servers (u32 each), whose replicas vote and have nearly all records
 /// ```
 package struct LeaderNote: ByteCodable, Equatable {
     package var group: GroupID

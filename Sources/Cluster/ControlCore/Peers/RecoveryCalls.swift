@@ -6,12 +6,22 @@ package import HostCore
 package import RaftCore
 internal import Records
 
-/// Asks a server that remains for its replicas: u8 1 to give servers up or 0 to look only, then a u32
-/// for each lost server.
+/// During a majority recovery, asks a remaining server to list its open replicas.
+///
+/// The request has `isFinal` (u8), followed by the number of each lost server (u32).
 package struct RemainsCall: PeerCall {
-    /// For each replica, as u64: group, id, last index and term, term; a u32 upload count and u32 flags
-    /// (1 votes, 2 can lead, 4 is leaving, 8 has an upload count); the i64 end offset; then the lists of
-    /// voters, outgoing voters and learners.
+    /// The Raft state of each open replica on the server.
+    ///
+    /// Each entry has:
+    ///
+    /// - the topic id and the partition (u64)
+    /// - the replica id: node and incarnation (u64 each)
+    /// - the index and the term of the last log entry (u64 each)
+    /// - the replica's current term (u64)
+    /// - the upload count of the log's archive (u32)
+    /// - flags (u32): 1 votes, 2 can lead, 4 is leaving, 8 the upload count is present
+    /// - the log end offset (i64)
+    /// - the lists of voters, outgoing voters and learners
     package struct Response: ByteCodable {
         var replicas: [RemainingReplica]
     }
@@ -19,9 +29,9 @@ package struct RemainsCall: PeerCall {
     package static let kind = PeerCallKind.remains
     package static let timeout = Duration.seconds(30)
 
-    /// The servers that are lost for good; none of them may be connected.
+    /// The servers that are permanently lost; the call fails if one of them is connected.
     var lost: Set<UInt32>
-    /// Whether to exchange no more messages with them, before the replicas are listed.
+    /// Whether the called server permanently refuses the lost servers before it lists its replicas.
     var isFinal: Bool
 }
 
@@ -98,13 +108,19 @@ extension RemainingReplica: ByteCodable {
     }
 }
 
-/// Asks a server to restore groups from its replicas.
+/// Asks a server to restore Raft groups that have lost their majority from its own replicas.
 ///
-/// For each, as u64: group, last index and term, the new term; then the list of learners.
+/// For each Raft group, the request has:
+///
+/// - the topic id and the partition (u64)
+/// - the index and the term of the replica's last log entry (u64 each)
+/// - the new term (u64)
+/// - the list of learners
 package struct RestoreCall: PeerCall {
     package static let kind = PeerCallKind.restore
     package static let timeout = Duration.seconds(30)
 
+    /// The Raft groups to restore, each with its new term and learners.
     var orders: [GroupRestoration]
 }
 
@@ -145,7 +161,7 @@ extension ReplicaID: ByteCodable {
 }
 
 extension ByteReader {
-    /// Reads a u64 count and as many replica ids.
+    /// Reads a list of Raft members: a u64 count, followed by that many replica ids.
     fileprivate mutating func readMembers() throws(Malformed) -> [ReplicaID] {
         let members: [ReplicaID] = try read(countedBy: UInt64.self)
         guard members.count <= Configuration.membersMax else { throw Malformed() }

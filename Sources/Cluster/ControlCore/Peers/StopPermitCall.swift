@@ -6,9 +6,17 @@ package import HostCore
 internal import Records
 internal import Replication
 
-/// Asks the leader of groups to let unsound replicas stop: the u32 server that has them, then the groups.
+/// Asks the leader of Raft groups for permission to stop damaged replicas, so that they can be
+/// rebuilt.
+///
+/// The request has:
+///
+/// - the number of the server with the damaged replicas (u32)
+/// - for each Raft group, its topic id and partition (u32)
 struct StopPermitCall: PeerCall {
-    /// For each replica that may stop, its group and the leader's u64 term.
+    /// The replicas that may stop.
+    ///
+    /// Each entry has the topic id, the partition (u32) and the leader's term (u64).
     struct Response: ByteCodable {
         var permits: [StopPermit]
     }

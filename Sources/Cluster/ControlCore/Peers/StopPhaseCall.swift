@@ -11,12 +11,14 @@ struct StopPhaseCall: PeerCall, EmptyPayload {
     static let timeout = Duration.seconds(2)
 }
 
-/// The progress of a server's stop, as one byte.
+/// The progress of a server's shutdown, encoded as one byte.
 enum StopPhase: UInt8, ByteCodable {
+    /// The server was not asked to stop.
     case serving = 0
-    /// The server was asked to stop, and will check again before it does.
+    /// The server was asked to stop but is still needed, and will check again before it stops.
     case waiting = 1
     /// The server is checking whether it can stop, and may do so without asking again.
     case checking = 2
+    /// The server has decided to stop.
     case leaving = 3
 }
