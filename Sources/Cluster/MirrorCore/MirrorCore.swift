@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Mirrors copy the topics of another cluster, the source, at the same offsets until they are promoted.
+// Mirrors copy the topics of another cluster, the source, at the same offsets. Promoting a topic
+// ends the copying and opens the topic to producers.
 //
 //                        ┌─ leaders:      Fetcher ─────────▶ HostCore's ReplicaMirrors ─▶ logs
 //     SourceCluster ─────┼─ controller:   TopicWatcher ────▶ events of the metadata log
 //     Kafka's protocol   │                OffsetImporter ──▶ ImportGate ─▶ coordinators
 //                        └─ any server:   MirrorCommands ──▶ Promotion ─▶ PromotionDriver
 //
-// A `MirrorNode` holds these components for one server. It stores nothing: positions are in the logs,
-// and phases and stops are in the cluster's state. Its `MirrorHost` does the I/O.
+// A `MirrorNode` holds these components for one server. It stores nothing: the progress of copying
+// is in the logs, and each topic's phase and stopped partitions are in the cluster's state. Its
+// `MirrorHost` does the I/O.
 //
 // A source is untrusted. Its responses are decoded here, and every number is checked before its use.

@@ -9,9 +9,10 @@ internal import Replication
 
 /// The combined ``MirrorReport`` of all servers that respond.
 struct ClusterReport {
-    /// For each partition, the leader with the highest term and its row.
+    /// For each partition, the responding leader with the highest term, and its report on the
+    /// partition.
     private(set) var rows: [GroupID: (server: UInt32, row: MirrorReport.Row)] = [:]
-    /// The controller's notes.
+    /// The problems and statistics that the controller has reported.
     private(set) var notes: [MirrorReport.Note] = []
 
     /// Asks all servers for their reports, and leaves out the servers that fail.
@@ -38,7 +39,8 @@ struct ClusterReport {
         }
     }
 
-    /// Returns the row of each partition of a topic; `nil` if no leader of the partition responded.
+    /// Returns the leader's report on each partition of a topic; `nil` if no leader of the
+    /// partition responded.
     func rows(of topic: ClusterState.Topic) -> [MirrorReport.Row?] {
         (0..<topic.partitionCount).map { rows[GroupID(topic: topic.id, partition: $0)]?.row }
     }

@@ -18,12 +18,13 @@ package final class MirrorCommands {
             package var topic: String
             package var partition: Int
             package var offset: Int64
-            /// `false` if the local group has a member or has committed an offset itself.
+            /// Whether the offset was stored; `false` if the local consumer group has a member or
+            /// has committed an offset itself.
             package var isImported: Bool
         }
 
         package var offsets: [Offset]
-        /// The groups that still have members at the source, and may commit later offsets.
+        /// The consumer groups that still have members at the source, and may commit later offsets.
         package var activeGroups: [String]
     }
 
@@ -38,12 +39,14 @@ package final class MirrorCommands {
 
     init(_ context: MirrorContext) { self.context = context }
 
-    /// The first step of most commands: applies all changes acknowledged before the request.
+    /// The first step of most commands, which waits until this server has applied all metadata
+    /// changes that were acknowledged before the request.
     private var caughtUp: Steps<Void> { Steps(context.catchUp) }
 
     // MARK: Adding
 
-    /// Adds a mirror, or replaces its patterns, once every server has connected to its source.
+    /// Adds a mirror, or replaces its topic and group patterns, once every server has connected to
+    /// its source.
     package func add(
         _ name: String, topics: [String], groups: [String], isDryRun: Bool,
         then completion: @escaping Completion<MirrorPlan>
@@ -69,7 +72,7 @@ package final class MirrorCommands {
             then: completion)
     }
 
-    /// Makes all servers connect to a source, and continues with its cluster id.
+    /// Makes all servers connect to a source, and passes the source's cluster id to `completion`.
     private func probe(_ name: String, then completion: @escaping Completion<String>) {
         let servers = context.servers
         gather(servers) { [self] server, done in
@@ -116,7 +119,8 @@ package final class MirrorCommands {
         MirrorPlanner.plan(mirror, in: context, then: completion)
     }
 
-    /// Commits a mirror, makes the controller create its topics, and continues with the plan.
+    /// Commits a new mirror, makes the controller create its topics, and passes the plan to
+    /// `completion`.
     private func create(
         _ mirror: Mirror, _ plan: MirrorPlan, then completion: @escaping Completion<MirrorPlan>
     ) {
@@ -158,7 +162,9 @@ package final class MirrorCommands {
 
     /// Resumes a mirror.
     ///
-    /// - Parameter accepts: Whether stale and overtaken partitions resume too, with their loss.
+    /// - Parameter accepts: Whether to accept the loss of records, and so also resume the
+    ///   partitions that stopped because the source had deleted or compacted records before they
+    ///   were copied.
     package func resume(_ name: String, accepts: Bool, then completion: @escaping Completion<Void>)
     {
         caughtUp
@@ -167,7 +173,8 @@ package final class MirrorCommands {
             .run(then: completion)
     }
 
-    /// Resumes as many partitions as possible, and then fails if an open transaction blocks one.
+    /// Resumes as many partitions as possible, and then fails if an open transaction keeps any
+    /// partition from resuming.
     private func resume(
         _ mirror: Mirror, accepts: Bool, then completion: @escaping Completion<Void>
     ) {
@@ -287,7 +294,8 @@ package final class MirrorCommands {
 
     // MARK: Promoting
 
-    /// Promotes the topics that match patterns, and continues with their status before the promotion.
+    /// Promotes the mirrored topics that match the patterns, and passes their status from before
+    /// the promotion to `completion`.
     ///
     /// - Parameters:
     ///   - isForced: Whether to promote without comparing the topics with the source.
@@ -326,7 +334,7 @@ package final class MirrorCommands {
 
     // MARK: Access rules
 
-    /// Reads the access rules of a source, which need not have a mirror.
+    /// Reads the ACLs of a source cluster, for which no mirror needs to exist.
     package func rules(of name: String, then completion: @escaping Completion<Rules>) {
         let anyCode: Int8 = 1
         var describe = DescribeAclsRequest()

@@ -2,18 +2,19 @@
 
 internal import Faults
 
-/// The topics and groups that a mirror would copy, and the obstacles to copying them.
+/// The topics and consumer groups that a mirror would copy, and the obstacles to copying them.
 package struct MirrorPlan: Sendable {
     package struct Topic: Sendable {
         package var name: String
         package var partitionCount: Int
         /// The number of offsets in all partitions; `nil` if the source does not report all of them.
         package var offsetCount: Int64?
-        /// The size of one replica; `nil` without Describe on the source's cluster.
+        /// The size of one replica of the topic; `nil` without the Describe permission on the
+        /// source cluster.
         package var bytes: Int64?
         /// The reason why the topic is left out; `nil` if it is copied.
         package var obstacle: String?
-        /// The settings that do not carry over, each with its reason.
+        /// The source's topic settings that are not copied, each with the reason.
         package var refusedSettings: [String]
     }
 
@@ -23,7 +24,7 @@ package struct MirrorPlan: Sendable {
         package var partitionCount: Int
     }
 
-    /// The number of missing rights and warnings from which further faults are left out.
+    /// The most messages that `missingRights` and `warnings` hold together.
     private static let messagesMax = 200
 
     package var clusterID: String
@@ -43,7 +44,7 @@ package struct MirrorPlan: Sendable {
         return Int64((bytes / Double(max(1, bytesPerSecond))).rounded(.up))
     }
 
-    /// Adds a fault to the missing rights or to the warnings, unless it is listed already.
+    /// Adds a fault's message to `missingRights` or to `warnings`, unless it is listed already.
     mutating func record(_ fault: Fault?) {
         guard let fault, missingRights.count + warnings.count < Self.messagesMax,
             !(missingRights + warnings).contains(fault.message)

@@ -7,7 +7,9 @@ internal import GroupCore
 internal import KafkaProtocol
 internal import Records
 
-/// Builds a ``MirrorPlan`` by reading a source; once the topics are known, failures become warnings.
+/// Builds a ``MirrorPlan`` by reading a source.
+///
+/// Once the source's topics are known, a failure only adds a message to the plan.
 final class MirrorPlanner {
     /// The upper limit for a partition's size and offset count, so that sums cannot overflow.
     private static let sizeMax: Int64 = 1 << 46

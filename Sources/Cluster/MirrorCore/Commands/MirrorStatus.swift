@@ -11,7 +11,7 @@ package struct MirrorStatus: Sendable {
             case copying, paused
             /// The leader keeps trying; ``Partition/reason`` says what fails.
             case retrying
-            /// See ``ClusterCore/MirrorStop/Kind``.
+            /// Copying has stopped, for a reason that ``ClusterCore/MirrorStop/Kind`` explains.
             case diverged, stale, overtaken
             case promoting
             /// No leader has responded.
@@ -38,9 +38,9 @@ package struct MirrorStatus: Sendable {
     package struct Topic: Sendable {
         package var name: String
         package var phase: MirroredTopic.Phase
-        /// Empty once the topic is promoted.
+        /// The status of each partition; empty once the topic is promoted.
         package var partitions: [Partition] = []
-        /// The source's settings that do not carry over, each with its reason.
+        /// The source's topic settings that are not copied, each with the reason.
         package var refusedSettings: [String]
         /// The number of offsets that the topic has gained at the source since its promotion.
         package var sourceSurplus: Int64
@@ -50,11 +50,12 @@ package struct MirrorStatus: Sendable {
     package var topics: [Topic]
     /// The topics of the source that match a pattern but are not copied.
     package var skipped: [(topic: String, reason: String)]
-    /// The reasons why the controller cannot read topics or offsets.
+    /// The reasons why the controller cannot read the source's topics or committed offsets.
     package var failures: [String]
-    /// The milliseconds since the last complete import of offsets began; `nil` without groups.
+    /// The milliseconds since the last complete import of committed offsets began; `nil` if the
+    /// mirror imports no consumer groups.
     package var importAge: Int64?
-    /// The number of groups with offsets in the last complete import.
+    /// The number of consumer groups with offsets in the last complete import.
     package var groupCount: Int
 
     init(of mirror: Mirror, topics: [ClusterState.Topic], _ report: ClusterReport) {

@@ -5,14 +5,15 @@ internal import Completions
 internal import Faults
 internal import Records
 
-/// An operator's request to promote topics.
+/// An operator's request to promote mirrored topics, which ends their copying and opens them to
+/// producers.
 ///
-/// It runs a ``PromotionCheck`` for each mirror unless it is forced, commits the promotion, and waits
-/// while the controller's ``PromotionDriver`` finishes it.
+/// Unless the promotion is forced, it first runs a ``PromotionCheck`` for each mirror. It then
+/// commits the promotion, and waits while the controller's ``PromotionDriver`` completes it.
 final class Promotion {
-    /// The milliseconds for which the request waits until all logs are sealed.
+    /// The milliseconds for which the request waits for the controller to complete the promotion.
     private static let timeout: Int64 = 30_000
-    /// The milliseconds between two checks whether the promotion has finished.
+    /// The milliseconds between two checks of whether the promotion has finished.
     private static let pollInterval: Int64 = 20
 
     private let context: MirrorContext
@@ -20,8 +21,9 @@ final class Promotion {
     private let requested: [ClusterState.Topic]
     private let ids: [TopicID]
     private let isForced: Bool
+    /// The number of offsets that each partition skips in a forced promotion.
     private let gap: Int64
-    /// The source's end offsets of the topics that have passed their check.
+    /// The source's end offsets for the topics that have passed the ``PromotionCheck``.
     private var checkedEnds: PromotionCheck.Ends = [:]
 
     init(of topics: [ClusterState.Topic], isForced: Bool, gap: Int64, _ context: MirrorContext)
@@ -45,7 +47,7 @@ final class Promotion {
         topics.filter { $0.mirror?.phase == .copying }
     }
 
-    /// Promotes the topics, and continues with their status before the promotion.
+    /// Promotes the topics, and passes their status from before the promotion to `completion`.
     func run(isDryRun: Bool, then completion: @escaping Completion<[MirrorStatus.Topic]>) {
         Steps(readReport)
             .map { [requested] report in
@@ -88,7 +90,8 @@ final class Promotion {
 
     private func commit(with report: ClusterReport, then completion: @escaping Completion<Void>) {
         let actions = copyingTopics.map { topic -> MirrorChange.Action in
-            // A forced promotion has only the end offsets that the leaders last saw.
+            // A forced promotion does not ask the source, so it uses the end offsets that the local
+            // leaders last saw.
             let lastSeen = report.rows(of: topic).map { max($0?.sourceEnd ?? 0, $0?.end ?? 0) }
             let ends = checkedEnds[topic.id] ?? lastSeen
             return .promote(topic.id, .init(isForced: isForced, gap: gap, sourceEnds: ends))
@@ -96,6 +99,7 @@ final class Promotion {
         context.commit(actions, then: completion)
     }
 
+    /// Waits until the controller has completed the promotion of all requested topics.
     private func awaitSeals(until deadline: Int64, then completion: @escaping Completion<Void>) {
         guard let topic = topics.first(where: \.isMirror) else {
             guard topics.count == ids.count else {

@@ -8,12 +8,13 @@ internal import Records
 
 /// Checks that topics of one mirror can be promoted without losing records or committed offsets.
 ///
-/// The source's end offsets must not change during the check, the local logs must have reached them,
-/// and no mirrored group may consume the topics at the source.
+/// The source's end offsets must not change during the check, the local logs must have reached
+/// them, and no mirrored consumer group may consume the topics at the source.
 struct PromotionCheck {
     /// The source's end offset of each partition, by topic.
     typealias Ends = [TopicID: [Int64]]
 
+    /// The source's metadata and end offsets at one moment.
     private struct Reading {
         var metadata: SourceMetadata
         var ends: Ends
@@ -34,13 +35,16 @@ struct PromotionCheck {
         source = context.source(mirror.name)
     }
 
-    /// Runs the check, imports the committed offsets a last time, and continues with the end offsets.
+    /// Runs the check, imports the committed offsets a last time, and passes the source's end
+    /// offsets to `completion`.
     func run(then completion: @escaping Completion<Ends>) {
         Steps { next in readSource(expecting: [:], then: next) }
             .then { first, next in confirm(first, then: next) }
             .run(then: completion)
     }
 
+    /// Waits for the quiet time, checks the local logs and the source's consumers, imports the
+    /// committed offsets, and checks that the source's end offsets have not changed.
     private func confirm(_ first: Reading, then completion: @escaping Completion<Ends>) {
         let lastImport = RefreshCall(
             mirror: mirror.name, readsTopics: true, groups: mirror.groups, topics: topics.map(\.id))

@@ -8,18 +8,19 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// Passes imported offsets to this server's group coordinators, until the topic's promotion begins.
+/// Passes committed offsets from a source to this server's group coordinators, until the topic's
+/// promotion begins.
 ///
-/// Invariant: once a coordinator has answered an ``EndImportsCall``, no import of the topic takes effect
-/// in its log. This holds because an import chooses its coordinator before it catches up with the
-/// cluster's state:
-/// - an import to a later coordinator sees the promotion, and leaves the topic out;
+/// Invariant: once a coordinator has answered an ``EndImportsCall``, no import of the topic's
+/// offsets takes effect in the coordinator's log. This holds because an import chooses its
+/// coordinator before it catches up with the cluster's state:
+/// - an import that goes to a later coordinator sees the promotion, and leaves the topic out;
 /// - an earlier coordinator can no longer commit;
-/// - the call waits for the imports in flight to the same coordinator.
+/// - the ``EndImportsCall`` waits for the imports in flight to the same coordinator.
 final class ImportGate {
     private static let noCoordinator = Fault(
         .notLeader, "some groups currently have no coordinator")
-    /// The milliseconds between two checks whether a topic's imports have completed.
+    /// The milliseconds between two checks of whether a topic's offset imports have completed.
     private static let pollInterval: Int64 = 10
 
     private let context: MirrorContext
@@ -70,7 +71,8 @@ final class ImportGate {
         var groups = call.groups.filter { context.part(of: $0.group) == call.part }
         var pendingCount = groups.count
         guard pendingCount > 0 else { return completion(.success(.init(groups: []))) }
-        // Send all commits now: a promotion may have begun by the next turn.
+        // Send all offset commits now: a promotion may have begun by the next iteration of the
+        // event loop.
         for index in groups.indices {
             groups[index].entries.removeAll {
                 topics[$0.topic]?.importsOffsets(of: Int($0.partition)) != true
@@ -135,7 +137,9 @@ final class ImportGate {
         context.host.confirmLeadership(of: log, then: completion)
     }
 
-    /// Continues with a topic that is being promoted, once none of its imports is in flight.
+    /// Waits until no offset import of a topic is in flight, and passes the topic to `completion`.
+    ///
+    /// Fails if the topic is not being promoted.
     private func awaitImports(
         of id: TopicID, then completion: @escaping Completion<ClusterState.Topic>
     ) {
@@ -146,7 +150,8 @@ final class ImportGate {
         context.after(Self.pollInterval) { [self] in awaitImports(of: id, then: completion) }
     }
 
-    /// Finds the highest imported offset in each partition of a topic, over all groups of a coordinator.
+    /// Finds the highest imported offset in each partition of a topic, over all consumer groups of
+    /// a coordinator.
     private static func findHighestOffsets(
         in topic: ClusterState.Topic, at coordinator: @escaping MirrorHost.Coordinator,
         then completion: @escaping Completion<[Int64]>
@@ -179,8 +184,8 @@ final class ImportGate {
             guard case .offsetFetch(let answer) = response, answer.error == nil else {
                 return completion(.failure(noCoordinator))
             }
-            // A forced promotion counts all offsets: a consumer that moved here while the mirror
-            // was behind may have committed an imported offset itself.
+            // In a forced promotion, count all committed offsets: a consumer that moved to this
+            // cluster while the mirror was behind may have committed an imported offset itself.
             let isForced = topic.mirror?.promotion?.isForced == true
             var offsets: [(partition: Int, offset: Int64)] = []
             for row in answer.topics.flatMap(\.rows) {
@@ -196,7 +201,8 @@ final class ImportGate {
 }
 
 extension ClusterState.Topic {
-    /// Whether a partition exists and has not diverged, so that the source's offsets apply to it.
+    /// Whether a partition exists and has not diverged, so that the source's committed offsets
+    /// apply to it.
     func importsOffsets(of partition: Int) -> Bool {
         (0..<partitionCount).contains(partition) && mirror?.stop(of: partition)?.kind != .diverged
     }

@@ -9,8 +9,9 @@ internal import Records
 final class MirrorController {
     /// The periodic work for one mirror.
     private struct Workers {
-        /// The mirror and the number of its topics at the last tick.
+        /// The mirror's definition at the last tick.
         var mirror: Mirror
+        /// The number of the mirror's local topics at the last tick.
         var topicCount = 0
         let topics: TopicWatcher
         let offsets: OffsetImporter
@@ -20,7 +21,7 @@ final class MirrorController {
     private let context: MirrorContext
     private let promotions: PromotionDriver
     private let startTime: Int64
-    /// Keyed by the name of the mirror.
+    /// The periodic work of each mirror, by the mirror's name.
     private var workers: [String: Workers] = [:]
 
     init(in term: Term, _ context: MirrorContext) {
@@ -30,7 +31,9 @@ final class MirrorController {
         startTime = context.now
     }
 
-    /// Returns a mirror's workers; a mirror that was added again for another cluster gets new workers.
+    /// Returns a mirror's topic watcher and offset importer.
+    ///
+    /// They are created anew if the mirror was added again for another source cluster.
     private func workers(of mirror: Mirror) -> Workers {
         if let known = workers[mirror.name], known.mirror.clusterID == mirror.clusterID {
             return known
@@ -64,7 +67,9 @@ final class MirrorController {
         }
     }
 
-    /// Reads a source for an operator; the caller has confirmed that this server is still the controller.
+    /// Reads a source's topics and committed offsets at an operator's request.
+    ///
+    /// The caller has confirmed that this server is still the controller.
     func refresh(_ call: RefreshCall, then completion: @escaping Completion<RefreshCall.Response>)
         throws(Fault)
     {
@@ -92,7 +97,7 @@ final class MirrorController {
             then: completion)
     }
 
-    /// The findings about all mirrors.
+    /// The controller's problems and statistics for all mirrors, as status reports show them.
     var notes: [MirrorReport.Note] {
         context.state.mirrors.flatMap { mirror in
             findings(about: mirror).map { MirrorReport.Note(mirror: mirror.name, finding: $0) }

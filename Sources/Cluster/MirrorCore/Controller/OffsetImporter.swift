@@ -10,6 +10,7 @@ internal import Records
 ///
 /// It runs on the controller.
 final class OffsetImporter {
+    /// Identifies a committed offset by consumer group, topic and partition.
     private struct Key: Hashable {
         var group: [UInt8]
         var topic: TopicID
@@ -22,19 +23,22 @@ final class OffsetImporter {
         }
     }
 
-    /// The state of one import.
+    /// The state of one import of committed offsets.
     private final class Round {
-        /// A coordinator rejects the offsets of a round once it has applied a higher round.
+        /// The import's sequence number; a coordinator rejects the offsets once it has applied an
+        /// import with a higher number.
         let number: UInt64
-        /// The patterns of the groups to import.
+        /// The patterns for the ids of the consumer groups to import.
         let patterns: [String]
-        /// Whether unchanged offsets are imported too, and an unstable offset is a failure.
+        /// Whether unchanged offsets are imported too, and an offset that an open transaction is
+        /// changing counts as a failure.
         let isFull: Bool
         /// The topics whose offsets are imported, by name.
         var topics: [String: ClusterState.Topic] = [:]
-        /// The number of groups that have offsets in these topics.
+        /// The number of consumer groups that have committed offsets in these topics.
         var groupCount = 0
-        /// The first failure; the round continues with the unaffected groups and partitions.
+        /// The first failure; the import continues with the unaffected consumer groups and
+        /// partitions.
         private(set) var failure: Fault?
 
         init(_ number: UInt64, patterns: [String], isFull: Bool) {
@@ -52,22 +56,28 @@ final class OffsetImporter {
 
     /// The milliseconds after which unchanged offsets are imported again, so that they do not expire.
     private static let resendInterval: Int64 = 3_600_000
-    /// The size from which no further group is added to an ``ImportCall``, in bytes.
+    /// The size from which no further consumer group is added to an ``ImportCall``, in bytes.
     private static let callSize = 256 << 10
-    /// The approximate size of an offset in a call without its metadata, in bytes.
+    /// The approximate size of one committed offset in an ``ImportCall``, without its metadata
+    /// string, in bytes.
     private static let entrySize = 32
 
+    /// Schedules the imports, so that only one runs at a time.
     let rounds = Rounds()
-    /// The last periodic round without a failure.
+    /// The start time and the number of consumer groups of the last periodic import that had no
+    /// failure.
     private(set) var lastSuccess: (startTime: Int64, groupCount: Int)?
 
     private let name: String
     private let term: Term
     private let context: MirrorContext
-    /// The offsets that coordinators have acknowledged since `storedSince`.
+    /// The offsets that local coordinators have acknowledged since `storedSince`, and that need not
+    /// be sent again.
     private var stored: [Key: GroupOffsets.Entry] = [:]
     private var storedSince: Int64
 
+    /// Creates the importer of a mirror.
+    ///
     /// - Parameter term: The controller's term.
     init(of name: String, in term: Term, _ context: MirrorContext) {
         self.name = name
@@ -76,7 +86,8 @@ final class OffsetImporter {
         storedSince = context.now
     }
 
-    /// Imports the offsets of the mirror's groups that have changed since their last import.
+    /// Imports the committed offsets that have changed since their last import, for the mirror's
+    /// consumer groups.
     func importChanges(then completion: @escaping Completion<Void>) {
         let startTime = context.now
         if startTime - storedSince > Self.resendInterval {
@@ -90,7 +101,7 @@ final class OffsetImporter {
             .run(then: completion)
     }
 
-    /// Imports all offsets of the groups that match patterns.
+    /// Imports all committed offsets of the consumer groups that match the patterns in `groups`.
     ///
     /// - Parameter topics: The topics whose offsets are imported; all copied topics if empty.
     func importAll(
@@ -119,7 +130,7 @@ final class OffsetImporter {
             .run(then: completion)
     }
 
-    /// Adds the topics that the source still has to the round.
+    /// Adds the topics that the source still has to the import.
     private func select(
         _ topics: [ClusterState.Topic], in metadata: SourceMetadata, for round: Round,
         areRequired: Bool
@@ -136,6 +147,7 @@ final class OffsetImporter {
         }
     }
 
+    /// Reads the committed offsets, clamps them, and passes them to the local coordinators.
     private func transfer(
         _ round: Round, from source: SourceGroups,
         then completion: @escaping Completion<[GroupOffsets]>
@@ -189,14 +201,15 @@ final class OffsetImporter {
                 )
                 if round.isFull || stored[Key(entry, of: group)] != entry { entries.append(entry) }
             case .failure(let fault):
-                // A transactional application's offsets are often unstable; a later round reads them.
+                // An open transaction often keeps a transactional application's offsets from being
+                // read; a later periodic import reads them.
                 if round.isFull || fault.code != .unreachable { round.record(fault) }
             }
         }
         return GroupOffsets(group: group, entries: entries)
     }
 
-    /// Clamps offsets to the source's end offsets.
+    /// Lowers each committed offset to at most the end offset of its partition at the source.
     ///
     /// Clamping to the local end offsets would make consumers repeat records while the mirror lags.
     private func clamp(
@@ -244,7 +257,8 @@ final class OffsetImporter {
         }
     }
 
-    /// Batches groups by their partition of the groups topic.
+    /// Batches consumer groups into calls, by the partition of the internal topic that stores each
+    /// group.
     private func calls(for groups: [GroupOffsets], in round: Round) -> [ImportCall] {
         var calls: [ImportCall] = []
         var unfilled: [Int: (index: Int, size: Int)] = [:]
@@ -266,7 +280,7 @@ final class OffsetImporter {
         for entry in group.entries {
             switch entry.error {
             case nil: stored[Key(entry, of: group.group)] = entry
-            // The local group keeps its own position.
+            // The local consumer group keeps its own committed offset.
             case .groupSubscribedToTopic: break
             // A local share group has the same id.
             case .groupIDNotFound: break

@@ -4,20 +4,24 @@ internal import ClusterCore
 internal import Completions
 internal import Faults
 
-/// Finishes the promotions in the cluster's state; it runs on the controller.
+/// Completes the topic promotions that the cluster's state shows as begun; it runs on the
+/// controller.
 ///
-/// Each step only collects facts that stay true, so a new controller can repeat it.
+/// Each step relies only on results that cannot change afterwards, so a new controller can repeat
+/// the step.
 final class PromotionDriver {
-    /// The number of busy topics from which no further topic begins to end its imports.
+    /// The number of topics with a step in flight at which the driver stops taking up new
+    /// promotions.
     private static let busyMax = 16
 
     private let context: MirrorContext
-    /// The topics with a step in flight.
+    /// The topics for which a step of the promotion is in flight.
     private var busy: Set<TopicID> = []
 
     init(_ context: MirrorContext) { self.context = context }
 
-    /// Begins the next step of each topic; the next tick repeats a step that has failed.
+    /// Begins the next step of each topic's promotion; a step that has failed is repeated at the
+    /// next tick.
     func tick(_ topics: [ClusterState.Topic]) {
         let idle = topics.filter { !busy.contains($0.id) }
         let promoting = idle.filter { $0.mirror?.phase == .promoting }
@@ -26,7 +30,8 @@ final class PromotionDriver {
         if !sealing.isEmpty { finishIfSealed(sealing) }
     }
 
-    /// Ends the imports of a topic's offsets, and commits the offsets up to which its logs are padded.
+    /// Ends the imports of a topic's committed offsets, and commits for each partition the offset
+    /// below which it accepts no new records.
     private func beginSealing(_ topic: ClusterState.Topic) {
         busy.insert(topic.id)
         Steps { [self] next in endImports(of: topic.id, then: next) }
@@ -58,7 +63,8 @@ final class PromotionDriver {
         return floors
     }
 
-    /// Commits the end of the promotion for each topic whose logs are all sealed.
+    /// Commits the end of the promotion for each topic whose logs have all ended their mirroring
+    /// and accept producers.
     private func finishIfSealed(_ topics: [ClusterState.Topic]) {
         let ids = topics.map(\.id)
         busy.formUnion(ids)

@@ -9,11 +9,12 @@ internal import Records
 
 /// Copies a source's new topics, new partitions and changed settings; it runs on the controller.
 final class TopicWatcher {
-    /// The most findings that are kept.
+    /// The most problems that are kept for status reports.
     private static let findingsMax = 2000
 
+    /// Schedules the reads of the source's topics, so that only one runs at a time.
     let rounds = Rounds()
-    /// The findings of the last survey.
+    /// The problems that the last read of the source's topics has found.
     private(set) var findings: [MirrorReport.Finding] = []
 
     private let name: String
@@ -24,9 +25,10 @@ final class TopicWatcher {
         self.context = context
     }
 
-    /// Surveys the source's topics, and commits the differences.
+    /// Reads the source's topics, and commits the differences to the metadata log.
     ///
-    /// - Parameter required: The topics whose failure fails the run; other failures become findings.
+    /// - Parameter required: The topics whose failure fails the whole call. Failures of other
+    ///   topics are only listed in ``findings``.
     func run(requiring required: [TopicID] = [], then completion: @escaping Completion<Void>) {
         guard let mirror = context.mirror(name) else { return completion(.success(())) }
         Steps { [context] next in TopicSurvey.read(for: mirror, in: context, then: next) }
@@ -38,14 +40,15 @@ final class TopicWatcher {
             .run(then: completion)
     }
 
-    /// Updates all topics and the findings, and continues with the topics that have failed.
+    /// Updates all local topics and ``findings``, and passes the topics that have failed to
+    /// `completion`.
     private func apply(
         _ survey: TopicSurvey, isPaused: Bool,
         then completion: @escaping Completion<[(topic: String, fault: Fault)]>
     ) {
         gather(survey.entries) { [self] (entry, done: @escaping Completion<Void>) in
             update(entry, in: survey.metadata, isPaused: isPaused) { [context] result in
-                // Continue on a later turn, so that many unchanged topics cause no deep recursion.
+                // Call back from a timer, so that many unchanged topics cause no deep recursion.
                 context.after(0) { done(result) }
             }
         } then: { [self] results in
@@ -66,7 +69,8 @@ final class TopicWatcher {
         return reasons.map { .refusedSetting(topic: entry.sourceTopic.name, reason: $0) }
     }
 
-    /// Creates, changes or stops the local topic for one topic of the source.
+    /// Creates or updates the local topic for one topic of the source, or stops copying it if the
+    /// source has recreated it.
     private func update(
         _ entry: TopicSurvey.Entry, in metadata: SourceMetadata, isPaused: Bool,
         then completion: @escaping Completion<Void>
@@ -136,7 +140,7 @@ final class TopicWatcher {
         in metadata: SourceMetadata, then resume: @escaping ([MirrorReport.Finding]) -> Void
     ) {
         let promoted = context.topics(of: name).filter { $0.mirror?.promotion != nil }
-        // A topic that the source has deleted or recreated has no surplus.
+        // Ignore the topics that the source has deleted or recreated.
         let sourceTopics = promoted.compactMap { try? metadata.sourceTopic(of: $0) }
         let partitions = sourceTopics.flatMap(metadata.partitions)
         context.source(name).offsets(at: .latest, of: partitions) { [context] ends in

@@ -6,28 +6,33 @@ internal import Records
 
 /// The fetched batches of a partition that wait to be appended to the local log.
 struct AppendQueue {
-    /// An append that was passed to the log.
+    /// An append that was passed to the log and has not completed.
     struct InFlight {
         let append: MirrorStep.Append
-        /// The memory claims of the fetch responses, which are held until the append completes.
+        /// The memory reservations of the fetch responses, which are held until the append
+        /// completes.
         fileprivate let claims: [any Sendable]
     }
 
     private(set) var batches: [SourceBatch] = []
     /// The time since which the log has refused appends, in milliseconds; `nil` while it accepts them.
     private(set) var blockedSince: Int64?
+    /// The memory reservations of the fetch responses from which the queued batches come.
     private var claims: [any Sendable] = []
-    /// The offset up to which the log must be padded, because the source has deleted the records.
+    /// The offset up to which the log must be filled with gaps, because the source has deleted the
+    /// records.
     private var padEnd = Offset.zero
     /// The highest log start offset that the source has reported.
     private var sourceStart = Offset.zero
-    /// Whether an append is needed even without batches, for a mark, padding or the log start offset.
+    /// Whether an append is needed even without batches: to write the log's first mirror state
+    /// entry or gaps, or to pass on the source's log start offset.
     private var needsEmptyAppend = false
 
     /// Whether the log needs no further append.
     var isDrained: Bool { batches.isEmpty && !needsEmptyAppend }
 
-    /// Whether the partition may be fetched again; this bounds the queue's memory.
+    /// Whether the partition may be fetched again; waiting for an empty queue bounds the queue's
+    /// memory.
     var hasRoom: Bool { batches.isEmpty && blockedSince == nil }
 
     mutating func add(_ fetched: [SourceBatch], claim: (any Sendable)?) {
@@ -36,6 +41,7 @@ struct AppendQueue {
         if let claim { claims.append(claim) }
     }
 
+    /// Requests that the log skip to an offset, because the source has deleted the earlier records.
     mutating func pad(to offset: Offset) {
         precondition(offset > padEnd, "padding to \(offset) after padding to \(padEnd)")
         padEnd = offset
@@ -48,7 +54,8 @@ struct AppendQueue {
         needsEmptyAppend = true
     }
 
-    /// Requests an append that writes the log's first mark.
+    /// Requests an append that writes the log's first mirror state entry, even if no batches are
+    /// queued.
     mutating func requestMark() { needsEmptyAppend = true }
 
     /// Moves all queued batches into one append.
@@ -66,9 +73,10 @@ struct AppendQueue {
         return inFlight
     }
 
-    /// Ends an append, and queues the batches that the log has not taken again.
+    /// Ends an append, and puts the batches that the log has not accepted back into the queue.
     ///
-    /// - Returns: Whether the log has all batches of the append, a mark, and the padding.
+    /// - Returns: Whether the log now has all batches of the append, and a mirror state entry that
+    ///   covers the requested gaps.
     mutating func endAppend(
         _ inFlight: InFlight, takenCount: Int, position: MirrorPosition, at now: Int64
     ) -> Bool {
@@ -85,7 +93,7 @@ struct AppendQueue {
         return false
     }
 
-    /// Checks that the queue holds consecutive fetches up to an offset.
+    /// Checks that the queued batches ascend and end at `nextOffset`, the offset to fetch next.
     func checkInvariants(nextOffset: Offset) {
         for (earlier, later) in zip(batches, batches.dropFirst()) {
             precondition(

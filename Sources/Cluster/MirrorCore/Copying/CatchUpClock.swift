@@ -4,8 +4,9 @@ internal import Records
 
 /// Tracks the time up to which a log has all records of its source.
 ///
-/// Under load a log never reaches the source's present end. So the clock keeps an earlier end as a
-/// target, and advances to the target's time when the log reaches the target.
+/// Under load a log never reaches the source's current end offset. So the clock keeps an earlier
+/// high watermark of the source as a target. When the log reaches the target, the clock advances to
+/// the time at which the target was observed.
 struct CatchUpClock {
     /// The source's high watermark at some time.
     private struct Sample {
@@ -13,8 +14,10 @@ struct CatchUpClock {
         var time: Timestamp
     }
 
-    /// The log has all records that the source had at this time; ``Records/Timestamp/none`` at first.
+    /// The latest time at which the source had no record that the log lacks;
+    /// ``Records/Timestamp/none`` at first.
     private(set) var time = Timestamp.none
+    /// The source's high watermark that the log must reach before `time` advances.
     private var target: Sample?
     private var latest: Sample?
 

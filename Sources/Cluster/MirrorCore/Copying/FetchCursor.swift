@@ -4,9 +4,11 @@ internal import Records
 
 /// The leader at the source from which a partition is fetched, and the offset to fetch next.
 struct FetchCursor: Equatable {
-    /// The leader that passed the ``HistoryCheck``.
+    /// The source's leader, which has passed the ``HistoryCheck``.
     let leader: SourceMetadata.Leader
-    /// The leader's log start offset at the history check, until the copy has skipped to it.
+    /// The leader's log start offset, as read during the ``HistoryCheck``.
+    ///
+    /// Once copying has skipped the deleted records, it is no longer above `nextOffset`.
     var sourceStart: Offset
     /// The offset after the last fetched batch.
     var nextOffset: Offset

@@ -4,13 +4,15 @@ internal import ClusterCore
 internal import HostCore
 internal import Records
 
-/// The valid batches of one partition in a fetch response, up to the first flaw.
+/// The valid batches of one partition in a fetch response, up to the first batch that is rejected.
 struct FetchedRecords {
     /// The reason why a batch and all later batches are rejected.
     enum Flaw: Equatable {
-        /// A batch has offsets on both sides of the log's end, so the source has another history.
+        /// A batch begins before the local log's end and ends after it, so the source has diverged
+        /// from the local log.
         case straddles(Range<Offset>)
-        /// Compaction has removed records at an offset.
+        /// The source's compaction has removed records from this offset on, and the mirror has
+        /// lagged too long to accept that.
         case compacted(Offset)
         /// A batch is corrupt, too large or in an unsupported format.
         case invalid(String)
@@ -82,7 +84,8 @@ struct FetchedRecords {
         guard offsets.upperBound > end else { return nil }
         let isMarker =
             unsafe header.attributes.isTransactional && TransactionOutcome(marker: bytes) != nil
-        // An empty batch becomes a gap: it could open a transaction whose marker the source has purged.
+        // An empty batch becomes a gap in the log: if it were copied, it could open a transaction
+        // whose commit or abort marker the source has removed.
         let isGap = header.recordCount == 0 || header.attributes.isControl && !isMarker
         guard offsets.lowerBound >= end || isGap else { return .straddles(offsets) }
         guard offsets.lowerBound.distance(from: end) <= MirroredTopic.gapMax else {

@@ -11,9 +11,11 @@ internal import Replication
 
 /// Copies the partitions of one mirror that this server leads.
 ///
-/// Each partition is a ``PartitionCopy``; the fetcher batches their requests. Each broker of the source
-/// has at most one fetch in flight. Its next fetch begins while the fetched batches are being appended.
+/// Each partition has a ``PartitionCopy``, and the fetcher batches their requests. Each broker of
+/// the source has at most one fetch in flight. The next fetch from a broker begins while the
+/// fetched batches are being appended.
 final class Fetcher {
+    /// When the next fetch from one broker of the source may begin.
     private enum BrokerState: Equatable {
         /// The next fetch may begin at once.
         case idle
@@ -29,20 +31,22 @@ final class Fetcher {
 
     /// The longest time for which a fetch waits for records, in milliseconds.
     static let waitMax: Int32 = 500
-    /// The milliseconds between two fetches with small responses, in which records accumulate.
+    /// The milliseconds between two fetches whose responses are small, so that records accumulate
+    /// at the source.
     private static let lingerTime: Int64 = 10
-    /// The response size from which the next fetch does not linger, in bytes.
+    /// The response size from which the next fetch begins without delay, in bytes.
     private static let largeResponseSize = 256 << 10
     /// The most batches that are queued from one response; each needs memory beyond its bytes.
     private static let batchesMax = 32_768
-    /// The least milliseconds between two Metadata requests.
+    /// The minimum milliseconds between two Metadata requests.
     private static let metadataPause: Int64 = 100
-    /// The longest throttle time of a source that is obeyed, in milliseconds.
+    /// The longest throttle time in a source's response that the fetcher obeys, in milliseconds.
     private static let throttleTimeMax: Int32 = 60_000
-    /// The milliseconds of unused rate that carry over, to make up for late timers.
+    /// The milliseconds of unused bandwidth that the rate limit lets later fetches use, to make up
+    /// for late timers.
     private static let rateCredit: Int64 = 200
 
-    /// Ordered by topic and partition.
+    /// The state machines of the partitions that this server leads, ordered by topic and partition.
     private(set) var copies: [PartitionCopy] = []
     /// The time at which delayed work becomes due; `nil` if no work is delayed.
     private(set) var wakeTime: Int64?
@@ -56,7 +60,7 @@ final class Fetcher {
     private var brokers: [SourceAddress: BrokerState] = [:]
     /// The time from which the rate limit allows the next fetch, in milliseconds.
     private var rateLimitEnd = 0.0
-    /// The highest ``PartitionCopy/fetchRank``.
+    /// The highest ``PartitionCopy/fetchRank`` that was assigned so far.
     private var lastFetchRank = 0
 
     init(_ mirror: Mirror, _ context: MirrorContext) {
@@ -66,7 +70,8 @@ final class Fetcher {
         clusterID = mirror.clusterID
     }
 
-    /// Keeps a copy for each partition that this server leads, and passes it the topic's state.
+    /// Keeps one ``PartitionCopy`` for each partition that this server leads, and passes the
+    /// topic's current state to it.
     func updatePartitions(of mirror: Mirror, topics: [ClusterState.Topic]) {
         let earlier = copies
         let known = Dictionary(earlier.map { ($0.group, $0) }) { first, _ in first }
@@ -87,7 +92,7 @@ final class Fetcher {
         for copy in earlier where !kept.contains(ObjectIdentifier(copy)) { copy.deactivate() }
     }
 
-    /// Begins all writes and requests that are due.
+    /// Begins all local writes and all requests to the source that are due.
     func advance() {
         wakeTime = nil
         var steps: [(copy: PartitionCopy, step: MirrorStep)] = []
@@ -114,12 +119,13 @@ final class Fetcher {
         maybeFindLeaders(for: leaderless)
         for (address, copies) in fetchable.sorted(by: { $0.key < $1.key })
         where mayFetch(from: address) {
-            // A long poll would keep the broker's backlogged partitions from their next fetch.
+            // Do not long-poll while other partitions of this broker wait for their appends: the
+            // poll would delay their next fetch.
             fetch(copies, from: address, mayLongPoll: !backlogged.contains(address))
         }
     }
 
-    /// Returns whether a time has come; otherwise requests a turn at that time.
+    /// Returns whether a time has come; otherwise schedules a wake-up for that time.
     private func isDueOrWake(at time: Int64?) -> Bool {
         guard let time, time > context.now else { return true }
         wakeTime = min(wakeTime ?? time, time)
@@ -137,7 +143,9 @@ final class Fetcher {
         }
     }
 
-    /// Proposes a stop after confirming leadership, since a new leader may have copied further.
+    /// Records in the metadata log that a partition's copying has stopped.
+    ///
+    /// It confirms the leadership first, since a new leader may have copied further.
     private func propose(_ stop: MirrorStop, of copy: PartitionCopy) {
         Steps { [context] next in context.host.confirmLeadership(of: copy.group, then: next) }
             .map { [context] _ throws(Fault) -> Void in
@@ -151,7 +159,8 @@ final class Fetcher {
 
     // MARK: Finding leaders
 
-    /// Sends a Metadata request for new runs, unless another request is in flight or too recent.
+    /// Sends a Metadata request for the partitions that need their leader at the source, unless
+    /// another request is in flight or was sent too recently.
     private func maybeFindLeaders(for runs: [PartitionCopy.Run]) {
         guard !runs.isEmpty, !isReadingMetadata, isDueOrWake(at: nextMetadataTime) else { return }
         isReadingMetadata = true
@@ -288,7 +297,7 @@ final class Fetcher {
                     data, of: raw, for: copy, sendTime: sendTime, batchesLeft: &batchesLeft)
             }
         }
-        // A throttled response has no partitions.
+        // Missing partitions are no error in a throttled response, which lists none.
         guard response.throttleTimeMs <= 0 else { return }
         for (key, copy) in zip(keys, copies) where unanswered[key] === copy {
             copy.fail("the source's response leaves the partition out", at: context.now)

@@ -7,11 +7,13 @@ internal import GroupCore
 internal import HostCore
 internal import Records
 
-/// Checks that a partition's leader at the source has the history of the local log (KIP-320).
+/// Checks that the local log has not diverged from the log of the partition's leader at the source
+/// (KIP-320).
 ///
 /// Later fetches name the checked leader's epoch, so any other leader rejects them.
 struct HistoryCheck {
     let leader: SourceMetadata.Leader
+    /// The copy attempt for which the check is made.
     private let run: PartitionCopy.Run
     /// The end offset of the local log.
     private let logEnd: Offset
@@ -20,9 +22,13 @@ struct HistoryCheck {
 
     private var copy: PartitionCopy { run.copy }
     private var partition: SourcePartition { SourcePartition(key: copy.key, leader: leader) }
+    /// Whether the copy attempt still waits for the result of this check.
     private var isUndecided: Bool { run.isCurrent && copy.state == .checkingHistory }
 
-    /// Begins the check of a run; stops the copy and returns `nil` if the metadata shows a divergence.
+    /// Begins the check for a copy attempt.
+    ///
+    /// If the source's metadata already shows a divergence, stops copying the partition and returns
+    /// `nil`.
     static func begin(for run: PartitionCopy.Run, in metadata: SourceMetadata) throws(Fault)
         -> Self?
     {
@@ -52,7 +58,8 @@ struct HistoryCheck {
             leader: leader, run: run, logEnd: position.end, lastEpoch: position.lastSourceEpoch)
     }
 
-    /// Asks one broker where the last copied epochs end, and then for the log start offsets.
+    /// Asks one broker of the source where each partition's last copied leader epoch ends, and then
+    /// for the log start offsets.
     static func perform(_ checks: [Self], at source: SourceCluster, in context: MirrorContext) {
         let asked = checks.compactMap { check in check.lastEpoch.map { (check: check, epoch: $0) } }
         source.ends(ofEpochs: asked.map(\.epoch), in: asked.map(\.check.partition)) { results in
@@ -67,7 +74,8 @@ struct HistoryCheck {
         }
     }
 
-    /// Stops the copy if the source's epoch ends before the local log does.
+    /// Stops copying the partition if the last copied leader epoch is unknown to the source, or
+    /// ends there before the local log's end.
     private func compare(_ epoch: Int32, with found: SourceCluster.EpochEnd) throws(Fault) {
         guard found.epoch >= 0, found.end >= 0 else {
             throw Fault(.unreachable, "the source does not know where its epoch \(epoch) ends")

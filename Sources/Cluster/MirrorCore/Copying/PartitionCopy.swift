@@ -15,48 +15,52 @@ internal import Replication
 /// inactive ─▶ readingPosition ─▶ findingLeader ─▶ checkingHistory ─▶ fetchable ⇄ fetching
 ///                   ▲                  │                 │               │
 ///                   │                  └─────────────────┴───────────────┴─▶ stopping
-///                   └── from any active state: a failure, or the end of a stop's proposal
+///                   └── from any active state: after a failure, or after proposing to stop
 /// ```
 ///
-/// Any state becomes `inactive` when the mirror is paused, the partition stopped or the topic
+/// A copy attempt, a ``Run``, lasts from `findingLeader` until a failure or a deactivation. Any
+/// state becomes `inactive` when the mirror is paused, the partition is stopped or the topic is
 /// promoted. The ``Fetcher`` performs all requests, and reports their results to this type.
 ///
 /// Invariants, which ``checkInvariants()`` checks:
 /// - at most one write is in flight, and none between reading the position and the first fetch;
-/// - only a run that has passed its history check has queued batches;
-/// - queued batches ascend and end at the next offset, which the local log never passes;
-/// - an inactive copy reports no failure.
+/// - only an attempt that has passed its ``HistoryCheck`` has queued batches;
+/// - queued batches ascend and end at the next offset to fetch, which the local log never passes;
+/// - an inactive partition reports no failure.
 final class PartitionCopy {
     enum State: Equatable {
         /// No records are to be copied.
         case inactive
-        /// The next run waits for the position of the local log.
+        /// The next copy attempt waits to learn the end offset and the mirror state of the local
+        /// log.
         case readingPosition
-        /// The run waits for a Metadata response that names the leader at the source.
+        /// The copy attempt waits for a Metadata response that names the leader at the source.
         case findingLeader
-        /// The run waits for the result of its ``HistoryCheck``.
+        /// The copy attempt waits for the result of its ``HistoryCheck``.
         case checkingHistory
         /// The partition can join the next fetch, once its queue has room.
         case fetchable(FetchCursor)
         /// A fetch is in flight; earlier batches may be appended meanwhile.
         case fetching(FetchCursor)
-        /// The run waits until its batches are committed, and then proposes a stop.
+        /// Copying cannot continue: once the fetched batches are committed, the partition is
+        /// recorded as stopped in the metadata log.
         case stopping(PendingStop)
     }
 
-    /// A stop that is not in the metadata log yet.
+    /// A decision to stop copying the partition, which is not in the metadata log yet.
     struct PendingStop: Equatable {
         var kind: MirrorStop.Kind
         var reason: String
         /// The offset after the last fetched batch.
         var offset: Offset
-        /// Whether a fetch caused the stop, rather than the history check.
+        /// Whether a fetch response has shown the reason to stop, rather than the ``HistoryCheck``.
         var isFromFetch: Bool
     }
 
-    /// One pass through the states, from `findingLeader` until a failure or deactivation.
+    /// One attempt to copy the partition, from `findingLeader` until a failure or a deactivation.
     ///
-    /// A request to the source keeps its run, so that a late response can be ignored.
+    /// Each request to the source remembers its attempt, so that a response to an earlier attempt
+    /// can be ignored.
     struct Run {
         let copy: PartitionCopy
         fileprivate let number: Int
@@ -66,7 +70,9 @@ final class PartitionCopy {
 
     /// A request to the local cluster, which the fetcher has to perform.
     enum Write {
+        /// Append to the local log, or only read its position.
         case step(MirrorStep)
+        /// Record in the metadata log that copying has stopped.
         case proposal(MirrorStop)
     }
 
@@ -80,7 +86,7 @@ final class PartitionCopy {
     private static let positionPause: Int64 = 50
     /// The milliseconds between two attempts of an append.
     private static let appendPause: Int64 = 3
-    /// The milliseconds for which the log may refuse appends before the run fails.
+    /// The milliseconds for which the log may refuse appends before the copy attempt fails.
     private static let appendTimeout: Int64 = 1000
 
     let group: GroupID
@@ -93,11 +99,14 @@ final class PartitionCopy {
     private var tombstoneRetention: Int64?
 
     private(set) var state = State.inactive
+    /// The number of the current copy attempt.
     private var runNumber = 0
-    /// The local log after the last step; `nil` until a step has found it in this term.
+    /// The state of the local log after the last read or append; `nil` until it was read in this
+    /// term.
     private(set) var position: MirrorPosition?
     private(set) var queue = AppendQueue()
     private var writeInFlight: WriteInFlight?
+    /// Tracks the time up to which the local log has all records of the source.
     private(set) var clock = CatchUpClock()
 
     /// The reason of the last failure, and the time of the first failure since the last success.
@@ -106,11 +115,13 @@ final class PartitionCopy {
     private(set) var nextWriteTime: Int64?
     private var backoff = Backoff<Int64>(first: 50, limit: 5000)
 
-    /// The rank in a fetch request; a partition that received records moves to the end.
+    /// The partition's order in a fetch request; a partition that has received records moves to the
+    /// end.
     private(set) var fetchRank = 0
     /// Whether the partition is fetched alone, because a response that included it was too large.
     private(set) var needsOwnFetch = false
-    /// The last fetch offset that the source rejected as out of range, and its leader epoch then.
+    /// The last fetch offset that the source rejected as out of range, and the source's leader
+    /// epoch at that time.
     private var outOfRange: (offset: Offset, epoch: Int32)?
 
     init(_ partition: Int, of topic: ClusterState.Topic, term: Term, at now: Timestamp) {
@@ -121,21 +132,25 @@ final class PartitionCopy {
         creationTime = now
     }
 
+    /// The current copy attempt.
     var run: Run { Run(copy: self, number: runNumber) }
 
-    /// Whether a step or the proposal of a stop is in flight.
+    /// Whether a request to the local log, or a proposal to stop the partition, is in flight.
     var isWriting: Bool { writeInFlight != nil }
 
-    /// The partition's last stop in the metadata log, which an operator may have accepted.
+    /// The metadata log's latest record that copying of this partition has stopped; an operator may
+    /// since have accepted the loss and resumed.
     var lastStop: MirrorStop? { topic.mirror?.stop(of: Int(key.partition)) }
 
     /// Returns an upper bound of the milliseconds by which the partition is behind its source.
     ///
-    /// - Parameter mark: The log's mark, for a copy that has not read its position yet.
+    /// - Parameter mark: The log's mirror state entry, which is needed if the log's position was
+    ///   not read yet.
     func lag(at now: Timestamp, mark: MirrorMark? = nil) -> Int64 {
         let caughtUp = max(clock.time, mark?.caughtUp ?? .none)
         let lag = max(0, now.milliseconds(since: caughtUp > .none ? caughtUp : creationTime))
-        // A long poll at the source's end would have returned any new record.
+        // If the log has reached the source's end, a long poll would have returned any new record,
+        // so a short lag counts as none.
         let isAtEnd = failure == nil && hasCheckedHistory && position?.end == clock.sourceEnd
         return isAtEnd && lag <= 3 * Int64(Fetcher.waitMax) ? 0 : lag
     }
@@ -148,7 +163,7 @@ final class PartitionCopy {
         }
     }
 
-    /// The position of the local log, which every run has.
+    /// The position of the local log, which is always known during a copy attempt.
     var runPosition: MirrorPosition {
         guard let position else { preconditionFailure("\(key) has no position in \(state)") }
         return position
@@ -156,7 +171,7 @@ final class PartitionCopy {
 
     // MARK: Activation and failures
 
-    /// Applies the topic's present state, which activates or deactivates the copy.
+    /// Applies the topic's current state, which starts or ends the copying of the partition.
     func update(topic: ClusterState.Topic, tombstoneRetention: Int64?, isPaused: Bool) {
         self.topic = topic
         self.tombstoneRetention = tombstoneRetention
@@ -171,7 +186,7 @@ final class PartitionCopy {
         failure = nil
     }
 
-    /// Ends the run, and delays the next run with exponential backoff.
+    /// Ends the copy attempt, and delays the next attempt with exponential backoff.
     func fail(_ reason: String, at now: Int64) {
         guard state != .inactive else { return }
         transition(to: .readingPosition)
@@ -184,7 +199,9 @@ final class PartitionCopy {
         backoff.reset()
     }
 
-    /// Changes the state along an edge of the diagram; leaving a run drops its queued batches.
+    /// Changes the state, and traps on a transition that the type's diagram does not show.
+    ///
+    /// Ending a copy attempt drops its queued batches.
     private func transition(to next: State) {
         switch (state, next) {
         case (_, .inactive), (_, .readingPosition):
@@ -202,7 +219,7 @@ final class PartitionCopy {
 
     // MARK: Writes
 
-    /// Begins the next write, if the state needs one.
+    /// Begins the next request to the local cluster, if the state needs one.
     func beginWrite() -> Write? {
         precondition(!isWriting, "\(key) has a write in flight")
         switch state {
@@ -241,9 +258,9 @@ final class PartitionCopy {
         return .proposal(stop)
     }
 
-    /// Ends a step.
+    /// Handles the result of an append to the local log, or of a read of its position.
     ///
-    /// - Parameter found: The log after the step; `nil` if the local replica does not lead.
+    /// - Parameter found: The log's position afterwards; `nil` if the local replica does not lead.
     func endStep(with found: MirrorPosition?, at now: Int64) {
         let step = writeInFlight.take()
         guard let found, found.term == term else {
@@ -257,7 +274,7 @@ final class PartitionCopy {
         clock.observe(logEnd: found.end)
         switch (state, step) {
         case (.inactive, .positionRead), (.inactive, .append), (.readingPosition, .append):
-            // The run that began the step has ended.
+            // The copy attempt that sent this request has ended.
             break
         case (.readingPosition, .positionRead):
             if let obstacle = found.obstacle { return fail(obstacle, at: now) }
@@ -286,9 +303,10 @@ final class PartitionCopy {
         nextWriteTime = now + Self.appendPause
     }
 
-    /// Ends the proposal of a stop, whatever its result.
+    /// Ends the proposal to record the partition as stopped, whatever its result.
     ///
-    /// A committed stop deactivates the copy. Otherwise the next run finds the same reason to stop.
+    /// If the proposal was committed, the new cluster state deactivates the partition. Otherwise
+    /// the next copy attempt finds the same reason to stop.
     func endProposal(at now: Int64) {
         guard case .proposal(let stop) = writeInFlight.take() else {
             preconditionFailure("\(key) has proposed no stop")
@@ -300,14 +318,15 @@ final class PartitionCopy {
 
     func beginHistoryCheck() { transition(to: .checkingHistory) }
 
-    /// Stops the partition, because the source lacks the history that the local log has copied.
+    /// Stops copying the partition, because the source no longer has the records that the local log
+    /// has copied.
     func stopAsDiverged(_ reason: String) {
         let offset = runPosition.nextSourceOffset
         let stop = PendingStop(kind: .diverged, reason: reason, offset: offset, isFromFetch: false)
         transition(to: .stopping(stop))
     }
 
-    /// Ends a history check that has found no divergence in the leader epochs.
+    /// Lets fetching begin after a ``HistoryCheck`` has found no divergence in the leader epochs.
     func endHistoryCheck(leader: SourceMetadata.Leader, sourceStart: Offset) {
         precondition(state == .checkingHistory, "\(key) checks no history in \(state)")
         let nextOffset = runPosition.nextSourceOffset
@@ -347,19 +366,20 @@ final class PartitionCopy {
         transition(to: .fetchable(cursor))
     }
 
-    /// Fails the run, because the whole fetch has failed.
+    /// Fails the copy attempt, because the whole fetch request has failed.
     func handleFetchFailure(_ fault: Fault, at now: Int64) {
         if fault.code == .batchTooLarge { needsOwnFetch = true }
         fail(fault.message, at: now)
     }
 
-    /// Fails the run; the next history check finds out why the offset is out of range.
+    /// Fails the copy attempt; the next ``HistoryCheck`` finds out why the offset is out of range.
     func handleOffsetOutOfRange(at now: Int64) {
         outOfRange = (cursor.fetchOffset, cursor.leader.epoch)
         fail("offset \(cursor.nextOffset) is out of range at the source", at: now)
     }
 
-    /// Sets the rank, so that a response's size limit starves no partition.
+    /// Moves the partition to the end of later fetch requests, so that a response's size limit
+    /// starves no partition.
     func moveToEndOfFetch(rank: Int) {
         precondition(rank > fetchRank, "rank \(rank) is not after \(fetchRank)")
         fetchRank = rank
@@ -379,8 +399,8 @@ final class PartitionCopy {
         outOfRange = nil
         if cursor.isLogNew { clock.raise(to: sendTime) }
         if cursor.sourceStart > cursor.nextOffset {
-            // The log start offset may lie inside a batch. An empty response confirms it only if
-            // the source's log is empty.
+            // The source's log start offset may lie inside a batch, so skip only to the first
+            // fetched batch. Without a batch, skip only if the source's log is empty.
             let start = cursor.sourceStart
             let first = unsafe FetchedRecords.firstOffset(in: records)
             guard first != nil || bounds.upperBound == start else { return 0 }
@@ -407,7 +427,8 @@ final class PartitionCopy {
         return fetched.batches.count
     }
 
-    /// Skips offsets that the source has deleted, or stops if the log must not miss them.
+    /// Skips the offsets that the source has deleted, or stops copying the partition if the local
+    /// log must not miss them.
     private func skipDeletedOffsets(to offset: Offset, at now: Int64) {
         var cursor = cursor
         let next = cursor.nextOffset
@@ -426,12 +447,13 @@ final class PartitionCopy {
             queue.pad(to: offset)
             cursor.nextOffset = offset
         }
-        // Skip only once a run: more padding would pass the batches of this response.
+        // Skip only once per copy attempt: further gaps would cover the batches of this response.
         cursor.sourceStart = cursor.nextOffset
         transition(to: .fetchable(cursor))
     }
 
-    /// Whether the source may have purged tombstones or markers since the partition last caught up.
+    /// Whether the source may have removed tombstones or transaction markers since the partition
+    /// last caught up.
     private func isStale(at now: Timestamp) -> Bool {
         guard let tombstoneRetention else { return false }
         let accepted = lastStop?.acceptTime.map { Timestamp(rawValue: $0) } ?? .none

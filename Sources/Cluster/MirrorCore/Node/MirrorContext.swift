@@ -13,8 +13,9 @@ internal import Replication
 final class MirrorContext {
     unowned let host: any MirrorHost
     let settings: MirrorSettings
-    /// This server's number.
+    /// This server's number in its cluster.
     let own: UInt32
+    /// Whether the server is a member of a cluster, rather than standalone.
     let hasPeers: Bool
 
     /// The number of offset imports that this server has begun.
@@ -63,20 +64,26 @@ final class MirrorContext {
 
     // MARK: Consumer groups
 
-    /// The number of partitions of the groups topic; each has its own coordinator.
+    /// The number of partitions of the internal topic for consumer groups; each partition has its
+    /// own coordinator.
     var partCount: Int { hasPeers ? GroupsTopic.partitionCount : 1 }
 
-    /// The partition of the groups topic that stores a group.
+    /// The partition of the internal topic for consumer groups that stores the given consumer
+    /// group.
     func part(of group: String) -> Int { hasPeers ? GroupsTopic.partition(of: group) : 0 }
 
-    /// The leader of a partition of the groups topic.
+    /// The server that leads a partition of the internal topic for consumer groups, and so is its
+    /// coordinator.
     ///
     /// If no leader is known, the result is this server, which then rejects the call.
     func coordinator(ofPart part: Int) -> UInt32 {
         host.leader(of: GroupID(topic: GroupsTopic.id, partition: part))?.server ?? own
     }
 
-    /// Returns the number of a new offset import; the term makes it higher than any earlier controller's.
+    /// Returns the sequence number for a new import of committed offsets.
+    ///
+    /// The number includes the controller's term, so it is higher than the numbers of all earlier
+    /// controllers.
     func nextImportRound(in term: Term) -> UInt64 {
         importCount += 1
         return term.rawValue << 32 | UInt64(importCount)
@@ -119,12 +126,14 @@ final class MirrorContext {
         self.call(host.leader(of: .metadata)?.server ?? own, call, then: completion)
     }
 
-    /// Continues once this server has applied every change that was acknowledged before the call.
+    /// Calls `completion` once this server has applied every metadata change that was acknowledged
+    /// before the call.
     func catchUp(then completion: @escaping Completion<Void>) {
         host.control({ $0.proposals.catchUp(then: $1) }, then: completion)
     }
 
-    /// Continues once the servers have applied the changes that this server has committed.
+    /// Calls `completion` once the servers have applied the metadata changes that this server has
+    /// committed.
     func awaitEffect(then completion: @escaping Completion<Void>) {
         host.control({ $0.proposals.awaitEffect(then: $1) }, then: completion)
     }

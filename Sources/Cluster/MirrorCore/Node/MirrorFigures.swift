@@ -5,7 +5,7 @@ internal import GroupCore
 internal import HostCore
 internal import Records
 
-/// The state of the mirrors on one server, for its metrics and its report.
+/// The state of the mirrors on one server, for its metrics and its health report.
 package struct MirrorFigures: Sendable {
     /// The totals over a topic's partitions that this server leads.
     package struct Topic: Sendable {
@@ -13,14 +13,16 @@ package struct MirrorFigures: Sendable {
         package var name: String
         /// The sum of the partitions' offset lags at their last fetch.
         package var lagOffsets: Int64 = 0
-        /// The highest time lag of a partition; it also grows while the source is unreachable.
+        /// The highest lag of a partition in milliseconds; it also grows while the source is
+        /// unreachable.
         package var lagMilliseconds: Int64 = 0
         /// The number of partitions that wait for an operator, or have been failing for some seconds.
         package var stoppedCount = 0
     }
 
     package internal(set) var topics: [Topic] = []
-    /// At the controller, the milliseconds since the last complete import of each mirror began.
+    /// For each mirror, the milliseconds since its last complete import of committed offsets began;
+    /// set only on the controller.
     package internal(set) var importAges: [(mirror: String, milliseconds: Int64)] = []
     package internal(set) var failures: [String] = []
 

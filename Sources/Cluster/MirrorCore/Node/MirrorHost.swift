@@ -14,20 +14,22 @@ package protocol MirrorHost: AnyObject {
     /// Sends a request to a group coordinator, which rejects all requests after its term has ended.
     typealias Coordinator = (GroupRequest, @escaping (GroupResponse) -> Void) -> Void
 
-    /// The time of the present turn.
+    /// The time at which the current iteration of the event loop began.
     var time: NodeTime { get }
     /// The cluster's state, as far as this server has applied it.
     var state: ClusterState { get }
 
     func leader(of group: GroupID) -> ClusterView.Leader?
-    /// The coordinator of a partition of the groups topic; `nil` unless it runs on this server.
+    /// The group coordinator for a partition of the internal topic for consumer groups; `nil`
+    /// unless it runs on this server.
     func coordinator(ofPart part: Int) -> Coordinator?
 
-    /// Sends a request to a source that the settings define.
+    /// Sends a request to a source cluster that is defined in the settings.
     func send(
         _ request: SourceRequest, to source: String,
         then completion: @escaping Completion<SourceResponse>)
-    /// Passes steps to this server's replicas, which perform them in the order of the calls.
+    /// Passes appends and position reads to this server's replicas, which perform them in the order
+    /// of the calls.
     func perform(_ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>)
     func confirmLeadership(of group: GroupID, then completion: @escaping Completion<Void>)
     /// Runs an operation of the control plane.

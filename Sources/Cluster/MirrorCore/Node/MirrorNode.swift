@@ -10,36 +10,44 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// The mirrors of one server.
+/// Runs all mirror work of one server: copying, imports of committed offsets, and operators'
+/// commands.
 ///
-/// One thread makes all calls, and ends each turn with ``endTurn()``, at ``nextDeadline`` at the latest.
+/// One thread makes all calls. It calls ``endTurn()`` after each iteration of its event loop, and
+/// at ``nextDeadline`` at the latest.
 package final class MirrorNode {
-    /// The kinds of the calls that ``answer(kind:payload:then:)`` takes.
+    /// The kinds of calls between servers that ``answer(kind:payload:then:)`` handles.
     package static let callKinds: [PeerCallKind] = [
         .mirrorProbe, .mirrorReport, .mirrorRefresh, .importOffsets, .endImports,
     ]
 
-    /// The milliseconds between two reviews while the cluster's state does not change.
+    /// The milliseconds between two calls of ``review()`` while the cluster's state does not
+    /// change.
     private static let reviewInterval: Int64 = 200
-    /// The milliseconds for which a partition must fail to be reported, so that elections are not.
+    /// The milliseconds for which a partition must keep failing before it is reported, so that a
+    /// leader election causes no report.
     private static let failureReportDelay: Int64 = 3000
     /// The most failures that a server reports.
     private static let failuresMax = 20
 
     /// The operators' commands.
     package let commands: MirrorCommands
-    /// The metrics and failures as of the last review.
+    /// The mirrors' metrics and failures, which are refreshed periodically.
     package private(set) var figures = MirrorFigures()
 
     private let context: MirrorContext
+    /// Passes imported offsets to this server's group coordinators.
     private let gate: ImportGate
     private var handlers = PeerHandlers()
-    /// In the order of the mirrors in the cluster's state.
+    /// The fetcher of each mirror, in the order of the mirrors in the cluster's state.
     private var fetchers: [(mirror: Mirror, fetcher: Fetcher)] = []
     private var controller: MirrorController?
+    /// The time and the revision of the cluster's state at the last ``review()``.
     private var lastReview: (time: Int64, revision: UInt64)?
 
-    /// - Parameter own: This server's number.
+    /// Creates the node of a server.
+    ///
+    /// - Parameter own: This server's number in its cluster.
     package init(_ host: any MirrorHost, settings: MirrorSettings, own: UInt32, hasPeers: Bool) {
         context = MirrorContext(host, settings, own: own, hasPeers: hasPeers)
         commands = MirrorCommands(context)
@@ -65,7 +73,8 @@ package final class MirrorNode {
         handlers.answer(kind, payload, from: PeerCaller(), then: completion)
     }
 
-    /// The time at which the next turn is needed without any input; `nil` if none is needed.
+    /// The time at which ``endTurn()`` must be called even if no input arrives; `nil` if no work is
+    /// scheduled.
     package var nextDeadline: Int64? {
         var deadlines = fetchers.compactMap(\.fetcher.wakeTime)
         if let timer = context.nextDeadline { deadlines.append(timer) }
@@ -89,7 +98,7 @@ package final class MirrorNode {
         controller = nil
     }
 
-    /// Checks the invariants that hold after ``endTurn()``; the simulator calls it after each turn.
+    /// Checks the invariants that hold after ``endTurn()``; the simulator calls it each time.
     package func checkInvariants() {
         precondition(
             fetchers.map(\.mirror) == context.state.mirrors,
@@ -132,6 +141,7 @@ package final class MirrorNode {
         updateFigures()
     }
 
+    /// Handles an operator's request that the controller read a source now.
     private func refresh(
         _ call: RefreshCall, then completion: @escaping Completion<RefreshCall.Response>
     ) {

@@ -4,11 +4,11 @@
 package struct MirrorSettings: Sendable, Equatable {
     /// The settings `mirror.sources.NAME.*` that do not concern connections.
     package struct Source: Sendable, Equatable {
-        /// The rate limit for this server's fetches.
+        /// The rate limit for this server's fetches from the source.
         package var bytesPerSecond = 100 << 20
         /// The `max_bytes` of a fetch request.
         package var fetchBytes = 8 << 20
-        /// The milliseconds between two surveys of the source's topics and their settings.
+        /// The milliseconds between two reads of the source's topics and their settings.
         package var topicInterval: Int64 = 30_000
         /// The milliseconds between two imports of committed offsets.
         package var offsetInterval: Int64 = 5000
@@ -17,7 +17,7 @@ package struct MirrorSettings: Sendable, Equatable {
     }
 
     package var sources: [String: Source] = [:]
-    /// The highest `max.message.bytes` that is copied.
+    /// The highest `max.message.bytes` that a mirrored topic takes over from the source.
     package var messageBytesLimit = 64 << 20
     /// The milliseconds for which the source's end offsets must not change before a promotion.
     package var quietTime: Int64 = 5000

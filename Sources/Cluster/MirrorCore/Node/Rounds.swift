@@ -4,26 +4,29 @@ internal import Completions
 internal import DequeModule
 internal import Faults
 
-/// Runs the rounds of a task one at a time: periodically, and when a caller requests a round.
+/// Runs a task that reads a source, periodically and on request, and never twice at the same time.
+///
+/// Each execution of the task is called a round.
 final class Rounds {
+    /// One execution of the task, which calls its argument when it has ended.
     typealias Round<Value> = (@escaping Completion<Value>) -> Void
 
-    /// The most rounds in the queue.
+    /// The most executions of the task that may be running or waiting.
     private static let queuedMax = 64
-    /// The most milliseconds from the start of a failed periodic round to the next round.
+    /// The most milliseconds from the start of a failed periodic execution to the next execution.
     private static let retryInterval: Int64 = 5000
 
-    /// The fault of the last periodic round; `nil` if it succeeded.
+    /// The fault of the task's last periodic execution; `nil` if it succeeded.
     private(set) var failure: Fault?
-    /// The running round, followed by the waiting rounds.
+    /// The running execution of the task, followed by the waiting executions.
     private var queue: Deque<() -> Void> = []
-    /// The time of the next periodic round; `nil` if it is due at once.
+    /// The time of the task's next periodic execution; `nil` if it is due at once.
     private var nextTime: Int64?
 
-    /// Makes the next periodic round due at once.
+    /// Makes the task's next periodic execution due at once.
     func makeDue() { nextTime = nil }
 
-    /// Begins a periodic round if one is due and no round is running.
+    /// Starts the task if its periodic execution is due and it is not already running.
     func tick(at now: Int64, every interval: Int64, _ round: @escaping Round<Void>) {
         guard queue.isEmpty, now >= nextTime ?? now else { return }
         nextTime = now + interval
@@ -34,7 +37,7 @@ final class Rounds {
         }
     }
 
-    /// Runs a round after all rounds that were requested earlier.
+    /// Runs the task after all executions that were requested earlier.
     func enqueue<Value>(
         _ round: @escaping Round<Value>, then completion: @escaping Completion<Value>
     ) {

@@ -14,9 +14,9 @@ struct CopiedSettings {
         "replicas", "min.insync.replicas", "unclean.leader.election.", "durability", "flush.",
         "remote.", "local.retention.", "leader.replication.", "follower.replication.",
     ]
-    /// The most settings that are listed as refused.
+    /// The most settings that are listed as not copied.
     private static let refusedMax = 32
-    /// The most topics in one request.
+    /// The most topics in one DescribeConfigs request.
     private static let topicsPerRequest = 100
     /// Kafka's `config_source` for a built-in default.
     private static let defaultConfigSource: Int8 = 5
@@ -25,9 +25,9 @@ struct CopiedSettings {
     /// Kafka's `resource_type` for a topic.
     private static let topicResourceType: Int8 = 2
 
-    /// Sorted by name.
+    /// The topic settings to apply locally, sorted by name.
     private(set) var values: [TopicOverride] = []
-    /// The settings that do not carry over, each with its reason.
+    /// The source's topic settings that are not copied, each with the reason.
     private(set) var refused: [String] = []
 
     init(_ configs: [Config], messageBytesLimit: Int) {
@@ -71,7 +71,8 @@ struct CopiedSettings {
         return needsOverride ? normalized : nil
     }
 
-    /// Reads the settings of topics.
+    /// Reads the settings of topics from the source, and passes one result per topic to
+    /// `completion`.
     static func read(
         of topics: [String], from source: SourceCluster, at broker: SourceAddress?,
         messageBytesLimit: Int,

@@ -7,7 +7,8 @@ internal import GroupCore
 internal import KafkaProtocol
 internal import Records
 
-/// Sends the requests about a source's topics; every request has a version that Kafka 2.1 supports.
+/// Sends Kafka requests about a source cluster's topics; every request has a version that Kafka 2.1
+/// supports.
 final class SourceCluster {
     /// The timestamps with which ListOffsets asks for a partition's earliest and latest offsets.
     enum End: Int64 {
@@ -28,14 +29,15 @@ final class SourceCluster {
         var value: Value
     }
 
-    /// The replica id with which a request identifies itself as a consumer's.
+    /// The replica id that identifies the sender of a request as a consumer.
     private static let consumerReplicaID: Int32 = -1
 
     let name: String
     private unowned let context: MirrorContext
     /// The brokers in the last Metadata response.
     private var brokers: [SourceAddress] = []
-    /// Rotates Metadata requests over the brokers, since an isolated broker has stale metadata.
+    /// A counter that rotates Metadata requests over the brokers, since an isolated broker has
+    /// stale metadata.
     private var rotation = 0
 
     init(_ name: String, _ context: MirrorContext) {
@@ -45,7 +47,7 @@ final class SourceCluster {
 
     // MARK: Sending
 
-    /// Sends a request, and continues with the decoded response and its bytes.
+    /// Sends a request, and passes the decoded response and its bytes to `completion`.
     func exchange<Response: KafkaMessage>(
         _ request: SourceRequest, then completion: @escaping Completion<(Response, SourceResponse)>
     ) {
@@ -128,7 +130,8 @@ final class SourceCluster {
                 let rest = Array(candidates.dropFirst())
                 guard !rest.isEmpty else { return completion(.failure(error)) }
                 send(request, toFirstOf: rest, clusterID: clusterID) { later in
-                    // Report the bootstrap servers' error, which does not change with the rotation.
+                    // Report the bootstrap servers' error, so that the message does not depend on
+                    // which broker was tried.
                     completion(later.mapError { address == nil ? error : $0 })
                 }
             }
@@ -186,7 +189,8 @@ final class SourceCluster {
         }
     }
 
-    /// Reads, for each partition, the highest epoch up to the given epoch and its end offset (KIP-320).
+    /// Reads, for each partition, the highest leader epoch that does not exceed the given epoch,
+    /// and the end offset of that epoch (KIP-320).
     func ends(
         ofEpochs epochs: [Int32], in partitions: [SourcePartition],
         then resume: @escaping ([Result<EpochEnd, Fault>]) -> Void
@@ -227,7 +231,7 @@ final class SourceCluster {
         }
     }
 
-    /// Sends one request to each leader, and continues with a result for each partition.
+    /// Sends one request to each leader, and passes a result for each partition to `resume`.
     ///
     /// - Parameter ask: Sends the request, given a leader and the indices of the partitions that it leads.
     private func askLeaders<Value>(

@@ -17,13 +17,14 @@ struct SourceGroups {
         var subject: String { "group \(TopicName.quoted(id))" }
     }
 
+    /// A consumer group's committed offset in one partition, or the error of reading it.
     struct Commit {
         var partition: TopicPartition
         var offset: Result<Offset, Fault>
         var metadata: String
     }
 
-    /// The longest metadata that a coordinator may store, in bytes.
+    /// The longest metadata string of a committed offset that a coordinator may store, in bytes.
     private static let metadataSizeMax = 32_767
 
     let source: SourceCluster
@@ -70,7 +71,9 @@ struct SourceGroups {
 
     // MARK: Committed offsets
 
-    /// Reads a group's committed offsets in some topics; an unstable offset is returned as a fault.
+    /// Reads a consumer group's committed offsets in the given topics.
+    ///
+    /// An offset that an open transaction is changing is returned as a fault.
     func offsets(
         of group: Group, in topics: Set<String>, then completion: @escaping Completion<[Commit]>
     ) {
@@ -110,7 +113,8 @@ struct SourceGroups {
 
     // MARK: Members
 
-    /// Finds the groups that match patterns and have a member that consumes any of the topics.
+    /// Finds the consumer groups that match the patterns and have a member that consumes any of the
+    /// topics.
     func consumers(
         of topics: Set<String>, matching patterns: [String],
         then completion: @escaping Completion<[(group: Group, topic: String)]>
@@ -128,7 +132,7 @@ struct SourceGroups {
         }
     }
 
-    /// Finds the topics that the members of a group are subscribed or assigned to.
+    /// Finds the topics that the members of a consumer group are subscribed or assigned to.
     private func topics(consumedBy group: Group, then completion: @escaping Completion<Set<String>>)
     {
         var request = ConsumerGroupDescribeRequest()

@@ -15,7 +15,7 @@ struct SourceMetadata {
 
     struct Topic {
         var name: String
-        /// Kafka's zero id if the source is older than Kafka 2.8.
+        /// The topic's id at the source; zero if the source is older than Kafka 2.8.
         var id: UInt128
         var error: KafkaErrorCode
         /// The leader of each partition; `nil` if the partition has no leader.
@@ -24,13 +24,13 @@ struct SourceMetadata {
         var isUnreadable: Bool
     }
 
-    /// The most brokers that are used; this limits the number of connections.
+    /// The most brokers of a source that are used; this limits the number of connections.
     private static let brokersMax = 1024
 
     let clusterID: String
     /// The broker that sent the response; `nil` for a bootstrap server.
     let responder: SourceAddress?
-    /// Sorted by address.
+    /// The source's brokers, sorted by address.
     let brokers: [SourceAddress]
     /// The topics with valid names, sorted by name.
     let topics: [Topic]
@@ -91,7 +91,8 @@ struct SourceMetadata {
 
     static let recreatedReason = "the topic was deleted and created again at the source"
 
-    /// Whether the source's topic has another id than the topic that was copied.
+    /// Whether the source has deleted and recreated a topic, so that its id differs from the id of
+    /// the topic that was copied.
     func hasRecreated(_ topic: ClusterState.Topic) -> Bool {
         guard let id = self[topic.name]?.id, let known = topic.mirror?.sourceID else {
             return false

@@ -3,7 +3,7 @@
 internal import Bytes
 package import KafkaProtocol
 
-/// A broker of a source.
+/// The address of a broker of a source cluster.
 package struct SourceAddress: Sendable, Hashable, Comparable, CustomStringConvertible {
     package var host: String
     package var port: Int
@@ -22,10 +22,10 @@ package struct SourceAddress: Sendable, Hashable, Comparable, CustomStringConver
 
 /// A read-only Kafka request to a source.
 package struct SourceRequest: Sendable {
-    /// `nil` for any of the bootstrap servers.
+    /// The broker to send the request to; `nil` for any of the bootstrap servers.
     package var address: SourceAddress?
     package var key: ApiKey
-    /// The request is sent in the highest of these versions that the broker supports.
+    /// The acceptable versions of the request; it is sent in the highest that the broker supports.
     package var versions: ClosedRange<Int16>
     package var message: any KafkaMessage
 
@@ -42,7 +42,7 @@ package struct SourceRequest: Sendable {
     /// The largest batch that a mirror copies, in bytes.
     package static let batchSizeMax = 64 << 20
 
-    /// The largest response, in bytes.
+    /// The largest response that is accepted, in bytes.
     package var responseSizeMax: Int { key == .fetch ? Self.batchSizeMax + (1 << 20) : 32 << 20 }
 }
 
@@ -51,7 +51,8 @@ package struct SourceResponse: Sendable {
     package var version: Int16
     /// The message, without its header.
     package var bytes: [UInt8]
-    /// Reserves twice the response's size in the memory budget, since batches are copied out of it.
+    /// A reservation in the server's memory budget, of twice the response's size, since batches are
+    /// copied out of the response.
     package var claim: (any Sendable)?
 
     package init(version: Int16, bytes: [UInt8], claim: (any Sendable)? = nil) {

@@ -14,7 +14,7 @@ struct TopicSurvey {
     }
 
     var metadata: SourceMetadata
-    /// Sorted by name, without the topics whose promotion has begun.
+    /// The covered topics, sorted by name, without the topics whose promotion has begun.
     var entries: [Entry]
 
     /// Reads the topics that match the mirror's patterns or are already being copied.
