@@ -13,7 +13,7 @@ internal import Replication
 ///
 /// Each replica evicts independently, so one replica may have segments that all other replicas
 /// lack. The leader lets a replica drop its segments only if a recent check has found all objects
-/// in the bucket, or if objects are known to be lost and no replica still has their records.
+/// in the bucket, or if objects are known to be lost and no replica reports having their records.
 ///
 /// Availability takes priority in two cases. An unresponsive replica is replaced without a check. A
 /// follower gets the Raft snapshot that resets it if the partition cannot commit without that

@@ -46,6 +46,7 @@ final class GroupReconciler {
     private static let handoverPause: Int64 = 5000
 
     private let node: ReplicaNode
+    /// The permissions to stop for a rebuild that the leaders on this shard have given.
     private let permits: StopPermits
     private let lastCopyGuard: LastCopyGuard
     /// The minimum milliseconds between a replica's election or leadership transfer and its next

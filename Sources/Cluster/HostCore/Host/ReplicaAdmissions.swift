@@ -42,6 +42,7 @@ package protocol QueuedBatch {
 /// the batches from ``takeGranted(at:)``, then its own queue, and passes refused batches to
 /// ``park(_:after:at:)``.
 package struct ReplicaAdmissions<Batch: QueuedBatch> {
+    /// The parked batches, and the pending requests to their transaction coordinators.
     private var gate = AdmissionGate<Batch>()
     /// The term in which the batches were parked.
     private var term = Term.zero

@@ -73,6 +73,7 @@ final class Promotion {
         ClusterReport.read(of: ids, in: context, then: completion)
     }
 
+    /// Runs a ``PromotionCheck`` for each mirror concerned, unless the promotion is forced.
     private func checkMirrors(then completion: @escaping Completion<Void>) {
         guard !isForced else { return completion(.success(())) }
         let mirrors = context.state.mirrors.filter { mirror in

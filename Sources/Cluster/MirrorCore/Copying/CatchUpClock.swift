@@ -24,6 +24,8 @@ struct CatchUpClock {
     /// The source's high watermark in the last fetch response.
     var sourceEnd: Offset? { latest?.end }
 
+    /// Advances the clock to a time at which the log is known to have had all of the source's
+    /// records.
     mutating func raise(to known: Timestamp) { time = max(time, known) }
 
     mutating func observe(sourceEnd: Offset, at now: Timestamp) {

@@ -460,6 +460,8 @@ final class PartitionCopy {
         return now.milliseconds(since: max(clock.time, accepted)) > tombstoneRetention
     }
 
+    /// Handles a rejected batch: fails the copy attempt if the batch is invalid, and otherwise
+    /// stops copying the partition.
     private func stopOrFail(for flaw: FetchedRecords.Flaw, at now: Int64) {
         switch flaw {
         case .invalid(let reason): fail(reason, at: now)

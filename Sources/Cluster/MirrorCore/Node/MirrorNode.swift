@@ -196,6 +196,8 @@ package final class MirrorNode {
         figures = next
     }
 
+    /// Describes the mirrored partitions of these topics that this server leads; an empty list
+    /// stands for all topics.
     private func report(on topics: [TopicID], then completion: @escaping Completion<MirrorReport>) {
         review()
         let wanted = Set(topics)

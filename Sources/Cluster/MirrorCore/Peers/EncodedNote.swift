@@ -3,7 +3,14 @@
 internal import Bytes
 internal import ClusterCore
 
-/// A ``MirrorReport/Note`` on the wire: u8 kind, text mirror, text topic, text reason, i64 number.
+/// The wire format of a ``MirrorReport/Note``, which is a problem or a statistic of one mirror.
+///
+/// The fields are, in order:
+/// - the kind of finding (u8)
+/// - the mirror's name (string)
+/// - the topic's name (string)
+/// - the reason (string)
+/// - a count or a duration, depending on the kind (i64)
 ///
 /// Every kind has all fields, so that a server can skip the kinds of a later release.
 struct EncodedNote: ByteCodable {
@@ -44,7 +51,7 @@ struct EncodedNote: ByteCodable {
         }
     }
 
-    /// The decoded note; `nil` if this release does not know its kind.
+    /// The decoded problem or statistic; `nil` if this release does not know its kind.
     var note: MirrorReport.Note? {
         guard let kind = Kind(rawValue: kind) else { return nil }
         let finding: MirrorReport.Finding =

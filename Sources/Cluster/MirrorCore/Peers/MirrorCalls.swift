@@ -6,9 +6,9 @@ internal import Completions
 internal import GroupCore
 internal import Records
 
-/// Asks a server to connect to a source and to return the source's cluster id.
+/// Asks a server to connect to a source cluster and to return that cluster's id.
 ///
-/// Request: text source. Response: text cluster id.
+/// The request is the source's name, as a string. The response is the cluster id, as a string.
 struct ProbeCall: PeerCall {
     struct Response: ByteCodable { var clusterID: String }
 
@@ -36,10 +36,13 @@ extension ProbeCall.Response {
 
 /// Asks the controller to read a source's topics or committed offsets now.
 ///
-/// Request: text mirror, u8 1 to read topics and settings, a list of patterns of the groups to import,
-/// and a list of topic ids. An empty list of ids imports the offsets of all topics.
+/// The request's fields are, in order:
+/// - the mirror's name (string)
+/// - whether to read the topics and their settings (u8, 1 for yes)
+/// - the patterns of the consumer groups whose offsets are imported (list of strings)
+/// - the topics whose offsets are imported (list of topic ids; empty for all topics)
 struct RefreshCall: PeerCall {
-    /// The offsets that were read, unless the call names topics: see ``GroupOffsets``.
+    /// The committed offsets that were read from the source; empty if the request names topics.
     struct Response: ByteCodable { var groups: [GroupOffsets] }
 
     static let kind = PeerCallKind.mirrorRefresh
@@ -77,7 +80,12 @@ extension RefreshCall.Response {
 
 /// The committed offsets of one consumer group.
 ///
-/// Bytes: text group id, and a list of topic id, i32 partition, i64 offset, text metadata, i16 error.
+/// It is encoded as the group id (string) and a list of entries. An entry's fields are, in order:
+/// - the topic id
+/// - the partition (i32)
+/// - the committed offset (i64)
+/// - the offset's metadata (string)
+/// - the error code (i16; 0 for no error)
 struct GroupOffsets: Sendable {
     struct Entry: Sendable, Equatable {
         var topic: TopicID
@@ -123,17 +131,23 @@ extension GroupOffsets.Entry: ByteCodable {
     }
 }
 
-/// Asks a group coordinator to store the offsets that were read from a source.
+/// Asks a group coordinator to store the committed offsets that were read from a source.
 ///
-/// Request: u8 partition of the groups topic, u64 round, a list of ``GroupOffsets``. The response
-/// repeats the offsets, each with its error.
+/// The request's fields are, in order:
+/// - the coordinator's partition of the internal topic for consumer groups (u8)
+/// - the import's sequence number (u64)
+/// - the offsets (list of ``GroupOffsets``)
+///
+/// The response repeats the offsets, each with its error code.
 struct ImportCall: PeerCall {
     typealias Response = RefreshCall.Response
 
     static let kind = PeerCallKind.importOffsets
     static let timeout = Duration.seconds(10)
 
+    /// The coordinator's partition of the internal topic for consumer groups.
     var part: Int
+    /// The import's sequence number, by which a coordinator rejects an outdated import.
     var round: UInt64
     var groups: [GroupOffsets]
 }
@@ -153,16 +167,20 @@ extension ImportCall {
     }
 }
 
-/// Asks a group coordinator to confirm that it imports no more offsets of a topic.
+/// Asks a group coordinator to confirm that it imports no more committed offsets of a topic.
 ///
-/// Request: u8 partition of the groups topic, topic id.
+/// The request's fields are, in order:
+/// - the coordinator's partition of the internal topic for consumer groups (u8)
+/// - the topic id
 struct EndImportsCall: PeerCall {
-    /// The highest offset of its groups in each partition, a list of i64.
+    /// For each partition, the highest imported offset of the coordinator's consumer groups (list
+    /// of i64).
     struct Response: ByteCodable { var offsets: [Int64] }
 
     static let kind = PeerCallKind.endImports
     static let timeout = Duration.seconds(10)
 
+    /// The coordinator's partition of the internal topic for consumer groups.
     var part: Int
     var topic: TopicID
 }

@@ -9,7 +9,7 @@ internal import Replication
 
 /// Asks a server about the mirrored partitions that it leads.
 ///
-/// Request: a list of topic ids; an empty list stands for all topics.
+/// The request is a list of topic ids; an empty list stands for all topics.
 struct MirrorReportCall: PeerCall {
     typealias Response = MirrorReport
 
@@ -27,27 +27,40 @@ extension MirrorReportCall {
     func append(to bytes: inout [UInt8]) { bytes.write(topics) }
 }
 
-/// The positions of the mirrored partitions that a server leads, and the controller's findings.
+/// The progress of the mirrored partitions that a server leads, and the controller's problems and
+/// statistics.
 ///
-/// ```
-/// list of rows   topic id, u32 partition, u64 term, list of i64: log start, last stable offset, high
-///                watermark, first and end of the missed offsets, and the source's end if it is known;
-///                i64 lag (ms), u8 1 if sealed, text failure
-/// list of notes  u8 kind, text mirror, text topic, text, i64 number
-/// ```
+/// It is encoded as a list of ``Row`` and then a list of ``EncodedNote``.
 struct MirrorReport: ByteCodable {
+    /// The progress of one mirrored partition, as its leader reports it.
+    ///
+    /// The encoded fields are, in order:
+    /// - the topic id
+    /// - the partition (u32)
+    /// - the leader's term (u64)
+    /// - a list of five or six offsets (i64): `start`, `lastStableOffset`, `end`, the two bounds of
+    ///   `missed`, and `sourceEnd` if it is known
+    /// - the lag in milliseconds (i64)
+    /// - whether the mirroring has ended (u8, 1 for yes)
+    /// - the failure (string)
     struct Row: Sendable {
         var group: GroupID
         var term: Term
+        /// The local log's start offset, last stable offset and high watermark.
         var start, lastStableOffset, end: Int64
+        /// The latest range of offsets that the source deleted before they were copied.
         var missed: Range<Int64>
+        /// The source's high watermark in the last fetch response; `nil` before the first fetch.
         var sourceEnd: Int64?
+        /// An upper bound of the milliseconds by which the partition is behind its source.
         var lag: Int64
+        /// Whether the log has ended its mirroring and accepts records from producers.
         var isSealed: Bool
+        /// The reason why copying fails; empty if it does not fail.
         var failure: String
     }
 
-    /// A finding of the controller about one mirror.
+    /// A problem or a statistic that the controller reports about one mirror.
     struct Note: Sendable, Equatable {
         var mirror: String
         var finding: Finding
@@ -58,13 +71,13 @@ struct MirrorReport: ByteCodable {
         case failure(reason: String)
         /// A topic of the source matches a pattern, but is not copied.
         case skipped(topic: String, reason: String)
-        /// A setting of a copied topic does not carry over.
+        /// A topic setting at the source cannot be copied to the local topic.
         case refusedSetting(topic: String, reason: String)
         /// A topic has grown at the source since its promotion.
         case surplus(topic: String, offsetCount: Int64)
-        /// The time since the last complete import of offsets began.
+        /// The time since the last complete import of committed offsets began.
         case importAge(milliseconds: Int64)
-        /// The number of groups in the last complete import of offsets.
+        /// The number of consumer groups in the last complete import of committed offsets.
         case groupCount(Int)
     }
 
