@@ -17,7 +17,7 @@ internal import Replication
 /// |---|---|
 /// | `hardstate` must exist | any log, since this journal of votes is created first |
 /// | `hardstate` is current | the elections in `meta/`, and the folders in `partitions/` |
-/// | `store.id` is right | the journal's records, which have half of the id; in a cluster, `meta/` |
+/// | `store.id` is right | the journal's records, with half of the id; in a cluster, `meta/` |
 /// | `groups/` must exist | the journal's record for the consumer groups' log |
 package final class StoreCheck {
     /// A file or folder that is missing, damaged or out of date.

@@ -15,7 +15,7 @@ package import Replication
 ///                         │
 ///                   anything else
 ///                         ▼
-/// a write, a sync or ──▶ stop ──▶ move the old files away ──▶ copy the log ──▶ remove the old files
+/// a write, a sync or ──▶ stop ──▶ move the old files away ──▶ copy the log ──▶ remove old files
 /// the opening fails                                           (without voting)
 /// ```
 ///
