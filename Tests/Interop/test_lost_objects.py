@@ -72,6 +72,24 @@ def test_an_object_is_confirmed_before_its_local_copy_goes(make_site):
     assert site.read("orders") == values
 
 
+def test_the_advised_export_has_the_records_around_a_lost_object(make_site):
+    site = make_site(settings=NO_SWEEP, is_standalone=True)
+    values = write_segments(site, "orders", 4)
+    evict(site, "orders", 40)
+    segments = objects(site, "orders", ".segment")
+    for number in (1, 3):
+        site.bucket.delete(segments[number])
+    assert not verify(site)["ok"]
+    status = json.loads(site.attempt("cluster", "status", "-o", "json").stdout)
+    [remedy] = [each["remedy"] for each in status["problems"] if each["kind"] == LOST]
+    export = re.search(r"`cordwood (consume .*?)`", remedy)[1].split()
+    for start in (0, 20):
+        result = site.attempt(*export, "--from", start)
+        assert result.returncode != 0 and str(start + 10) in result.stderr
+        exported = [json.loads(line)["value"] for line in result.stdout.splitlines()]
+        assert exported == values[start:start + 10], result.stderr
+
+
 def test_an_emptied_bucket_gets_the_local_records_again(make_site):
     site = make_site()
     values = write_segments(site, "orders")

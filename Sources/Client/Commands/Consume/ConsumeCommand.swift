@@ -124,6 +124,10 @@ package struct ConsumeCommand: Verb {
             }
         } catch  where follow && Task.isCancelled && !(error is Output.ReaderIsGone) {
             // Ctrl-C ends `--follow`, and is not an error.
+        } catch let error as CordwoodError {
+            // An export keeps the records before the offset that cannot be read.
+            try await flush(&run)
+            throw error
         }
         session.console.endProgress()
         if let note = run.printer.undecodedNote { session.console.say(note) }

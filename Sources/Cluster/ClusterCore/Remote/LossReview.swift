@@ -6,7 +6,8 @@
 struct LossReview {
     /// The most logs that get a problem of their own.
     private static let namedMax = 10
-    private static let putBack = "Put the object back from a version or a copy of the bucket"
+    private static let putBack =
+        "Put the object back from a version or a copy of the bucket, or make it readable again"
 
     let cluster: ClusterState
 
@@ -41,8 +42,10 @@ struct LossReview {
                 + "may have the records. If that disk is lost for good, remove the server."
         }
         let topic = cluster.topic(id: loss.log.topic)?.name ?? ""
-        return "\(Self.putBack). Otherwise export the readable records before offset \(end), and "
-            + "give up all records before it: "
+        return "\(Self.putBack). Otherwise export the readable records before offset \(end) with "
+            + "`cordwood consume \(topic) -p \(loss.log.partition) --to \(end) -o jsonl`, which "
+            + "stops at each lost object and continues behind it with --from. Then give up all "
+            + "records before that offset: "
             + "cordwood topic trim \(topic) -p \(loss.log.partition) --before \(end)"
     }
 
