@@ -114,6 +114,11 @@ def test_a_new_replica_copies_the_local_part_and_leads(cluster, kind):
     try:
         if kind == "new":
             eventually(lambda: not topic.stores(new), SECONDS, "that server 3 has no replica")
+            # Only add the replica: the removal of one waits for a check of the bucket.
+            topic.configure({"replicas": 3})
+            eventually(
+                lambda: len(cluster.metadata().topics[topic.name].partitions[0].replicas) == 3,
+                SECONDS, "the third replica")
         else:
             wipe(cluster, topic, 3)
         hand_over(cluster, topic, 3)

@@ -177,18 +177,17 @@ def test_a_lost_object_is_reported_and_never_skipped(server, fault):
 
 
 @pytest.mark.parametrize("fault", ["flipped", "missing"])
-def test_a_lost_manifest_moves_no_start_and_delete_records_gets_past_it(server, fault):
+def test_a_lost_manifest_moves_no_start_and_is_rebuilt(server, fault):
     topic = Topic(server).write(3).wait_for_eviction()
     damage(server.bucket, topic.objects(server.bucket, "manifest")[-1], fault)
     restart(server)
     topic.write(2)
-    topic.wait_for_loss(0)
-    wait_for_problem(server, FAILURE, "manifest")
-    assert (topic.offset(EARLIEST), topic.stores()) == (0, [12, 18, 24])
-    topic.trim(12)
-    topic.wait_for_eviction().check(12)
+    assert topic.offset(EARLIEST) == 0
+    # No segment is evicted before the manifest is rebuilt.
+    topic.wait_for_eviction()
     wait_until_solved(server, LOST)
     wait_until_solved(server, FAILURE)
+    topic.check()
 
 
 def test_a_lost_checkpoint_moves_no_start(server):
