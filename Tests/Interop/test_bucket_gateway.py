@@ -12,6 +12,7 @@ import threading
 import pytest
 
 from cluster import SECONDS
+from restores import TIERED, make_site  # noqa: F401
 from server import environment, eventually
 from stores import bucket, object_store  # noqa: F401
 from tiers import (
@@ -153,3 +154,32 @@ def test_a_whole_range_may_be_answered_with_200(binary, tmp_path, object_store, 
         assert not problems(server, FAILURE)
     [agent] = agents
     assert re.fullmatch(r"Cordwood/\d+\.\d+\.\d+", agent)
+
+
+REFUSALS = {"archived": (403, "InvalidObjectState"), "kms": (400, "KMS.NotFoundException")}
+
+
+@pytest.mark.parametrize(("refusal", "suffixes"), [
+    ("archived", (".segment", ".tail")), ("kms", (".segment", ".tail", ".manifest"))],
+    ids=["archived", "kms"])
+def test_an_object_that_the_store_refuses_to_read_counts_as_lost(
+        make_site, gateway, refusal, suffixes):
+    settings = gateway.settings | {"remote.sweep.points": "1"}
+    site = make_site(settings=settings, is_standalone=True)
+    site.run("topic", "create", "orders", *TIERED)
+    values = site.write_evicted("orders")
+    site.save()
+    status, code = REFUSALS[refusal]
+    old = tuple(key for key in site.keys(site.folder("orders")) if key.endswith(suffixes))
+    gateway.answer = lambda request: (
+        Answer(status, f"<Error><Code>{code}</Code></Error>".encode())
+        if request.kind == "GET" and request.path.endswith(old) else None)
+    site.wait_for_problem(LOST, "cannot be read")
+    assert site.attempt("cluster", "status").stdout.startswith("unhealthy")
+    assert site.attempt("remote", "verify").returncode == 1
+    new = make_site(settings=settings)
+    assert "--skip-missing" in new.refusal("cluster", "restore", site.id, "--yes")
+
+    gateway.answer = lambda _: None
+    site.wait_until_untroubled(LOST)
+    assert site.read("orders") == values

@@ -257,11 +257,12 @@ def test_an_idle_partition_is_only_checked(own_server):
         wait_for_point(sweep + 1)
         before = len(topic.requests(server.bucket))
         wait_for_point(sweep + 13)
-        # The check for lost objects reads the manifest and lists the folder, once for each sweep.
+        # The check for lost objects reads the manifest, lists the folder and opens the oldest
+        # segment and tail, once for each sweep.
         requests = topic.requests(server.bucket)[before:]
-        assert len(requests) <= 4
-        assert all(method == "GET" and (target.endswith(".manifest") or "list-type" in target)
-                   for method, target in requests)
+        assert len(requests) <= 8
+        assert {method for method, _ in requests} == {"GET", "LIST"}
+        assert len({target for _, target in requests if target.endswith(".segment")}) == 1
         topic.check()
 
 
@@ -313,7 +314,7 @@ def test_uploads_continue_after_retention_has_emptied_the_archive(server):
 def test_a_topic_that_becomes_tiered_uploads_its_old_segments(server):
     topic = Topic(server, base={"segment.bytes": "1MiB"}).write(3)
     guide = (ROOT / "docs/guides/object-storage.md").read_text()
-    [command] = re.findall(r"(?m)^    cordwood (topic \w+ orders .*)$", guide)
+    [command] = re.findall(r"(?m)^    cordwood (topic \w+ orders .*storage\.enable=true.*)$", guide)
     server.command(*command.replace("orders", topic.name).split())
     topic.wait_for_upload().configure({"local.retention.bytes": 0})
     topic.wait_for_eviction().check()

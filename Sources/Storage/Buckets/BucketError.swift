@@ -8,6 +8,9 @@ package struct BucketError: Error, Sendable, Equatable, CustomStringConvertible 
         case missingObject = "missing_object"
         /// An object does not have the expected size, checksum or format.
         case damagedObject = "damaged_object"
+        /// The store has the object but refuses to read it: a lifecycle rule has archived it, or its
+        /// KMS key cannot be used.
+        case unreadableObject = "unreadable_object"
         /// The bucket does not exist, or belongs to no cluster with this id.
         case bucket
         /// The bucket is in another region.

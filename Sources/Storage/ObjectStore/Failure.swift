@@ -50,7 +50,9 @@ extension Failure {
         case "BadDigest", "InvalidDigest":
             return (.content, "the bytes that arrived do not match their checksum")
         case "InvalidObjectState":
-            return (.permission, "the object is archived; check the lifecycle rules of the bucket")
+            return (
+                .unreadableObject, "the object is archived; check the lifecycle rules of the bucket"
+            )
         case _ where refusal.isTemporary:
             // SeaweedFS reports a KMS that it lacks as an internal error.
             let encrypts = call.kind == .put && settings.encryption != .default
@@ -59,7 +61,7 @@ extension Failure {
         case _ where refusal.concernsKMS:
             let needed = call.kind.keyPermissions ?? "access"
             return (
-                .permission,
+                call.kind == .get ? .unreadableObject : .permission,
                 "the KMS key cannot be used; it must exist and be enabled, and \(source) needs "
                     + "\(needed) on it; check remote.encryption and remote.encryption_key"
             )

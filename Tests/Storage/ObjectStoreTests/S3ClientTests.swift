@@ -84,7 +84,7 @@ struct S3ClientTests {
             ),
             (.error(403, "RequestTimeTooSkewed"), .clock, "clock"),
             (.error(403, "AccessDenied"), .permission, "s3:GetObject and s3:ListBucket"),
-            (.error(403, "InvalidObjectState"), .permission, "lifecycle"),
+            (.error(403, "InvalidObjectState"), .unreadableObject, "lifecycle"),
             (.error(501, "NotImplemented"), .response, "NotImplemented"),
         ])
     func errors(answer: MockStore.Answer, reason: BucketError.Reason, words: String) throws {

@@ -151,12 +151,16 @@ package struct ArchiveInspection: Sendable {
     ) throws(BucketError) -> [LostRow] {
         let archive = LogArchive(of: log, state, from: UncachedSource(bucket))
         var lost: [LostRow] = []
+        var isProbed = true
         for row in rows {
             let damagedBlock = damaged.first { $0.random == row.object.random }.map {
                 Int($0.block)
             }
             let isRead = admitToReading(of: row, &inventory) || damagedBlock != nil
-            guard isRead || !listing.has(row) else { continue }
+            // Lifecycle rules and retired KMS keys affect the oldest objects first, and no listing
+            // shows their effect. So open the oldest object, and each successor of a lost one.
+            guard isRead || isProbed || !listing.has(row) else { continue }
+            isProbed = false
             do throws(BucketError) {
                 let file = try archive.open(row, as: kind)
                 if isRead {
@@ -164,6 +168,11 @@ package struct ArchiveInspection: Sendable {
                 }
             } catch  where error.isLoss {
                 lost.append((row, error.description))
+                isProbed = true
+                // The listing has this object, so only its entry here makes later checks read it.
+                if listing.has(row), inventory.damaged.last?.random != row.object.random {
+                    inventory.damaged.append(.init(random: row.object.random, block: 0))
+                }
             }
         }
         return lost

@@ -60,6 +60,10 @@ extension BucketError {
         BucketError(.damagedObject, "object \(key) is damaged: \(reason)")
     }
 
-    /// Whether the object is missing or damaged, so that a retry would fail too.
-    package var isLoss: Bool { reason == .missingObject || reason == .damagedObject }
+    /// Whether the object is missing or damaged.
+    package var isDestruction: Bool { reason == .missingObject || reason == .damagedObject }
+
+    /// Whether the object is missing, damaged or unreadable, so that retries fail until it is
+    /// uploaded again or an operator acts.
+    package var isLoss: Bool { isDestruction || reason == .unreadableObject }
 }

@@ -27,7 +27,7 @@ extension ClusterFolder {
     package func label() throws(BucketError) -> ClusterLabel? {
         do throws(BucketError) {
             return ClusterLabel(try bucket.get(keys.label, range: 0..<1024))
-        } catch  where error.isLoss {
+        } catch  where error.isDestruction {
             return nil
         }
     }
@@ -89,7 +89,7 @@ extension ClusterFolder {
     package func point(_ name: PointName) throws(BucketError) -> RestorePoint? {
         do throws(BucketError) {
             return try RestorePoint(name, of: keys.cluster, in: bucket)
-        } catch  where error.isLoss {
+        } catch  where error.isDestruction {
             return nil
         }
     }
@@ -98,7 +98,7 @@ extension ClusterFolder {
     package func summary(of name: PointName) throws(BucketError) -> RemoteState.Point? {
         do throws(BucketError) {
             return try RestorePoint.header(name, of: keys.cluster, in: bucket)
-        } catch  where error.isLoss {
+        } catch  where error.isDestruction {
             return nil
         }
     }

@@ -263,10 +263,9 @@ package struct WholeLog: Sendable {
 
     private static func error(_ error: BucketError, at offsets: Range<Offset>) -> WholeLogError {
         guard error.isLoss else { return .bucketUnavailable(reason: "cannot be read: \(error)") }
-        return .objectLost(
-            Damage(
-                offsets: offsets.lowerBound.rawValue..<offsets.upperBound.rawValue,
-                path: "the bucket",
-                position: 0, reason: error.description))
+        let damage = Damage(
+            offsets: offsets.lowerBound.rawValue..<offsets.upperBound.rawValue, path: "the bucket",
+            position: 0, reason: error.description)
+        return error.isDestruction ? .objectLost(damage) : .objectUnreadable(damage)
     }
 }

@@ -15,12 +15,16 @@ package enum WholeLogError: Error, Equatable {
     case bucketUnavailable(reason: String)
     /// An object is missing or damaged; the associated value names the offsets that cannot be read.
     case objectLost(Damage)
+    /// The store refuses to read an object; a retry succeeds once an operator has restored the
+    /// object or its KMS key.
+    case objectUnreadable(Damage)
 
     /// The reason why the bucket could not be read; `nil` for a local error or a lost object.
     package var bucketFailure: String? {
         switch self {
         case .needsBucket: Self.missingBucketReason
         case .bucketUnavailable(let reason): reason
+        case .objectUnreadable(let damage): "cannot be read: \(damage.reason)"
         case .local, .objectLost: nil
         }
     }
@@ -35,6 +39,7 @@ extension WholeLogError: CustomStringConvertible {
         case .needsBucket: "the bucket \(Self.missingBucketReason)"
         case .bucketUnavailable(let reason): "the bucket \(reason)"
         case .objectLost(let damage): damage.description
+        case .objectUnreadable(let damage): "the bucket cannot be read: \(damage.reason)"
         }
     }
 }

@@ -98,7 +98,7 @@ extension Fault {
     package init(_ error: WholeLogError, of name: String) {
         switch error {
         case .local(let error): self.init(error, of: name)
-        case .needsBucket, .bucketUnavailable:
+        case .needsBucket, .bucketUnavailable, .objectUnreadable:
             // Clients retry after this code, and keep their connection.
             self.init(.overloaded, "\(name): \(error)", hint: Self.bucketHint)
         case .objectLost(let damage):

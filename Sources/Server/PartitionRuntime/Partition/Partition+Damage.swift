@@ -62,6 +62,9 @@ extension Partition {
         switch error {
         case .local(let error): return readFault(for: error)
         case .needsBucket, .bucketUnavailable: return Fault(error, of: name)
+        case .objectUnreadable(let damage):
+            if disk.remote?.isOwn.load(ordering: .relaxed) == true { reportLostObject(damage) }
+            return Fault(error, of: name)
         case .objectLost(let damage):
             // The remedy for a lost object deletes records, which another bucket may still have.
             guard disk.remote?.isOwn.load(ordering: .relaxed) == true else {

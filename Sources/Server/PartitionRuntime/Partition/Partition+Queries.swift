@@ -89,7 +89,7 @@ extension Partition {
                 try body(log, sizeMax)
             } againAfter: {
                 switch $0 {
-                case .local(.unusable), .needsBucket, .bucketUnavailable: false
+                case .local(.unusable), .needsBucket, .bucketUnavailable, .objectUnreadable: false
                 case .local, .objectLost: true
                 }
             }
