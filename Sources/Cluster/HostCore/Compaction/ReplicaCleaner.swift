@@ -184,7 +184,7 @@ package final class ReplicaCleaner {
         var needs: [(need: Log.CleaningNeed, group: GroupID)] = []
         let groupsAwaitingRebuild = repairs.groupsAwaitingRebuild
         for replica in compacted {
-            node.tendCleaning(
+            node.tickCleaning(
                 of: replica, allReplicasAreMembers: reconciler.confirmSettled(replica))
             // Skip a log that waits for its rebuild: compaction would treat outdated segment files
             // as current.

@@ -70,7 +70,7 @@ package final class ReplicaDownloader {
                 || $0.log.settings.archive.mode.endsArchive && $0.log.hasObjects
         }
         for replica in replicas {
-            node.tendArchiveEnding(of: replica, mayAsk: archiver.permit.knowsArchiveNotes)
+            node.tickArchiveEnding(of: replica, mayAsk: archiver.permit.knowsArchiveNotes)
             if archiver.permit.isAbandoned { node.endAbandonedArchive(of: replica) }
         }
         due = replicas.filter(needsDownload).map(\.group).reversed()

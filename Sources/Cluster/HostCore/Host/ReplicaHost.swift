@@ -241,7 +241,7 @@ package final class ReplicaHost {
     /// second.
     ///
     /// - Returns: The replicas that have changed recently.
-    package func tend() -> [Replica] {
+    package func tick() -> [Replica] {
         repairs.tick()
         stopPermits.tick()
         downloader.tick()

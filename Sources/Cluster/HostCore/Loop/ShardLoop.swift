@@ -249,9 +249,9 @@ package final class ShardLoop<Open: ShardReplica> {
     /// Reopens logs after temporary failures, and does other periodic work; called once a second.
     ///
     /// - Returns: The replicas that have changed recently.
-    package func tend() -> [Open] {
+    package func tick() -> [Open] {
         host.mirrors.mayWrite = runsBackgroundWork && hasRoom
-        let active = host.tend().compactMap { $0.owner as? Open }
+        let active = host.tick().compactMap { $0.owner as? Open }
         for replica in node.sortedReplicas where replica.log.failure?.isPassing == true {
             guard !replica.isSyncing, node.journalFailure == nil else { continue }
             closeLog(of: replica.group, forRebuild: false)

@@ -143,7 +143,7 @@ extension ReplicaNode {
     }
 
     /// Ends the wait of appends whose outcome stays unknown.
-    func tendDeposed() {
+    func tickDeposed() {
         guard !deposed.isEmpty else { return }
         for replica in deposed {
             replica.patience -= 1

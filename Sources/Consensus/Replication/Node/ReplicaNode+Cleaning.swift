@@ -9,7 +9,7 @@ extension ReplicaNode {
     /// Exchanges clean offsets for a compacted replica, and prepares its log for the next pass.
     ///
     /// - Parameter allReplicasAreMembers: Whether no removed member can return with its log.
-    package func tendCleaning(of replica: Replica, allReplicasAreMembers: Bool) {
+    package func tickCleaning(of replica: Replica, allReplicasAreMembers: Bool) {
         replica.log.ageHorizons(at: now.milliseconds)
         call(replica) {
             $0.askForCleanOffsets(allReplicasAreMembers: allReplicasAreMembers, into: &$1)

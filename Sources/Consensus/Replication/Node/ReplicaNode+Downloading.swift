@@ -9,8 +9,8 @@ extension ReplicaNode {
     /// Takes the next round of a replica whose archive may be ending; called once a second.
     ///
     /// - Parameter mayAsk: Whether all servers know the ``ArchiveNote``.
-    package func tendArchiveEnding(of replica: Replica, mayAsk: Bool) {
-        call(replica) { $0.tendArchiveEnding(mayAsk: mayAsk, into: &$1) }
+    package func tickArchiveEnding(of replica: Replica, mayAsk: Bool) {
+        call(replica) { $0.tickArchiveEnding(mayAsk: mayAsk, into: &$1) }
         guard replica.log.archiveEnding == .downloading, replica.log.reclaimEvictedRecords() else {
             return
         }

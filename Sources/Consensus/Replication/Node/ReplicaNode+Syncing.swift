@@ -48,7 +48,7 @@ extension ReplicaNode {
     var nextTimedSync: Int64? { timed.map { deadline(of: $0) }.min() }
 
     /// Schedules the syncs whose interval has ended.
-    func tendTimed() {
+    func tickTimed() {
         guard !timed.isEmpty else { return }
         for replica in timed where deadline(of: replica) <= now.milliseconds {
             replica.isTimed = false

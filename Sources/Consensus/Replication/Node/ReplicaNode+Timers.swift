@@ -30,7 +30,7 @@ extension ReplicaNode {
     }
 
     func runTimers() {
-        tendTimed()
+        tickTimed()
         if needsTicks, now.milliseconds >= nextTick {
             // Do not make up for missed ticks: after a pause of the process they would cause
             // needless elections.
@@ -52,7 +52,7 @@ extension ReplicaNode {
         introducePeers()
         tellLosses()
         toldCount = 0
-        tendDeposed()
+        tickDeposed()
         // Other voters may have been lost since a read was asked for.
         let urgent = copies.removeUrgent {
             replicas[$0.group]?.raft.isNeeded($0.request.to) ?? false

@@ -42,7 +42,7 @@ extension Replica {
     /// Takes the next round.
     ///
     /// - Parameter mayAsk: Whether all servers know the question.
-    func tendArchiveEnding(mayAsk: Bool, into outputs: inout [ReplicaOutput]) {
+    func tickArchiveEnding(mayAsk: Bool, into outputs: inout [ReplicaOutput]) {
         let leadsEnding = raft.isReady && log.settings.archive.mode.endsArchive && log.hasObjects
         guard leadsEnding else {
             var order = archiveSurvey.order

@@ -230,7 +230,7 @@ struct LogThread {
         host.archiver.evictor.isShortOfSpace = disk.state != .ok
         wal.look()
         noteDisk()
-        let active = loop.tend()
+        let active = loop.tick()
         performOutputs()
         for log in active { noteReaders(of: log) }
         let inquiries = host.takeInquiries()

@@ -18,11 +18,11 @@ final class BucketOperator {
 
     init(in world: World, _ plan: LossPlan, random: SplitMix64) {
         (self.world, pause, self.random) = (world, plan.operatorPause, random)
-        keepUp()
+        tick()
     }
 
-    private func keepUp() {
-        world.timeline.after(1 + random.exponential(mean: pause)) { [self] in keepUp() }
+    private func tick() {
+        world.timeline.after(1 + random.exponential(mean: pause)) { [self] in tick() }
         for problem in world.survey()?.health.problems ?? []
         where problem.name.hasPrefix("bucket-") && !problem.isWarning {
             world.timeline.trace("the status says: \(problem.message) \(problem.remedy)")

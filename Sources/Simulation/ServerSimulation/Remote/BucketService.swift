@@ -31,7 +31,7 @@ final class BucketService {
     init(_ plan: RemotePlan, _ timeline: Timeline, duration: Int64, random: SplitMix64) {
         (self.plan, self.timeline, self.duration, self.random) = (plan, timeline, duration, random)
         bucket = SimulatedBucket(seed: self.random.next(), intact: intact)
-        keepUp()
+        tick()
     }
 
     private var isFaulty: Bool { timeline.now < duration }
@@ -44,14 +44,14 @@ final class BucketService {
         checkChanges()
     }
 
-    private func keepUp() {
+    private func tick() {
         timeline.after(random.time(1...3000)) { [self] in
             if bucket.landLateWrites() { timeline.mark(.lateObjectWrite) }
             checkChanges()
             if plan.failurePercent > 0, random.happens(percent: 10) {
                 outageEnd = timeline.now + random.time(200...4000)
             }
-            keepUp()
+            tick()
         }
     }
 

@@ -36,7 +36,7 @@ final class LossWatch {
 
     init(in world: World, _ store: BucketService, _ points: PointSettings) {
         (self.world, self.store, self.points) = (world, store, points)
-        keepUp()
+        tick()
     }
 
     /// The most milliseconds from a loss to the end of the next audit, which comes as often as a sweep.
@@ -44,8 +44,8 @@ final class LossWatch {
         Int64(points.sweepCount) * points.interval + Self.tick + Self.workTime
     }
 
-    private func keepUp() {
-        world.timeline.after(Self.pause) { [self] in keepUp() }
+    private func tick() {
+        world.timeline.after(Self.pause) { [self] in tick() }
         world.copies?.checkAll()
         let now = world.timeline.now
         guard now >= store.faultsEnd, let leaders else {

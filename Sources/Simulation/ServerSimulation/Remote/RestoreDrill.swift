@@ -33,12 +33,12 @@ final class RestoreDrill {
             world.switchOn(machine, after: self.random.time(0...300))
         }
         if loss != nil { world.expectLosses(random: self.random.fork()) }
-        keepUp()
+        tick()
     }
 
     private var loss: LossPlan.RestoreLoss? { source.plan.remote?.losses?.duringRestore }
 
-    private func keepUp() {
+    private func tick() {
         let (state, timeline) = (world.history.state, world.timeline)
         guard state.remote.ancestors.isEmpty else {
             Chaos.end(in: world)
@@ -46,7 +46,7 @@ final class RestoreDrill {
             point = world.archives?.restoredPoint
             return
         }
-        timeline.after(random.time(1...400)) { [self] in keepUp() }
+        timeline.after(random.time(1...400)) { [self] in tick() }
         if let loss, loss.isEarly ? state.remote.token != nil : state.remote.restoration != nil {
             exchange(&damage, with: nil)?.cause(loss.kind)
         }

@@ -404,7 +404,7 @@ final class ShardThread {
         host.node.writeAheadLog?.isShortOfSpace = isFull
         host.archiver.evictor.isShortOfSpace = isFull
         if process.machine.isDamaged, process.random.happens(percent: 30) { scrub(host) }
-        _ = loop.tend()
+        _ = loop.tick()
         performOutputs(of: loop)
         process.transactions.send(host.takeInquiries()) { _, _ in }
         for report in host.takeReports() { self.report(report) }

@@ -227,8 +227,8 @@ final class ClusterOperator {
     // MARK: Repairs
 
     /// Carries drains and recoveries through, twice a second.
-    func keepUp() {
-        timeline.after(500) { [self] in keepUp() }
+    func tick() {
+        timeline.after(500) { [self] in tick() }
         giveUpIrreplaceable()
         // A recovery may have lost the knowledge of the newest points.
         if state.remote.isDisputed, world.archives?.isCopied == false, isIdle,

@@ -91,7 +91,7 @@ struct ServersRun {
         if options.hasShortages { Chaos.keepCausingShortages(in: world, world.random.fork()) }
         // By the seed and not by a draw, so that the runs of the other seeds stay as they are.
         if seed % 11 == 8 { _ = SchemaRegistrar(in: world, random: SplitMix64(seed: ~seed)) }
-        cluster.keepUp()
+        cluster.tick()
         for (number, act) in plan.acts.enumerated() where !options.leftOut.contains(number) {
             timeline.after(act.time) {
                 timeline.trace("act \(number): \(act.kind)")

@@ -94,7 +94,7 @@ final class HostCluster {
             for (server, host) in zip(UInt32(1)..., hosts) {
                 host.node.now = time
                 for message in arriving where message.to == server { host.receive(message) }
-                if now.isMultiple(of: 1000) { _ = host.tend() }
+                if now.isMultiple(of: 1000) { _ = host.tick() }
                 let outputs = host.endTurn()
                 let new = host.takeReports()
                 reports[server, default: []] += new

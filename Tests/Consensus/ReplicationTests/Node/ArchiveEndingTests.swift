@@ -91,11 +91,11 @@ struct ArchiveEndingTests {
     }
 
     /// Runs rounds of questions, and retention after each.
-    private func tend(rounds: Int = 6, mayAsk: Bool = true) {
+    private func tick(rounds: Int = 6, mayAsk: Bool = true) {
         for _ in 0..<rounds {
             for number in 0..<3 {
                 guard let replica = harness.replica(number) else { continue }
-                harness.turn(number) { $0.tendArchiveEnding(of: replica, mayAsk: mayAsk) }
+                harness.turn(number) { $0.tickArchiveEnding(of: replica, mayAsk: mayAsk) }
             }
             harness.run(ticks: 30)
         }
@@ -106,11 +106,11 @@ struct ArchiveEndingTests {
         try evict(at: leader, follower, other)
         try configure(.downloading)
         for number in [leader, follower, other] {
-            tend()
+            tick()
             #expect(try !log(leader).mayEndArchive && log(number).archiveEnding == .downloading)
             try download(at: number)
         }
-        tend()
+        tick()
         #expect(try upload().endsArchive)
         for number in 0..<3 {
             harness.crash(number)
@@ -131,9 +131,9 @@ struct ArchiveEndingTests {
         // The leader then waits for the reply to a snapshot.
         harness.drops = { if case .snapshot = $0.message.body { true } else { false } }
         try harness.start(follower)
-        tend()
+        tick()
         for number in [leader, other] { try download(at: number) }
-        tend()
+        tick()
         #expect(try harness.values(follower) == values && log(leader).mayEndArchive)
     }
 
@@ -142,7 +142,7 @@ struct ArchiveEndingTests {
     {
         try fill()
         try configure(.downloading)
-        tend()
+        tick()
         for number in [follower, other] {
             try configure(.uploading, at: [number])
             try log(number).archiveEnding = .none
@@ -165,7 +165,7 @@ struct ArchiveEndingTests {
         try fill()
         try evict(at: leaderHasEvicted ? leader : other, follower)
         try configure(.deleting)
-        tend()
+        tick()
         #expect(try log(leader).logStartOffset == .zero && !log(leader).mayEndArchive)
         #expect(try log(follower).archiveEnding == .downloading)
     }
@@ -177,11 +177,11 @@ struct ArchiveEndingTests {
         try evict(at: leader, follower)
         let start = try log(leader).localStart
         try configure(.deleting)
-        tend(mayAsk: false)
+        tick(mayAsk: false)
         #expect(try log(leader).logStartOffset == .zero && log(follower).archiveEnding == .none)
-        tend()
+        tick()
         try harness.start(other)
-        tend()
+        tick()
         for number in 0..<3 { #expect(try log(number).logStartOffset == start) }
         #expect(try harness.values(leader) == Array(values[Int(start.rawValue)...]))
     }

@@ -113,7 +113,7 @@ struct CompactionTests {
         let harness = try makeGroup(1)
         harness.write(["key=1", "key=", "other=1"])
         try harness.compact(0)
-        harness.turn(0) { $0.tendCleaning(of: $0.sortedReplicas[0], allReplicasAreMembers: true) }
+        harness.turn(0) { $0.tickCleaning(of: $0.sortedReplicas[0], allReplicasAreMembers: true) }
         let (node, replica) = (try #require(harness.nodes[0]), try #require(harness.replica(0)))
         let pass = try #require(
             replica.log.beginCleaning(now: node.now.wall, limits: CleaningLimits(), seed: 1))
@@ -146,7 +146,7 @@ struct CompactionTests {
         let harness = try makeGroup()
         harness.write(["key=1", "key=", "other=1"])
         for number in 1..<3 { try harness.compact(number) }
-        harness.turn(0) { $0.tendCleaning(of: $0.sortedReplicas[0], allReplicasAreMembers: true) }
+        harness.turn(0) { $0.tickCleaning(of: $0.sortedReplicas[0], allReplicasAreMembers: true) }
         harness.settle()
         for (from, to) in [(0, 1), (1, 0)] {
             harness.perform(.transfer(to: harness.ids[to]), at: from)
@@ -361,7 +361,7 @@ extension NodeHarness {
     /// Lets all replicas exchange their clean offsets once, and run the passes that are due.
     fileprivate func followCleaning() throws {
         for number in ids.indices {
-            turn(number) { $0.tendCleaning(of: $0.sortedReplicas[0], allReplicasAreMembers: true) }
+            turn(number) { $0.tickCleaning(of: $0.sortedReplicas[0], allReplicasAreMembers: true) }
         }
         settle()
         for number in ids.indices { try runPass(number) }

@@ -144,7 +144,7 @@ struct MovingReplicasTests {
         for broker in cluster.running {
             try await eventually("\(broker.nodeID) leaves \(topic) alone") {
                 try await broker.replicas.inspect { host in
-                    host.tend().allSatisfy { $0.partitionReplica?.partition.topic != topic }
+                    host.tick().allSatisfy { $0.partitionReplica?.partition.topic != topic }
                 }
             }
         }
