@@ -6,7 +6,7 @@ public struct Overdue: Error, CustomStringConvertible {
 }
 
 /// The factor by which a busy machine may exceed time limits.
-private let patience = 5
+private let timeout = 5
 
 /// Waits until a condition holds.
 ///
@@ -34,10 +34,10 @@ public func eventually(
         } catch {
             last = "\(error)"
         }
-        guard .now - start < limit * patience else {
+        guard .now - start < limit * timeout else {
             let details = [last, await seen()].filter { !$0.isEmpty }.map { "; \($0)" }.joined()
             throw Overdue(
-                description: "\(file):\(line): not within \(limit * patience): \(what)\(details)")
+                description: "\(file):\(line): not within \(limit * timeout): \(what)\(details)")
         }
         // The pause between two polls; the only sleep while waiting.
         try await Task.sleep(for: .milliseconds(5))

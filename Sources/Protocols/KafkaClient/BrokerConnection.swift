@@ -275,9 +275,9 @@ final class BrokerConnection: ChannelDuplexHandler, @unchecked Sendable {
     private func restartTimer() {
         timer?.cancel()
         // The first response ends the attempt to connect, so that the next bootstrap server is tried soon.
-        let patience =
+        let timeout =
             calls.first?.key == .apiVersions ? Dialer.connectSeconds : Self.responseSeconds
-        let seconds = ticket != nil ? Self.memorySeconds : isIdle ? Self.idleSeconds : patience
+        let seconds = ticket != nil ? Self.memorySeconds : isIdle ? Self.idleSeconds : timeout
         timer = KafkaClient.loop.scheduleTask(in: .seconds(seconds)) { [self] in
             guard ticket != nil else {
                 return close(

@@ -19,7 +19,7 @@ extension S3Bucket {
         }
         let call = Call(
             kind: .put, key: folder + key, headers: headers(for: digest), content: content)
-        let response = try client.perform(call, patience: patience) { response in
+        let response = try client.perform(call, timeout: timeout) { response in
             response.status == 200 && response.isBlank ? response : nil
         }
         let encryption = response.headers.first(name: Self.encryptionHeader)

@@ -8,7 +8,7 @@ internal import NIOHTTP1
 /// Status 200 alone proves nothing: gateways send it with pages of their own, or with no body.
 struct S3Bucket: Bucket {
     let client: S3Client
-    let patience: Duration
+    let timeout: Duration
 
     var folder: String { client.settings.folder }
 
@@ -25,7 +25,7 @@ struct S3Bucket: Bucket {
         let call = Call(
             kind: .get, key: folder + key, headers: ["range": "bytes=\(wanted)"],
             expected: .init(sizeMax: range.count, blockSize: blockSize))
-        let response = try client.perform(call, patience: patience) { response in
+        let response = try client.perform(call, timeout: timeout) { response in
             response.status / 100 == 2 || Self.endsBefore(range, response) ? response : nil
         }
         let given = response.headers.first(name: "content-range") ?? "none"
@@ -83,7 +83,7 @@ struct S3Bucket: Bucket {
     func delete(_ key: String) throws(BucketError) {
         let call = Call(kind: .delete, key: folder + key)
         do throws(BucketError) {
-            let status = try client.perform(call, patience: patience) { response in
+            let status = try client.perform(call, timeout: timeout) { response in
                 [200, 204].contains(response.status) && response.isBlank ? response.status : nil
             }
             guard status == 200 else { return }
@@ -107,7 +107,7 @@ struct S3Bucket: Bucket {
         // The hashes of the tokens so far: a store that repeats one would never end the listing.
         var seen: Set<Int> = []
         repeat {
-            let next = try client.perform(call, patience: patience) {
+            let next = try client.perform(call, timeout: timeout) {
                 response throws(Failure) -> ListingPage? in
                 guard response.status == 200 else { return nil }
                 guard let next = ListingPage(response.body, answering: call, client.settings),

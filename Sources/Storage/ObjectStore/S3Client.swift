@@ -53,12 +53,12 @@ package final class S3Client: Sendable {
 
     package var figures: BucketFigures { counts.withLock { $0 } }
 
-    /// A bucket whose calls start no new attempt after `patience`, and then throw the last error.
+    /// A bucket whose calls start no new attempt after `timeout`, and then throw the last error.
     ///
-    /// An attempt ends after `patience` without progress, but after 10 s at least and 30 s at most.
+    /// An attempt ends after `timeout` without progress, but after 10 s at least and 30 s at most.
     /// Each page of a listing has the whole patience.
-    package func bucket(patience: Duration) -> any Bucket {
-        S3Bucket(client: self, patience: patience)
+    package func bucket(timeout: Duration) -> any Bucket {
+        S3Bucket(client: self, timeout: timeout)
     }
 
     /// Makes all blocked and later calls throw `stopped`, and closes the connections.
@@ -76,7 +76,7 @@ package final class S3Client: Sendable {
 
     /// Makes attempts until `interpret` accepts a response; it returns `nil` for the store's errors.
     func perform<Value>(
-        _ call: Call, patience: Duration, interpret: (Reply) throws(Failure) -> Value?
+        _ call: Call, timeout: Duration, interpret: (Reply) throws(Failure) -> Value?
     ) throws(BucketError) -> Value {
         let start = ContinuousClock.now
         var backoff = Backoff(
@@ -88,7 +88,7 @@ package final class S3Client: Sendable {
             do throws(Failure) {
                 let used = try credentials.current()
                 if let last = refusals.last, last.credentials == used { throw Failure(last.error) }
-                let response = try send(call, used, patience: patience)
+                let response = try send(call, used, timeout: timeout)
                 if !response.hidesError, let value = try interpret(response) { return value }
                 failure = Failure(response, to: call, settings, secrets: used.secrets)
                 if failure.error.reason == .credentials {
@@ -106,7 +106,7 @@ package final class S3Client: Sendable {
             }
             let pause = max(
                 host.backoffRange.lowerBound, backoff.next() * Double.random(in: 0.5...1))
-            guard failure.isTemporary, start.duration(to: .now) + pause < patience else {
+            guard failure.isTemporary, start.duration(to: .now) + pause < timeout else {
                 throw failure.error
             }
             logger.debug("retrying a call of the bucket", metadata: ["error": "\(failure.error)"])
@@ -115,7 +115,7 @@ package final class S3Client: Sendable {
     }
 
     private func send(
-        _ call: Call, _ credentials: Credentials, patience: Duration
+        _ call: Call, _ credentials: Credentials, timeout: Duration
     ) throws(Failure) -> Reply {
         let address = settings.address
         let object = call.key.map { "/" + $0 } ?? (address.path.isEmpty ? "/" : "")
@@ -136,7 +136,7 @@ package final class S3Client: Sendable {
             method: call.kind.method,
             url: origin + signature.path + (call.query.isEmpty ? "" : "?" + signature.query),
             headers: headers, content: call.content, expected: call.expected,
-            stallMax: min(max(patience, host.stallRange.lowerBound), host.stallRange.upperBound),
+            stallMax: min(max(timeout, host.stallRange.lowerBound), host.stallRange.upperBound),
             peer: "\(origin) (remote.endpoint)", willSend: pace,
             // At a low rate, small slices keep the store from taking an upload for stalled.
             sliceMax: min(max(settings.uploadRate / 16, 1), Transport.sliceMax))

@@ -9,7 +9,7 @@ internal import Synchronization
 /// so that a thread with many calls does not stall.
 final class Shortage: Sendable {
     /// How long calls wait after the first failure, in milliseconds.
-    static let patience: Int64 = 500
+    static let timeout: Int64 = 500
 
     private let began = Mutex<Int64?>(nil)
 
@@ -18,7 +18,7 @@ final class Shortage: Sendable {
         let now = Self.now
         let isOver = began.withLock { began in
             if began == nil { began = now }
-            return now - (began ?? now) >= Self.patience
+            return now - (began ?? now) >= Self.timeout
         }
         if isOver { return false }
         // Blocks only threads for I/O. Nothing tells when the system has more.

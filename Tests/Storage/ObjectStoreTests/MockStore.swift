@@ -163,9 +163,9 @@ final class MockStore: Sendable {
 }
 
 extension S3Client {
-    var patient: any Bucket { bucket(patience: .seconds(60)) }
+    var patient: any Bucket { bucket(timeout: .seconds(60)) }
     /// A bucket that makes one attempt.
-    var hasty: any Bucket { bucket(patience: .zero) }
+    var hasty: any Bucket { bucket(timeout: .zero) }
 }
 
 /// The error of a call; `nil` if it succeeds.

@@ -37,7 +37,7 @@ struct S3ClientTests {
     }
 
     @Test("no attempt starts after the patience")
-    func patience() throws {
+    func timeout() throws {
         let store = try MockStore(.error(503, "SlowDown"), .reply(204))
         #expect(failure { try store.client().hasty.delete("k") }?.reason == .unavailable)
         #expect(store.requests.count == 1)
@@ -118,7 +118,7 @@ struct S3ClientTests {
             host.stallRange = host.backoffRange
             if index == 2 { settings.uploadRate = 1 }
         }
-        let bucket = client.bucket(patience: .seconds(7200))
+        let bucket = client.bucket(timeout: .seconds(7200))
         let error = Mutex<BucketError?>(nil)
         let thread = DedicatedThread {
             let content = ObjectContent([UInt8](repeating: 0, count: 3600))

@@ -47,7 +47,7 @@ package struct PointSettings: Sendable, Equatable {
     package var sweepCount: UInt64 = 12
     /// The minimum time for which the creation of a restore point waits for uploads, in
     /// milliseconds.
-    package var patienceMin: Int64 = 10_000
+    package var timeoutMin: Int64 = 10_000
     /// The cluster's name, from `cluster.name`.
     package var clusterName = "cordwood"
     /// A one-line description of the bucket's location: its endpoint, name and key prefix.

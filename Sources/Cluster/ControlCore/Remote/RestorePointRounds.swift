@@ -156,7 +156,7 @@ final class RestorePointRounds {
             time: context.now.wall)
         let round = Round(
             term: term, time: point.time, began: context.now.milliseconds,
-            timeout: max(settings.interval, settings.patienceMin))
+            timeout: max(settings.interval, settings.timeoutMin))
         let attemptCount = context.state.remote.attemptCount
         Steps(monitor.checkFolder)
             .then { [self] _, next in loadLastPoint(then: next) }

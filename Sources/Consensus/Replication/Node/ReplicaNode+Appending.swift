@@ -138,7 +138,7 @@ extension ReplicaNode {
     /// callers then need not send them again.
     func noteDeposed(_ replica: Replica) {
         guard !replica.waiting.isEmpty, !deposed.contains(where: { $0 === replica }) else { return }
-        replica.patience = settings.patienceTicks
+        replica.timeout = settings.timeoutTicks
         deposed.append(replica)
     }
 
@@ -146,10 +146,10 @@ extension ReplicaNode {
     func tickDeposed() {
         guard !deposed.isEmpty else { return }
         for replica in deposed {
-            replica.patience -= 1
-            if replica.patience <= 0, replica.raft.role != .leader { giveUp(replica) }
+            replica.timeout -= 1
+            if replica.timeout <= 0, replica.raft.role != .leader { giveUp(replica) }
         }
-        deposed.removeAll { $0.patience <= 0 || $0.waiting.isEmpty || $0.raft.role == .leader }
+        deposed.removeAll { $0.timeout <= 0 || $0.waiting.isEmpty || $0.raft.role == .leader }
     }
 
     /// Ends the wait of all undecided appends of a replica: their outcome stays unknown.

@@ -43,7 +43,7 @@ public final class ReplicaNode {
         /// The maximum number of requests for votes to keep for replicas that are not here yet.
         public var earlyMax = 1024
         /// Ticks that appends wait for their outcome after their replica has lost the leadership.
-        public var patienceTicks = 10
+        public var timeoutTicks = 10
         /// The length of a tick.
         public var tickMilliseconds: Int64 = 50
         /// The interval at which the journal records how much of each log is durable; `nil` for

@@ -16,7 +16,7 @@ struct ArchiveSurvey {
     }
 
     /// The rounds for which a leader waits for more answers than a majority's, before it deletes.
-    static let patienceRounds = 3
+    static let timeoutRounds = 3
 
     /// The term in which this replica has asked as the leader, how often, and the answers.
     var term = Term.zero
@@ -94,7 +94,7 @@ extension Replica {
         let starts = members.compactMap(localStart)
         let hasWaited =
             archiveSurvey.term == raft.term
-            && archiveSurvey.roundCount > ArchiveSurvey.patienceRounds
+            && archiveSurvey.roundCount > ArchiveSurvey.timeoutRounds
         let hasMajority = 2 * voters.count { localStart(of: $0) != nil } > voters.count
         guard starts.count == members.count || hasWaited && hasMajority else { return nil }
         return starts.reduce(log.localStart, min)

@@ -50,7 +50,7 @@ public final class Replica {
     /// Appends without an outcome, in order.
     var waiting: Deque<WaitingAppend> = []
     /// Ticks that they still wait, after a loss of leadership.
-    var patience = 0
+    var timeout = 0
     /// Whether the replica is published at the end of the turn.
     var isChanged = false
     /// Whether the next sync waits for its interval.

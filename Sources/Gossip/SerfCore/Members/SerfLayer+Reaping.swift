@@ -47,10 +47,10 @@ extension SerfLayer {
     /// push/pull spreads its time to all members, so none gossips the intent again. (Serf 0.9 and
     /// 0.10 have this flaw.)
     private mutating func askLeavers() {
-        let patience = settings.broadcastTimeout * 2 + settings.leaveDelay
+        let timeout = settings.broadcastTimeout * 2 + settings.leaveDelay
         for record in members.records
         where record.member.status == .leaving && record.member.name != name
-            && now.duration(since: record.member.since) > patience
+            && now.duration(since: record.member.since) > timeout
         {
             let intent = LeaveIntent(
                 time: record.member.statusTime, node: record.member.name,

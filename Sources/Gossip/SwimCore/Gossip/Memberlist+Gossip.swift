@@ -29,12 +29,12 @@ extension Memberlist {
             droppedBroadcasts = 0
         }
         guard !queue.isEmpty || delegate.hasBroadcasts else { return }
-        let (own, now, patience) = (name, now, settings.gossipToTheDead)
+        let (own, now, timeout) = (name, now, settings.gossipToTheDead)
         let targets = table.sample(settings.gossipNodes, using: &random) { node in
             guard node.name != own else { return false }
             switch node.state {
             case .alive, .suspect: return true
-            case .dead: return now.duration(since: node.changed) <= patience
+            case .dead: return now.duration(since: node.changed) <= timeout
             case .left: return false
             }
         }

@@ -31,10 +31,10 @@ extension Memberlist {
 
     /// Starts a new round, and removes nodes that have been gone for long.
     private mutating func beginRound() {
-        let (own, now, patience) = (name, now, settings.gossipToTheDead)
+        let (own, now, timeout) = (name, now, settings.gossipToTheDead)
         table.beginRound(using: &random) { record in
             record.node.isGone && record.node.name != own
-                && now.duration(since: record.node.changed) > patience
+                && now.duration(since: record.node.changed) > timeout
         }
     }
 

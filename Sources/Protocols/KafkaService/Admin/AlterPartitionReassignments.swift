@@ -11,7 +11,7 @@ extension RequestHandlers {
     func alterPartitionReassignments(
         _ request: AlterPartitionReassignmentsRequest, _ context: RequestContext
     ) async -> AlterPartitionReassignmentsResponse {
-        let patience = Patience(milliseconds: request.timeoutMs)
+        let deadline = RequestDeadline(milliseconds: request.timeoutMs)
         var response = AlterPartitionReassignmentsResponse()
         response.allowReplicationFactorChange = request.allowReplicationFactorChange
         response.errorMessage = nil
@@ -33,7 +33,7 @@ extension RequestHandlers {
                 row.partitionIndex = asked.partitionIndex
                 row.errorMessage = nil
                 do throws(Refusal) {
-                    try patience.check()
+                    try deadline.check()
                     try await Self.move(
                         topic.name, asked, mayResize: request.allowReplicationFactorChange,
                         by: broker)

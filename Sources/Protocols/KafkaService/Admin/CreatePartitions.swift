@@ -12,7 +12,7 @@ extension RequestHandlers {
         _ request: CreatePartitionsRequest, _ context: RequestContext
     ) async -> CreatePartitionsResponse {
         let repeated = request.topics.map(\.name).repeated
-        let patience = Patience(milliseconds: request.timeoutMs)
+        let deadline = RequestDeadline(milliseconds: request.timeoutMs)
         var response = CreatePartitionsResponse()
         for asked in request.topics {
             var row = CreatePartitionsResponse.CreatePartitionsTopicResult()
@@ -20,7 +20,7 @@ extension RequestHandlers {
             row.errorMessage = nil
             do throws(Refusal) {
                 if repeated.contains(asked.name) { throw .twice("topic", asked.name) }
-                try patience.check()
+                try deadline.check()
                 try await grow(asked, validateOnly: request.validateOnly, in: context.scope)
             } catch {
                 row.errorCode = error.code

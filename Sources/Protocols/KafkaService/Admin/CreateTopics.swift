@@ -13,7 +13,7 @@ extension RequestHandlers {
         _ request: CreateTopicsRequest, _ context: RequestContext
     ) async -> CreateTopicsResponse {
         let repeated = request.topics.map(\.name).repeated
-        let patience = Patience(milliseconds: request.timeoutMs)
+        let deadline = RequestDeadline(milliseconds: request.timeoutMs)
         var response = CreateTopicsResponse()
         for asked in request.topics {
             var row = CreateTopicsResponse.CreatableTopicResult()
@@ -23,7 +23,7 @@ extension RequestHandlers {
             row.errorMessage = nil
             do throws(Refusal) {
                 if repeated.contains(asked.name) { throw .twice("topic", asked.name) }
-                try patience.check()
+                try deadline.check()
                 let topic = try await create(
                     asked, validateOnly: request.validateOnly, in: context.scope)
                 // A topic that was only validated does not exist, so it has no id to look up.

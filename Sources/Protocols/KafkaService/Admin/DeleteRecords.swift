@@ -12,7 +12,7 @@ extension RequestHandlers {
     func deleteRecords(
         _ request: DeleteRecordsRequest, _ context: RequestContext
     ) async -> DeleteRecordsResponse {
-        let patience = Patience(milliseconds: request.timeoutMs)
+        let deadline = RequestDeadline(milliseconds: request.timeoutMs)
         var response = DeleteRecordsResponse()
         for topic in request.topics {
             var rows = DeleteRecordsResponse.DeleteRecordsTopicResult()
@@ -22,7 +22,7 @@ extension RequestHandlers {
                 row.partitionIndex = asked.partitionIndex
                 row.lowWatermark = -1
                 do throws(Refusal) {
-                    try patience.check()
+                    try deadline.check()
                     row.lowWatermark = try await deleteRecords(
                         asked, of: topic.name, in: context.scope)
                 } catch {

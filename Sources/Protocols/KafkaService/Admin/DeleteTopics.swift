@@ -22,7 +22,7 @@ extension RequestHandlers {
         }
         let repeatedNames = asked.compactMap(\.name).repeated
         let repeatedIDs = asked.map(\.topicId).filter { $0 != .zero }.repeated
-        let patience = Patience(milliseconds: request.timeoutMs)
+        let deadline = RequestDeadline(milliseconds: request.timeoutMs)
         var response = DeleteTopicsResponse()
         for topic in asked {
             var row = DeleteTopicsResponse.DeletableTopicResult()
@@ -36,7 +36,7 @@ extension RequestHandlers {
                 if repeatedIDs.contains(topic.topicId) {
                     throw .twice("topic id", TopicID(topic.topicId).text)
                 }
-                try patience.check()
+                try deadline.check()
                 let deleted = try await delete(topic, in: context.scope)
                 row.name = deleted.name
                 row.topicId = KafkaUUID(deleted.topicID)

@@ -20,7 +20,7 @@ extension RequestHandlers {
             response.errorCode = .clusterAuthorizationFailed
             return response
         }
-        let patience = Patience(milliseconds: request.timeoutMs)
+        let deadline = RequestDeadline(milliseconds: request.timeoutMs)
         let topics =
             request.topicPartitions?.map { ($0.topic, $0.partitions) }
             ?? broker.topics.map { ($0.name, (0..<$0.partitionCount).map { Int32(clamping: $0) }) }
@@ -32,7 +32,7 @@ extension RequestHandlers {
                 row.partitionId = partition
                 row.errorMessage = nil
                 do throws(Refusal) {
-                    try patience.check()
+                    try deadline.check()
                     try await Self.elect(topic, Int(partition), request.electionType, by: broker)
                 } catch {
                     // A request for all partitions is answered with those that had an election.

@@ -77,7 +77,7 @@ extension Sequence where Element: Hashable {
 }
 
 /// A request's deadline: rows that have not begun by then are refused.
-struct Patience {
+struct RequestDeadline {
     private let end: ContinuousClock.Instant?
 
     /// - Parameter milliseconds: The request's timeout field. With 0 or less there is no deadline,

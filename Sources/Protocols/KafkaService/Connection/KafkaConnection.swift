@@ -633,9 +633,9 @@ final class KafkaConnection: ChannelDuplexHandler {
         guard !intake.isWaiting else { return restartTimeouts() }
         let idle = now - lastActivity
         // The base timeout, plus the time that the received bytes take at the minimum rate.
-        let patience =
+        let timeout =
             settings.requestTimeMax / 1000 + Int64(received.readableBytes / Self.bytesPerSecondMin)
-        if let frameBegan, underWay.isEmpty, now - frameBegan > patience {
+        if let frameBegan, underWay.isEmpty, now - frameBegan > timeout {
             close(
                 because: """
                     incomplete request after \(now - frameBegan) s: received \

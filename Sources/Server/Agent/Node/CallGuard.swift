@@ -25,7 +25,7 @@ final class CallGuard: ChannelDuplexHandler {
     typealias OutboundOut = HTTP2Frame.FramePayload
 
     /// How long the client may take to end the stream after the refusal.
-    private static let patience = TimeAmount.seconds(1)
+    private static let timeout = TimeAmount.seconds(1)
 
     private let messageSizeMax: Int
     /// The number of the connection; `nil` once the services know it.
@@ -91,7 +91,7 @@ final class CallGuard: ChannelDuplexHandler {
         context.writeAndFlush(wrapOutboundOut(trailers), promise: nil)
         // Closing resets the stream, and a reset can overtake the status in the client. A client
         // that has read the status ends the stream by itself.
-        closing = context.eventLoop.assumeIsolated().scheduleTask(in: Self.patience) {
+        closing = context.eventLoop.assumeIsolated().scheduleTask(in: Self.timeout) {
             context.close(promise: nil)
         }
     }

@@ -8,7 +8,7 @@ internal import ObjectStore
 
 extension RemoteStorage.Access {
     /// How long an upload repeats a failed call, and how long a call with a waiting caller does.
-    private static let (uploadPatience, patience) = (Duration.seconds(30), Duration.seconds(5))
+    private static let (uploadTimeout, timeout) = (Duration.seconds(30), Duration.seconds(5))
 
     /// The ways to the configured bucket; `nil` without one.
     init?(_ settings: Settings, logger: Logger) throws(Fault) {
@@ -20,8 +20,8 @@ extension RemoteStorage.Access {
             throw Fault(.invalidSetting, error.description)
         }
         self.init(
-            patient: client.bucket(patience: Self.uploadPatience),
-            prompt: client.bucket(patience: Self.patience), cacheBytes: settings.remoteCacheBytes,
+            patient: client.bucket(timeout: Self.uploadTimeout),
+            prompt: client.bucket(timeout: Self.timeout), cacheBytes: settings.remoteCacheBytes,
             close: client.close)
         figures = { client.figures }
     }

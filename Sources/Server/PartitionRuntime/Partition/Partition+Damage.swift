@@ -11,7 +11,7 @@ internal import Synchronization
 /// A run of failed reads of a partition, during which its readers wait for a repair.
 struct ReadFailures {
     /// Milliseconds for which readers wait; then they get the error.
-    private static let patience: Int64 = 10_000
+    private static let timeout: Int64 = 10_000
     /// Milliseconds without a failure that end a run.
     private static let gapMax: Int64 = 5000
     /// Milliseconds between two requests for a check of one store.
@@ -26,7 +26,7 @@ struct ReadFailures {
         run = (first, now)
         let checks = checked.map { $0.path != path || now - $0.time >= Self.checkPause } ?? true
         if checks { checked = (path, now) }
-        return (checks, now - first < Self.patience)
+        return (checks, now - first < Self.timeout)
     }
 
     /// Ends the run: the damage is repaired.

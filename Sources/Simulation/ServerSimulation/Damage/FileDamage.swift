@@ -26,7 +26,7 @@ struct FileDamage {
     private var state: ClusterState { world.history.state }
 
     /// The longest time until the damage is done or given up, in milliseconds.
-    static let patience = Int64(attemptsMax) * pause
+    static let timeout = Int64(attemptsMax) * pause
 
     mutating func cause() {
         let harms = (0..<random.pick([1, 2, 2, 2])).map { _ in FileHarm(&random) }

@@ -27,7 +27,7 @@ struct RemotePlan {
         points.interval = random.pick([700, 700, 1900])
         points.count = isCopied ? 4 : random.pick([1, 2, 4])
         points.sweepCount = random.pick([1, 1, 2])
-        points.patienceMin = random.pick([400, 4000])
+        points.timeoutMin = random.pick([400, 4000])
         pageCount = random.pick([2, 2, 256])
         retryTime = random.pick([0, 0, 1000, 4000])
         (failurePercent, pausePercent) = (random.pick([0, 1, 5]), random.pick([0, 2, 10]))

@@ -209,7 +209,7 @@ struct ServersRun {
     private func probeDamage() {
         var damage = FileDamage(world: world, random: world.random.fork())
         damage.cause()
-        timeline.run(until: timeline.now + FileDamage.patience + 3000)
+        timeline.run(until: timeline.now + FileDamage.timeout + 3000)
         comeToRest()
     }
 

@@ -65,7 +65,7 @@ extension GroupHistory {
         clients[client].phase = .joining
         let it = clients[client]
         call(
-            client, patience: it.rebalanceTimeout + 1000,
+            client, timeout: it.rebalanceTimeout + 1000,
             .joinGroup(
                 JoinGroup(
                     groupID: Self.name(it.group), memberID: it.memberID, instanceID: it.instanceID,
@@ -83,7 +83,7 @@ extension GroupHistory {
         clients[client].phase = .syncing
         let it = clients[client]
         call(
-            client, patience: it.rebalanceTimeout + 1000,
+            client, timeout: it.rebalanceTimeout + 1000,
             .syncGroup(
                 SyncGroup(
                     groupID: Self.name(it.group), generation: it.generation, memberID: it.memberID,
@@ -91,12 +91,12 @@ extension GroupHistory {
     }
 
     /// Sends a request and waits for the reply.
-    private mutating func call(_ client: Int, patience: Int64, _ request: GroupRequest) {
+    private mutating func call(_ client: Int, timeout: Int64, _ request: GroupRequest) {
         clients[client].call += 1
         let call = GroupCall(
             client: client, life: clients[client].life, number: clients[client].call)
         send(call, request)
-        queue.plan(.timeout(call), at: now + patience)
+        queue.plan(.timeout(call), at: now + timeout)
     }
 
     /// Sends a request without waiting for the reply.

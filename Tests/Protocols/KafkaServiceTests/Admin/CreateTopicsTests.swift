@@ -184,15 +184,15 @@ struct CreateTopicsTests {
     }
 
     @Test("does not begin what the client no longer waits for")
-    func patience() throws {
+    func deadline() throws {
         let start = ContinuousClock.now
-        let patience = Patience(milliseconds: 10, from: start)
-        try patience.check(at: start + .milliseconds(9))
+        let deadline = RequestDeadline(milliseconds: 10, from: start)
+        try deadline.check(at: start + .milliseconds(9))
         let refusal = #expect(throws: Refusal.self) {
-            try patience.check(at: start + .milliseconds(10))
+            try deadline.check(at: start + .milliseconds(10))
         }
         #expect(refusal?.code == .requestTimedOut)
-        try Patience(milliseconds: 0, from: start).check(at: start + .seconds(1000))
-        try Patience(milliseconds: -1, from: start).check(at: start + .seconds(1000))
+        try RequestDeadline(milliseconds: 0, from: start).check(at: start + .seconds(1000))
+        try RequestDeadline(milliseconds: -1, from: start).check(at: start + .seconds(1000))
     }
 }

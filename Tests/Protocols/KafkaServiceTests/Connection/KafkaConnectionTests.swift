@@ -194,7 +194,7 @@ struct KafkaConnectionTests {
     }
 
     @Test("a produce request is not given up before its timeout")
-    func producePatience() async throws {
+    func produceTimeout() async throws {
         let disk = GatedDisk()
         let broker = try Broker.open(
             dataDirectory: "/data", fileSystem: disk, settings: brokerSettings(), logger: noLogger)
@@ -203,13 +203,13 @@ struct KafkaConnectionTests {
         let handlers = RequestHandlers(broker: broker, settings: settings(), logger: noLogger)
         // The broker's threads answer, which an `EmbeddedEventLoop` forbids.
         let loop = NIOAsyncTestingEventLoop()
-        try await disk.syncs.holding { try await Self.checkPatience(handlers, on: loop) }
+        try await disk.syncs.holding { try await Self.checkTimeout(handlers, on: loop) }
         await broker.close()
         await loop.shutdownGracefully()
     }
 
     /// Sends a batch that is not synced, late in a second of the registry's clock.
-    private static func checkPatience(
+    private static func checkTimeout(
         _ handlers: RequestHandlers, on loop: NIOAsyncTestingEventLoop
     ) async throws {
         let channel = NIOAsyncTestingChannel(loop: loop)

@@ -95,7 +95,7 @@ struct RemoteSettingsTests {
         let remote = try #require(try loader(values).load().settings.remote)
         let client = try S3Client(settings: remote.bucket, logger: Logger(label: "test"))
         let error = #expect(throws: BucketError.self) {
-            try client.bucket(patience: .zero).delete("k")
+            try client.bucket(timeout: .zero).delete("k")
         }
         #expect(error?.description.hasSuffix("is world-readable; chmod o= \(path)") == true)
     }

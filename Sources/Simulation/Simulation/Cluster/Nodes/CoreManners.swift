@@ -67,7 +67,7 @@ struct CoreManners {
             configuration = raft.configuration
             for index in peers.indices { peers[index].heardAt = ticks }
         }
-        try checkPatience(raft, after: input)
+        try checkTimeout(raft, after: input)
         try checkVouched(raft, after: input)
         if raft.role == .leader { try checkLeader(raft, after: input) }
         if raft.isQuiet, !isQuiet { try checkQuiet(raft, after: input) }
@@ -87,7 +87,7 @@ struct CoreManners {
     }
 
     /// Checks that a follower does not campaign shortly after hearing the leader.
-    private func checkPatience(_ raft: Raft, after input: Input) throws(Violation) {
+    private func checkTimeout(_ raft: Raft, after input: Input) throws(Violation) {
         guard case .tick = input, role == .follower, raft.role != .follower,
             let heard = leaderHeardAt
         else { return }

@@ -19,10 +19,10 @@ extension ClusterRun {
         // Entries may be sent one by one. Each then takes a round trip, a read and a sync, at most
         // 5 ms in the calm period. A member that starts from scratch lacks the whole log.
         let longest = slots.map(\.node.state.lastIndex.rawValue).max() ?? 0
-        let patience = 100 * timeout + 60_000_000 + 5_000 * Int64(clamping: longest)
-        guard now - calmSince < patience else {
+        let allowance = 100 * timeout + 60_000_000 + 5_000 * Int64(clamping: longest)
+        guard now - calmSince < allowance else {
             throw Violation(
-                "no agreement \(patience / 1_000_000) s after the last fault: \(stateLine)")
+                "no agreement \(allowance / 1_000_000) s after the last fault: \(stateLine)")
         }
         probe()
         try retainEverywhere()
