@@ -130,20 +130,20 @@ struct AppendBenchmarks {
     /// 64 callers, each with one record of 1 KiB at a time.
     func throughput() async throws -> [Outcome] {
         var ratios: [Double] = []
-        var figures: [(Double, Double)] = []
+        var stats: [(Double, Double)] = []
         for round in 0...rounds {
             let one = try await rate(nodes: 1, callers: 64, bytes: 1024, seconds: 2)
             let three = try await rate(nodes: 3, callers: 64, bytes: 1024, seconds: 2)
             guard round > 0 else { continue }
             ratios.append(three / one)
-            figures.append((one, three))
+            stats.append((one, three))
         }
         return [
             Outcome(
                 name: "three replicas, 64 callers, beside a group of one",
                 value: Measure.median(ratios), unit: "×", bound: .atLeast(0.8),
-                detail: "\(Int(Measure.median(figures.map(\.1)))) appends/s, "
-                    + "\(Int(Measure.median(figures.map(\.0)))) with one")
+                detail: "\(Int(Measure.median(stats.map(\.1)))) appends/s, "
+                    + "\(Int(Measure.median(stats.map(\.0)))) with one")
         ]
     }
 

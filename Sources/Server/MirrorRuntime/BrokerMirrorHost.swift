@@ -44,7 +44,7 @@ final class BrokerMirrorHost: MirrorHost, NodeHost {
 
     func endTurn() {
         node.endTurn()
-        service.figures.withLock { [figures = node.figures] in $0 = figures }
+        service.stats.withLock { [stats = node.stats] in $0 = stats }
     }
 
     func stop() { node.stop() }

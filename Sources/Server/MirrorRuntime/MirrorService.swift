@@ -18,7 +18,7 @@ package final class MirrorService: BrokerMirrors {
     let logger: Logger
     let thread = NodeThread<BrokerMirrorHost>()
     /// The state of the node after its last turn.
-    let figures = Mutex(MirrorFigures())
+    let stats = Mutex(MirrorStats())
 
     private let settings: MirrorSettings
     /// The broker's pool for calls that block; `nil` before the start.
@@ -33,7 +33,7 @@ package final class MirrorService: BrokerMirrors {
         self.logger = logger
     }
 
-    package var failures: [String] { figures.withLock { $0.failures } }
+    package var failures: [String] { stats.withLock { $0.failures } }
 
     package func start(on broker: BrokerPort) {
         for kind in MirrorNode.callKinds {
@@ -56,14 +56,14 @@ package final class MirrorService: BrokerMirrors {
     package func wake() { thread.wake() }
 
     package func add(to page: inout MetricPage) {
-        let figures = figures.withLock { $0 }
-        for topic in figures.topics {
+        let stats = stats.withLock { $0 }
+        for topic in stats.topics {
             let labels = [topic.mirror, topic.name]
             page.add(.mirrorLagOffsets, Double(topic.lagOffsets), labels)
             page.add(.mirrorLagSeconds, Double(topic.lagMilliseconds) / 1000, labels)
             page.add(.mirrorStoppedPartitions, Double(topic.stoppedCount), labels)
         }
-        for (mirror, milliseconds) in figures.importAges {
+        for (mirror, milliseconds) in stats.importAges {
             page.add(.mirrorImportAge, Double(milliseconds) / 1000, [mirror])
         }
     }

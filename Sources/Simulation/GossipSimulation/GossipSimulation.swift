@@ -11,4 +11,4 @@
 // `GossipSimulator` runs a seed: `GossipPlan` contains all its decisions, `GossipRun` executes them
 // and checks that the members' views converge, `GossipWorld` simulates machines and network. The
 // Serf cores are the production code. `Oracles/` checks the protocol's guarantees, within the time
-// limits of `GossipBounds`. `GossipFigures` compares measured times with the papers' predictions.
+// limits of `GossipBounds`. `GossipStats` compares measured times with the papers' predictions.

@@ -43,30 +43,30 @@ struct Gossip: ParsableCommand {
     // MARK: Figures
 
     private func measure() throws {
-        Workers.say(GossipFigures.heading)
+        Workers.say(GossipStats.heading)
         for count in nodes.map({ [$0] }) ?? [10, 30, 100, 300] {
             for loss in loss.map({ [$0] }) ?? [0, 5, 25] {
                 try measure(count, loss)
             }
         }
-        for line in GossipFigures.legend { Workers.say(line) }
+        for line in GossipStats.legend { Workers.say(line) }
     }
 
     private func measure(_ count: Int, _ loss: Int) throws {
-        let figures: GossipFigures
+        let stats: GossipStats
         do throws(RunFailure) {
-            figures = try GossipFigures.measure(
+            stats = try GossipStats.measure(
                 nodeCount: count, lossPercent: loss, seed: seeds.seed ?? 1)
         } catch {
             print(error)
             throw ExitCode.failure
         }
-        Workers.say(figures.row)
+        Workers.say(stats.row)
         // Simulated time, independent of the machine. With loss a join may have to wait for a
         // push/pull.
-        let expected = 3 * figures.joinSecondsPredicted
-        guard loss > 0 || figures.joinSeconds < expected else {
-            print("a newcomer is known to all after \(figures.joinSeconds) s, not \(expected)")
+        let expected = 3 * stats.joinSecondsPredicted
+        guard loss > 0 || stats.joinSeconds < expected else {
+            print("a newcomer is known to all after \(stats.joinSeconds) s, not \(expected)")
             throw ExitCode.failure
         }
     }

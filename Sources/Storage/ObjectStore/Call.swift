@@ -32,7 +32,7 @@ struct Call {
             }
         }
 
-        var counter: WritableKeyPath<BucketFigures, Int> {
+        var counter: WritableKeyPath<BucketStats, Int> {
             switch self {
             case .put: \.puts
             case .get: \.gets

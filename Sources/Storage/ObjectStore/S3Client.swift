@@ -22,7 +22,7 @@ package final class S3Client: Sendable {
     private let logger: Logger
     private let transport: Transport
     private let credentials: CredentialCache
-    private let counts = Mutex(BucketFigures())
+    private let counts = Mutex(BucketStats())
     private let hasSeenKMS = Atomic(false)
     /// The time at which the upload rate permits the next bytes.
     private let nextSend = Mutex(ContinuousClock.now)
@@ -51,7 +51,7 @@ package final class S3Client: Sendable {
             logger: logger)
     }
 
-    package var figures: BucketFigures { counts.withLock { $0 } }
+    package var stats: BucketStats { counts.withLock { $0 } }
 
     /// A bucket whose calls start no new attempt after `timeout`, and then throw the last error.
     ///

@@ -49,7 +49,7 @@ struct MessageJSONTests {
             })
         #expect(topic["settings"] as? [String: String] == ["a": "1", "b": ""])
         #expect(topic["validate_only"] as? Bool == false)
-        let figures = try object(
+        let stats = try object(
             Cordwood_V1_GetFiguresResponse.with {
                 $0.servers = [
                     .with {
@@ -58,7 +58,7 @@ struct MessageJSONTests {
                     }
                 ]
             })
-        let server = try #require((figures["servers"] as? [[String: Any]])?.first)
+        let server = try #require((stats["servers"] as? [[String: Any]])?.first)
         #expect((server["memory_bytes"] as? NSNumber)?.uint64Value == .max)
         let durations = try #require((server["durations"] as? [[String: Any]])?.first)
         #expect(durations["sum_seconds"] as? Double == 1e-7)

@@ -27,8 +27,8 @@ struct S3BucketTests {
         #expect(request["content-md5"] == "kAFQmDzST7DWlj99KOF/cg==")
         #expect(request["authorization"]?.contains("SignedHeaders=content-md5;host;") == true)
         #expect(store.requests[1]["content-length"] == "0")
-        #expect(client.figures.puts == 2)
-        #expect(client.figures.bytesSent == 3)
+        #expect(client.stats.puts == 2)
+        #expect(client.stats.bytesSent == 3)
     }
 
     @Test("an error of the content is passed on, without a retry", arguments: [1, 2])
@@ -60,7 +60,7 @@ struct S3BucketTests {
             .error(416, "InvalidRange"))
         let client = try store.client()
         #expect(try client.hasty.get("k", range: 2..<Int.max) == Array("cde".utf8))
-        #expect(client.figures.bytesReceived == 3)
+        #expect(client.stats.bytesReceived == 3)
         #expect(try client.hasty.get("k", range: 5..<9) == [])
         #expect(try client.hasty.get("k", range: 5..<5) == [])
         #expect(store.requests.map { $0["range"] } == ["bytes=2-\(Int.max - 1)", "bytes=5-8"])
@@ -82,7 +82,7 @@ struct S3BucketTests {
     func wrongRange(answer: MockStore.Answer) throws {
         let client = try MockStore(answer).client()
         #expect(failure { try client.hasty.get("k", range: 2..<5) }?.reason == .response)
-        #expect(client.figures.bytesReceived <= 3)
+        #expect(client.stats.bytesReceived <= 3)
     }
 
     @Test("deleting a missing object succeeds, but not in a missing bucket")

@@ -33,7 +33,7 @@ struct S3ClientTests {
         try client.patient.put("k", ObjectContent([1, 2]))
         #expect(Set(store.requests.map { $0["authorization"] }).count == 6)
         #expect(store.requests.last?.body == [1, 2])
-        #expect(client.figures.failedAttempts == 5)
+        #expect(client.stats.failedAttempts == 5)
     }
 
     @Test("no attempt starts after the patience")
@@ -125,7 +125,7 @@ struct S3ClientTests {
             let result = failure { try bucket.put("k", content) }
             error.withLock { $0 = result }
         }
-        while store.requests.isEmpty || index == 1 && client.figures.failedAttempts == 0 {
+        while store.requests.isEmpty || index == 1 && client.stats.failedAttempts == 0 {
             try await Task.sleep(for: .milliseconds(1))
         }
         client.close()

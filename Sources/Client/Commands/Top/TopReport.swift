@@ -18,7 +18,7 @@ struct TopReport {
     }
 
     struct Server {
-        var figures: ServerFigures
+        var stats: ServerFigures
         var rates: Rates
         var requests: Double
         var failures: Double
@@ -55,16 +55,16 @@ struct TopReport {
         var topics: [String: (rates: Rates, seconds: Double, batches: Double)] = [:]
         var groups: [[[UInt8]]: Group] = [:]
         var servers: [Server] = []
-        for figures in now {
+        for stats in now {
             // Counts that fall show a restart.
-            let past = earlier[figures.number].flatMap { $0.uptime < figures.uptime ? $0 : nil }
-            let time = max(0.001, (figures.uptime - (past?.uptime ?? .zero)).seconds)
+            let past = earlier[stats.number].flatMap { $0.uptime < stats.uptime ? $0 : nil }
+            let time = max(0.001, (stats.uptime - (past?.uptime ?? .zero)).seconds)
             func rate(_ count: UInt64, _ before: UInt64?) -> Double {
                 Double(count - min(count, before ?? 0)) / time
             }
             let known = Dictionary((past?.topics ?? []).map { ($0.name, $0) }) { $1 }
             var all = Rates()
-            for topic in figures.topics {
+            for topic in stats.topics {
                 let old = known[topic.name]
                 let rates = Rates(
                     recordsIn: rate(topic.recordsIn, old?.recordsIn),
@@ -77,7 +77,7 @@ struct TopReport {
                     max(0, topic.produceSeconds - (old?.produceSeconds ?? 0)) / time
                 topics[topic.name]?.batches += rate(topic.batchesIn, old?.batchesIn)
             }
-            for lag in figures.groups where lag.records > 0 {
+            for lag in stats.groups where lag.records > 0 {
                 let key = [Array(lag.group.utf8), Array(lag.topic.utf8)]
                 var group =
                     groups[key]
@@ -86,15 +86,15 @@ struct TopReport {
                 group.age = max(group.age, lag.age)
                 groups[key] = group
             }
-            let used = (figures.processorTime - (past?.processorTime ?? .zero)).seconds
+            let used = (stats.processorTime - (past?.processorTime ?? .zero)).seconds
             servers.append(
                 Server(
-                    figures: figures, rates: all, requests: rate(figures.requests, past?.requests),
-                    failures: rate(figures.failedRequests, past?.failedRequests),
+                    stats: stats, rates: all, requests: rate(stats.requests, past?.requests),
+                    failures: rate(stats.failedRequests, past?.failedRequests),
                     processors: used / time,
-                    produceTime: figures.durations["produce"]?.quantile(
+                    produceTime: stats.durations["produce"]?.quantile(
                         0.99, since: past?.durations["produce"]),
-                    syncTime: figures.durations["sync"]?.quantile(
+                    syncTime: stats.durations["sync"]?.quantile(
                         0.99, since: past?.durations["sync"])))
         }
         self.servers = servers
@@ -153,13 +153,13 @@ struct TopReport {
 
     private static func fields(of server: Server) -> [Listing.Field] {
         [
-            .text("server", server.figures.name), .rate("records_in", server.rates.recordsIn),
+            .text("server", server.stats.name), .rate("records_in", server.rates.recordsIn),
             .rate("records_out", server.rates.recordsOut), .rate("requests", server.requests),
             .rate("errors", server.failures), .time("produce_p99", server.produceTime),
-            .time("sync_p99", server.syncTime), .count("connections", server.figures.connections),
+            .time("sync_p99", server.syncTime), .count("connections", server.stats.connections),
             .share("cpu", server.processors),
-            .bytes("memory", Int64(clamping: server.figures.memoryBytes)),
-            .bytes("disk_free", Int64(clamping: server.figures.diskFreeBytes)),
+            .bytes("memory", Int64(clamping: server.stats.memoryBytes)),
+            .bytes("disk_free", Int64(clamping: server.stats.diskFreeBytes)),
         ]
     }
 

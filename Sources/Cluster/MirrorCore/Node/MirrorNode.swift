@@ -33,7 +33,7 @@ package final class MirrorNode {
     /// The operators' commands.
     package let commands: MirrorCommands
     /// The mirrors' metrics and failures, which are refreshed periodically.
-    package private(set) var figures = MirrorFigures()
+    package private(set) var stats = MirrorStats()
 
     private let context: MirrorContext
     /// Passes imported offsets to this server's group coordinators.
@@ -138,7 +138,7 @@ package final class MirrorNode {
         let term = context.term(leading: .metadata)
         if controller?.term != term { controller = term.map { MirrorController(in: $0, context) } }
         controller?.tick(state.mirrors.map { ($0, topics[$0.name] ?? []) })
-        updateFigures()
+        updateStats()
     }
 
     /// Handles an operator's request that the controller read a source now.
@@ -159,8 +159,8 @@ package final class MirrorNode {
 
     // MARK: Reports
 
-    private func updateFigures() {
-        var next = MirrorFigures()
+    private func updateStats() {
+        var next = MirrorStats()
         var failures: [String] = []
         for (mirror, fetcher) in fetchers {
             for copy in fetcher.copies {
@@ -187,13 +187,13 @@ package final class MirrorNode {
             }
         }
         next.failures = Array(Set(failures).sorted().prefix(Self.failuresMax))
-        for failure in next.failures where !figures.failures.contains(failure) {
+        for failure in next.failures where !stats.failures.contains(failure) {
             context.host.log(
                 ControlNotice(
                     level: .warning, message: "a mirror has a problem", fields: ["problem": failure]
                 ))
         }
-        figures = next
+        stats = next
     }
 
     /// Describes the mirrored partitions of these topics that this server leads; an empty list

@@ -12,7 +12,7 @@ extension Cordwood_V1_ServerFigures {
     /// The figures of this server.
     init(of broker: Broker) async {
         self.init()
-        let process = ProcessFigures.now
+        let process = ProcessStats.now
         let (requests, failures) = broker.requests.counts
         server = Int32(clamping: broker.serverNumber)
         name = broker.nodeID
@@ -89,15 +89,15 @@ extension Cordwood_V1_Durations {
 }
 
 extension Cordwood_V1_TopicFigures {
-    fileprivate init(_ figures: TopicFigures) {
+    fileprivate init(_ stats: TopicFigures) {
         self.init()
-        topic = figures.topic
-        recordsIn = UInt64(figures.recordsIn)
-        bytesIn = UInt64(figures.bytesIn)
-        recordsOut = UInt64(figures.recordsOut)
-        bytesOut = UInt64(figures.bytesOut)
-        batchesIn = UInt64(figures.batchesIn)
-        produceSeconds = figures.produceSeconds
+        topic = stats.topic
+        recordsIn = UInt64(stats.recordsIn)
+        bytesIn = UInt64(stats.bytesIn)
+        recordsOut = UInt64(stats.recordsOut)
+        bytesOut = UInt64(stats.bytesOut)
+        batchesIn = UInt64(stats.batchesIn)
+        produceSeconds = stats.produceSeconds
     }
 }
 

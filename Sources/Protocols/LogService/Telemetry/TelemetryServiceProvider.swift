@@ -25,8 +25,8 @@ struct TelemetryServiceProvider: Cordwood_V1_TelemetryService.ServiceProtocol {
                 request, context, for: .describe
             ) {
                 (_, broker) async throws -> Cordwood_V1_GetFiguresResponse in
-                let figures = await Cordwood_V1_ServerFigures(of: broker)
-                return .with { $0.servers = [figures] }
+                let stats = await Cordwood_V1_ServerFigures(of: broker)
+                return .with { $0.servers = [stats] }
             }
             return .with {
                 $0.servers = answers.flatMap(\.servers)

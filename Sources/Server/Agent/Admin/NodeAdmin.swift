@@ -94,7 +94,7 @@ struct NodeAdmin: Sendable {
 extension MetricPage {
     /// Adds what the process uses of its machine.
     fileprivate mutating func addProcess(since start: Double) {
-        let process = ProcessFigures.now
+        let process = ProcessStats.now
         add(.residentMemory, Double(process.residentBytes))
         add(.processorTime, process.processorSeconds)
         add(.startTime, start)

@@ -11,8 +11,8 @@ internal import SwimCore
 extension NodeGossip: ServerGossip {
     func healthScore() async -> Int {
         // Gossip that does not run has no score; its status shows the reason.
-        guard let serf = try? serf(), let figures = try? await serf.statistics else { return 0 }
-        return figures.healthScore
+        guard let serf = try? serf(), let stats = try? await serf.statistics else { return 0 }
+        return stats.healthScore
     }
 
     func join(

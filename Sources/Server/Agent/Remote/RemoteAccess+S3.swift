@@ -23,6 +23,6 @@ extension RemoteStorage.Access {
             patient: client.bucket(timeout: Self.uploadTimeout),
             prompt: client.bucket(timeout: Self.timeout), cacheBytes: settings.remoteCacheBytes,
             close: client.close)
-        figures = { client.figures }
+        stats = { client.stats }
     }
 }

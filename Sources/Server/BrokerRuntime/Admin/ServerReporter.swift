@@ -151,7 +151,7 @@ final class ServerReporter: Sendable {
         report.limits = limits.tables
         report.issuerFailures = access.tokens.withLock { $0 }?.failures ?? []
         report.deadLetterFailures = Array(
-            shares.figures.withLock { $0.failures }.prefix(Self.groupsMax))
+            shares.stats.withLock { $0.failures }.prefix(Self.groupsMax))
         report.bucket = bucketReport(of: replicas)
         report.mirrorFailures = mirrors?.failures ?? []
         return report

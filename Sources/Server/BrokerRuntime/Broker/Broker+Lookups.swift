@@ -120,7 +120,7 @@ extension Broker {
     /// Groups are only in partitions in which they have committed an offset. At most
     /// ``groupLagsMax`` figures are returned, the first ones by group. Other servers are asked for the
     /// offsets of their groups at most once a second.
-    public func groupLags() async -> [GroupLagFigure] {
+    public func groupLags() async -> [GroupLagStats] {
         await groups.lags(at: serverNumber, countMax: Self.groupLagsMax)
     }
 

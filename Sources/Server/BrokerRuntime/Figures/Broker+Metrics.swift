@@ -126,18 +126,18 @@ extension Broker {
         page.add(.remoteLossWindow, Double(window) / 1000)
         page.add(.remotePointInterval, Double(report.pointInterval) / 1000)
         page.add(.remoteBacklog, Double(report.backlog))
-        let figures = remote.access.figures()
-        page.add(.remoteRequests, Double(figures.puts), ["put"])
-        page.add(.remoteRequests, Double(figures.gets), ["get"])
-        page.add(.remoteRequests, Double(figures.deletes), ["delete"])
-        page.add(.remoteRequests, Double(figures.lists), ["list"])
-        page.add(.remoteFailedAttempts, Double(figures.failedAttempts))
-        page.add(.remoteBytes, Double(figures.bytesSent), ["sent"])
-        page.add(.remoteBytes, Double(figures.bytesReceived), ["received"])
+        let stats = remote.access.stats()
+        page.add(.remoteRequests, Double(stats.puts), ["put"])
+        page.add(.remoteRequests, Double(stats.gets), ["get"])
+        page.add(.remoteRequests, Double(stats.deletes), ["delete"])
+        page.add(.remoteRequests, Double(stats.lists), ["list"])
+        page.add(.remoteFailedAttempts, Double(stats.failedAttempts))
+        page.add(.remoteBytes, Double(stats.bytesSent), ["sent"])
+        page.add(.remoteBytes, Double(stats.bytesReceived), ["received"])
     }
 
     private func addGroups(to page: inout MetricPage) async {
-        var (lags, droppedCount) = ([GroupLagFigure](), 0)
+        var (lags, droppedCount) = ([GroupLagStats](), 0)
         // Keyed by bytes, because `String` equality would merge two spellings of a group's id.
         var totals: [[UInt8]: (records: Int64, milliseconds: Int64)] = [:]
         await groups.walkLags(at: serverNumber) { lag in
@@ -186,17 +186,17 @@ extension Broker {
     }
 
     private func addTransactions(to page: inout MetricPage) async {
-        let figures = await transactions.local.figures()
-        page.add(.transactions, Double(figures.commitCount), ["commit", "producer"])
+        let stats = await transactions.local.stats()
+        page.add(.transactions, Double(stats.commitCount), ["commit", "producer"])
         for cause in TransactionObservation.Decider.allCases {
             page.add(
-                .transactions, Double(figures.abortCounts[cause] ?? 0), ["abort", cause.rawValue])
+                .transactions, Double(stats.abortCounts[cause] ?? 0), ["abort", cause.rawValue])
         }
-        page.add(.orphanedTransactions, Double(figures.orphanCount))
-        page.add(.transactionalIDs, Double(figures.idCount))
-        page.add(.openTransactions, Double(figures.openCount))
+        page.add(.orphanedTransactions, Double(stats.orphanCount))
+        page.add(.transactionalIDs, Double(stats.idCount))
+        page.add(.openTransactions, Double(stats.openCount))
         let now = replicas.disk.clock.now
-        let age = now.rawValue - (figures.oldestStart ?? now).rawValue
+        let age = now.rawValue - (stats.oldestStart ?? now).rawValue
         page.add(.oldestTransactionAge, Double(max(0, age)) / 1000)
     }
 
@@ -208,7 +208,7 @@ extension Broker {
             case .critical: 2
             }
         page.add(.diskState, state)
-        let wal = replicas.disk.walFigures
+        let wal = replicas.disk.walStats
         page.add(.syncedBytes, Double(wal.recordedBytes), ["wal"])
         page.add(.syncedBytes, Double(wal.directBytes), ["segment"])
         page.add(.walSize, Double(wal.fileBytes))

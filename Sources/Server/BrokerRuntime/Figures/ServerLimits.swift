@@ -87,7 +87,7 @@ package final class ServerLimits: Sendable {
                 used: loads.reduce(0) { $0 + $1.groupBytes }),
             Budget(
                 setting: "memory.share_groups", size: sizes.shareBytes,
-                used: shares.figures.withLock { $0.footprint }),
+                used: shares.stats.withLock { $0.footprint }),
             Budget(
                 setting: "memory.transactions", size: sizes.transactionBytes,
                 used: loads.reduce(0) { $0 + $1.idCount } * TransactionSettings.idSize),
@@ -118,7 +118,7 @@ package final class ServerLimits: Sendable {
                 "memory.fetch_sessions", used: memory.fetchSessions.used,
                 of: memory.fetchSessions.limit, remedy: "Raise memory.fetch_sessions."),
             LimitUsage(
-                "memory.share_groups", used: shares.figures.withLock { $0.admittedFootprint },
+                "memory.share_groups", used: shares.stats.withLock { $0.admittedFootprint },
                 of: ShareNode.admissionLimit(of: memory.settings.shareBytes),
                 remedy: "Close idle share consumers, or raise memory.share_groups."),
             LimitUsage(

@@ -60,10 +60,10 @@ final class BrokerShareHost: ShareHost, NodeHost {
 
     func endTurn() {
         node.endTurn()
-        let figures = ShareService.Figures(
+        let stats = ShareService.Stats(
             footprint: node.footprint, admittedFootprint: node.admittedFootprint,
             failures: node.deadLetterFailures)
-        service.figures.withLock { $0 = figures }
+        service.stats.withLock { $0 = stats }
         changes.wait { [thread] in thread.wake() }
     }
 

@@ -16,7 +16,7 @@ internal import Threading
 /// Any thread may call.
 final class ShareService: Sendable {
     /// The state of the node after its last turn.
-    struct Figures {
+    struct Stats {
         var footprint = 0
         var admittedFootprint = 0
         var failures: [DeadLetterFailure] = []
@@ -24,7 +24,7 @@ final class ShareService: Sendable {
 
     let router: ShareRouter
     let thread = NodeThread<BrokerShareHost>()
-    let figures = Mutex(Figures())
+    let stats = Mutex(Stats())
 
     private var disk: DiskContext { router.queries.replicas.disk }
 

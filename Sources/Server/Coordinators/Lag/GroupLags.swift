@@ -9,7 +9,7 @@ internal import Replication
 internal import Synchronization
 
 /// How far a consumer group is behind in a partition that this server leads.
-public struct GroupLagFigure: Sendable, Equatable {
+public struct GroupLagStats: Sendable, Equatable {
     /// The group's id.
     public var group: String
     /// The topic's name.
@@ -56,48 +56,48 @@ final class GroupLags: Sendable {
     /// `false`.
     ///
     /// In a partition without a committed offset, all records count.
-    func walk(local: @escaping LocalPositions, _ body: (GroupLagFigure) -> Bool) async {
+    func walk(local: @escaping LocalPositions, _ body: (GroupLagStats) -> Bool) async {
         // The sort is stable, so the positions of a group in a topic stay together.
         let positions = await positions(local: local).sorted { $0.group < $1.group }
-        var wholes: [TopicID: [GroupLagFigure]] = [:]
+        var wholes: [TopicID: [GroupLagStats]] = [:]
         for (index, position) in positions.enumerated() {
             guard position.partition.partition == GroupPosition.uncommitted else {
-                if let figure = await figure(of: position), !body(figure) { return }
+                if let stats = await stats(of: position), !body(stats) { return }
                 continue
             }
             let topic = position.partition.topic
-            if wholes[topic] == nil { wholes[topic] = await figuresFromStart(of: topic) }
+            if wholes[topic] == nil { wholes[topic] = await statsFromStart(of: topic) }
             let committed = Set(
                 positions[..<index].reversed().prefix {
                     $0.partition.topic == topic && $0.group.utf8.elementsEqual(position.group.utf8)
                 }.map { Int($0.partition.partition) })
-            for var figure in wholes[topic] ?? [] where !committed.contains(figure.partition) {
-                figure.group = position.group
-                guard body(figure) else { return }
+            for var stats in wholes[topic] ?? [] where !committed.contains(stats.partition) {
+                stats.group = position.group
+                guard body(stats) else { return }
             }
         }
     }
 
     /// The lags of a group that has read nothing of a topic.
-    private func figuresFromStart(of topic: TopicID) async -> [GroupLagFigure] {
-        var figures: [GroupLagFigure] = []
-        var partition = GroupID(topic: topic, partition: 0)
+    private func statsFromStart(of topic: TopicID) async -> [GroupLagStats] {
+        var lags: [GroupLagStats] = []
+        var partition = RaftGroupID(topic: topic, partition: 0)
         // The lookup fails behind the last partition.
         while (try? topics.partition(topic, Int(partition.partition))) != nil {
             let position = GroupPosition(group: "", partition: partition, offset: .zero)
-            if let figure = await figure(of: position) { figures.append(figure) }
-            partition = GroupID(topic: topic, partition: Int(partition.partition) + 1)
+            if let stats = await stats(of: position) { lags.append(stats) }
+            partition = RaftGroupID(topic: topic, partition: Int(partition.partition) + 1)
         }
-        return figures
+        return lags
     }
 
-    private func figure(of position: GroupPosition) async -> GroupLagFigure? {
+    private func stats(of position: GroupPosition) async -> GroupLagStats? {
         do throws(Fault) {
             let partition = try topics.partition(
                 position.partition.topic, Int(position.partition.partition))
             guard partition.isLeading else { return nil }
             let backlog = try await Backlog.measure(partition, from: position.offset)
-            return GroupLagFigure(
+            return GroupLagStats(
                 group: position.group, topic: partition.topic, partition: partition.number,
                 lagRecords: backlog.records(from: position.offset, without: position.finishedCount),
                 lagMilliseconds: backlog.milliseconds ?? 0)

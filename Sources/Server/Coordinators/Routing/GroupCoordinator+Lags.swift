@@ -20,19 +20,19 @@ extension GroupCoordinator {
     /// the offsets of their groups at most once a second.
     ///
     /// - Parameter server: The number of this server.
-    package func lags(at server: UInt32, countMax: Int) async -> [GroupLagFigure] {
-        var figures: [GroupLagFigure] = []
-        await walkLags(at: server) { figure in
-            if figures.count < countMax { figures.append(figure) }
-            return figures.count < countMax
+    package func lags(at server: UInt32, countMax: Int) async -> [GroupLagStats] {
+        var lags: [GroupLagStats] = []
+        await walkLags(at: server) { stats in
+            if lags.count < countMax { lags.append(stats) }
+            return lags.count < countMax
         }
-        return figures.sorted {
+        return lags.sorted {
             ($0.group, $0.topic, $0.partition) < ($1.group, $1.topic, $1.partition)
         }
     }
 
     /// Calls `body` with each lag of ``lags(at:countMax:)``, by group, until it returns `false`.
-    package func walkLags(at server: UInt32, _ body: (GroupLagFigure) -> Bool) async {
+    package func walkLags(at server: UInt32, _ body: (GroupLagStats) -> Bool) async {
         await lagCollector?.walk(local: { await self.positions(ofPart: $0, ledBy: server) }, body)
     }
 

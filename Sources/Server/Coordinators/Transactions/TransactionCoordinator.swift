@@ -92,8 +92,8 @@ package struct TransactionCoordinator: Sendable {
     }
 
     /// The figures of the coordinators that serve here.
-    package func figures() async -> TransactionFigures {
-        var figures = groups.counters.figures
+    package func stats() async -> TransactionStats {
+        var stats = groups.counters.stats
         for coordinator in groups.coordinators {
             // A coordinator that is loading or ending has no figures.
             let found = try? await inspect(coordinator) { core in
@@ -103,11 +103,11 @@ package struct TransactionCoordinator: Sendable {
                 )
             }
             guard let (idCount, starts) = found else { continue }
-            figures.idCount += idCount
-            figures.openCount += starts.count
-            figures.oldestStart = (starts + [figures.oldestStart].compactMap(\.self)).min()
+            stats.idCount += idCount
+            stats.openCount += starts.count
+            stats.oldestStart = (starts + [stats.oldestStart].compactMap(\.self)).min()
         }
-        return figures
+        return stats
     }
 
     private func inspect<Value: Sendable>(

@@ -35,7 +35,7 @@ package final class DiskContext: Sendable {
     /// Takes the events of the disk and of all partitions, on any thread.
     let observe: @Sendable (StorageEvent) -> Void
     private let refusals = Mutex(Refusals())
-    private let figures = Mutex(WALFigures())
+    private let stats = Mutex(WALStats())
     private let hasRetired = Atomic(false)
     private let hasLostDirectory = Atomic(false)
     private let hasLostJournal = Atomic(false)
@@ -83,9 +83,9 @@ package final class DiskContext: Sendable {
     }
 
     /// The state of the write-ahead log, at most a second ago.
-    package internal(set) var walFigures: WALFigures {
-        get { figures.withLock { $0 } }
-        set { figures.withLock { $0 = newValue } }
+    package internal(set) var walStats: WALStats {
+        get { stats.withLock { $0 } }
+        set { stats.withLock { $0 = newValue } }
     }
 
     /// Reports the failure of the journal once, although each shard meets it.

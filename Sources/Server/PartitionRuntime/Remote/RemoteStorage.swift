@@ -21,7 +21,7 @@ package final class RemoteStorage: Sendable {
         /// `remote.cache`, in bytes.
         package var cacheBytes: Int
         /// Returns the counts of the requests so far.
-        package var figures: @Sendable () -> BucketFigures = { BucketFigures() }
+        package var stats: @Sendable () -> BucketStats = { BucketStats() }
 
         package init(
             patient: any Bucket, prompt: any Bucket, cacheBytes: Int,

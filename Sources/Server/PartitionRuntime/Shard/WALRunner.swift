@@ -97,7 +97,7 @@ struct WALRunner {
         log.isShortOfSpace = disk.state != .ok
         // Its paths may lead into another directory by now.
         if disk.loss != nil { log.isClosing = true }
-        disk.walFigures = log.figures(at: node.now.milliseconds)
+        disk.walStats = log.stats(at: node.now.milliseconds)
     }
 
     /// Ends the threads.

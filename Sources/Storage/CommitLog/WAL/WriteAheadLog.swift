@@ -259,17 +259,17 @@ package final class WriteAheadLog {
     package var hasRecords: Bool { share.pinCount > 0 }
 
     /// The figures of all shards, each as of its last call.
-    package func figures(at now: Int64) -> WALFigures {
-        var figures = WALFigures()
-        figures.recordedBytes = recordedBytes
-        figures.directBytes = share.writtenBytes - recordedBytes - UInt64(share.copiedBytes)
+    package func stats(at now: Int64) -> WALStats {
+        var stats = WALStats()
+        stats.recordedBytes = recordedBytes
+        stats.directBytes = share.writtenBytes - recordedBytes - UInt64(share.copiedBytes)
         if let oldest = pins.oldest() {
-            figures.usedBytes = batchBytes - oldest.batchBytes
-            figures.oldestMilliseconds = now - oldest.time
+            stats.usedBytes = batchBytes - oldest.batchBytes
+            stats.oldestMilliseconds = now - oldest.time
         }
         return writer.sequencer.with { sequencer in
-            sequencer.shards[shard].figures = figures
-            return sequencer.figures
+            sequencer.shards[shard].stats = stats
+            return sequencer.stats
         }
     }
 }

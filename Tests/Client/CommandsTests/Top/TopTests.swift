@@ -9,7 +9,7 @@ import Testing
 
 @Suite("top", .timeLimit(.minutes(10)))
 struct TopTests {
-    private func figures(
+    private func stats(
         _ server: Int32, uptime: Int64, records: UInt64, lag: (Int64, Int64) = (0, 0)
     ) -> ServerFigures {
         ServerFigures(
@@ -54,11 +54,11 @@ struct TopTests {
     func rates() {
         let report = TopReport(
             [
-                figures(1, uptime: 12_000, records: 500, lag: (3, 1000)),
-                figures(2, uptime: 1000, records: 40, lag: (4, 5000)),
+                stats(1, uptime: 12_000, records: 500, lag: (3, 1000)),
+                stats(2, uptime: 1000, records: 40, lag: (4, 5000)),
             ],
             since: [
-                figures(1, uptime: 10_000, records: 300), figures(2, uptime: 90_000, records: 9000),
+                stats(1, uptime: 10_000, records: 300), stats(2, uptime: 90_000, records: 9000),
             ])
         #expect(report.servers.map(\.rates.recordsIn) == [100, 40])
         #expect(report.servers.map(\.processors) == [0.5, 0.5])

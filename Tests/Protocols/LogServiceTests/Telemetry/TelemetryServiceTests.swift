@@ -11,7 +11,7 @@ import Testing
 @Suite("Telemetry", .timeLimit(.minutes(10)))
 struct TelemetryServiceTests {
     @Test("figures have the server, its topics and its times")
-    func figures() async throws {
+    func stats() async throws {
         try await BrokerFixture.run { fixture in
             try await fixture.append(["a", "b"], to: "many", 2)
             let response = try await fixture.telemetry.getFigures(.init())

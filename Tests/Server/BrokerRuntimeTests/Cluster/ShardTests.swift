@@ -58,7 +58,7 @@ struct ShardTests {
                 }
             }
             written += 1
-            return broker.replicas.disk.walFigures.recordedBytes > 0
+            return broker.replicas.disk.walStats.recordedBytes > 0
         }
         let copy = disk.copy(seed: 2)
         await broker.close()
@@ -82,7 +82,7 @@ struct ShardTests {
             for number in 0..<40 {
                 _ = try await broker.partition("logs", number).append(BrokerFixture.batch(0..<1))
             }
-            return broker.replicas.disk.walFigures.usedBytes > 0
+            return broker.replicas.disk.walStats.usedBytes > 0
         }
         try await broker.deleteTopic("logs")
         await broker.close()

@@ -61,13 +61,13 @@ struct LagInTimeTests {
         func mistake() async throws -> String? {
             let first = max(committed, start)
             let age = first < end ? now - ends[ends.partitionPoint { $0.end <= first }].time : 0
-            let figure = try #require(await broker.groupLags().first)
+            let stats = try #require(await broker.groupLags().first)
             let described = try await broker.groups.describeGroup("readers").offsets.first
-            guard figure.lagRecords == end - first, described?.lag == end - first else {
-                return "\(figure.lagRecords) records, not \(end - first)"
+            guard stats.lagRecords == end - first, described?.lag == end - first else {
+                return "\(stats.lagRecords) records, not \(end - first)"
             }
             let shown = try #require(described?.lagMilliseconds)
-            for lag in [figure.lagMilliseconds, shown] {
+            for lag in [stats.lagMilliseconds, shown] {
                 guard abs(lag - age) <= max(100, age / 50) else { return "\(lag), not \(age) ms" }
             }
             return nil
@@ -198,14 +198,14 @@ struct LagInTimeTests {
             try await cluster.append(0..<3, to: "logs")
             try await cluster.crash(leader)
             try await cluster.start(third)
-            var figure: GroupLagFigure?
+            var stats: GroupLagStats?
             try await eventually("the next leader knows the lag") {
                 let leader = try await cluster.leader(of: "logs")
-                figure = try await cluster.broker(leader).groupLags().first
-                return figure?.lagRecords == 3
+                stats = try await cluster.broker(leader).groupLags().first
+                return stats?.lagRecords == 3
             }
             let age = BrokerClock.system.monotonic() - before
-            let lag = try #require(figure?.lagMilliseconds)
+            let lag = try #require(stats?.lagMilliseconds)
             #expect(lag <= age + 100)
         }
     }

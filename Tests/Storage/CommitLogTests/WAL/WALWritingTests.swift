@@ -309,7 +309,7 @@ struct WALWritingTests {
             harness.pass(100)
             #expect(isDurable(harness))
         }
-        #expect(harness.wal.figures(at: harness.now).fileBytes == harness.settings.size)
+        #expect(harness.wal.stats(at: harness.now).fileBytes == harness.settings.size)
         try harness.expectKept()
     }
 
@@ -329,9 +329,9 @@ struct WALWritingTests {
             try harness.appendToAll(number)
             harness.pass(10)
         }
-        let figures = harness.wal.figures(at: harness.now)
-        #expect(isDurable(harness) && figures.parkedCount == (hasRoom ? 1 : 0))
-        #expect((figures.recordedBytes > figures.directBytes) == hasRoom)
+        let stats = harness.wal.stats(at: harness.now)
+        #expect(isDurable(harness) && stats.parkedCount == (hasRoom ? 1 : 0))
+        #expect((stats.recordedBytes > stats.directBytes) == hasRoom)
         harness.disk.faults = FaultPlan()
         try harness.expectKept()
         #expect(try harness.folder.parkedFolders().isEmpty)

@@ -17,7 +17,7 @@ struct WALSequencer {
         var needed: UInt64?
         /// The times at which its last three logs were written.
         var activity: [Int64] = []
-        var figures = WALFigures()
+        var stats = WALStats()
     }
 
     /// A batch that nobody writes yet.
@@ -174,9 +174,9 @@ struct WALSequencer {
     }
 
     /// The figures of all shards together.
-    var figures: WALFigures {
-        var sum = WALFigures()
-        for part in shards.map(\.figures) {
+    var stats: WALStats {
+        var sum = WALStats()
+        for part in shards.map(\.stats) {
             sum.recordedBytes += part.recordedBytes
             sum.directBytes += part.directBytes
             sum.usedBytes = max(sum.usedBytes, part.usedBytes)

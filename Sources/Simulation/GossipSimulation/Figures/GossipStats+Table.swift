@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // The figures as a table, one line for each cluster: measured values, with predictions in brackets.
-extension GossipFigures {
+extension GossipStats {
     private static let widths = [5, 6, 12, 18, 14, 10, 10, 10, 7, 17, 9, 9, 8]
 
     /// The table's header.

@@ -3,7 +3,7 @@
 internal import Glibc
 
 /// The memory, processor time and files that the process uses.
-public struct ProcessFigures: Sendable {
+public struct ProcessStats: Sendable {
     /// The memory in use, in bytes.
     public var residentBytes: UInt64
     /// The processor time used, in seconds.
@@ -13,13 +13,13 @@ public struct ProcessFigures: Sendable {
     public var openFilesMax: UInt64
 
     /// The present figures; those that the system does not tell are 0.
-    public static var now: ProcessFigures {
+    public static var now: ProcessStats {
         var usage = rusage()
         // Cannot fail for the own process.
         getrusage(__rusage_who_t(RUSAGE_SELF.rawValue), &usage)
         var limit = rlimit()
         getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
-        return ProcessFigures(
+        return ProcessStats(
             residentBytes: residentBytes,
             processorSeconds: usage.ru_utime.seconds + usage.ru_stime.seconds,
             openFiles: openFileCount, openFilesMax: UInt64(limit.rlim_cur))

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Counts since the start of a client; each attempt and each page of a listing is a request.
-package struct BucketFigures: Sendable, Equatable {
+package struct BucketStats: Sendable, Equatable {
     package var puts = 0
     package var gets = 0
     package var deletes = 0

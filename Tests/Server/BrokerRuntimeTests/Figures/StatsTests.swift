@@ -8,7 +8,7 @@ import Testing
 @testable import BrokerRuntime
 
 @Suite("Figures of a server", .timeLimit(.minutes(5)))
-struct FiguresTests {
+struct StatsTests {
     @Test("records are counted when they are appended and read, duplicates and refusals are not")
     func traffic() async throws {
         let broker = try BrokerFixture.open(SimulatedFileSystem(modelsPowerCuts: false))
@@ -19,12 +19,12 @@ struct FiguresTests {
             let found = try await partition.read(from: Offset(1), bytesMax: 1 << 16)
             partition.countRead(found, from: Offset(1))
         }
-        let figures = try #require(broker.topicFigures.first { $0.topic == "orders" })
-        #expect(figures.recordsIn == 6)
-        #expect(figures.batchesIn == 2)
-        #expect(figures.bytesIn == 2 * BrokerFixture.batch(0..<3).count)
-        #expect(figures.produceSeconds > 0)
-        #expect(figures.recordsOut == 4)
+        let stats = try #require(broker.topicFigures.first { $0.topic == "orders" })
+        #expect(stats.recordsIn == 6)
+        #expect(stats.batchesIn == 2)
+        #expect(stats.bytesIn == 2 * BrokerFixture.batch(0..<3).count)
+        #expect(stats.produceSeconds > 0)
+        #expect(stats.recordsOut == 4)
         #expect(broker.meters.produce.counts.count >= 2)
         #expect(broker.meters.stages.sync.counts.count >= 2)
         #expect(broker.meters.stages.replicate.counts.count == 0)

@@ -39,26 +39,26 @@ struct GossipPredictionsTests {
 }
 
 @Suite("What is measured")
-struct GossipFiguresTests {
+struct GossipStatsTests {
     @Test("of ten nodes is near what is predicted")
     func small() throws {
-        let figures = try GossipFigures.measure(nodeCount: 10, lossPercent: 0, seed: 1)
-        let predicted = figures.predictions
-        #expect(figures.eventRounds < 3 * predicted.roundsUntilAllKnow)
-        #expect(abs(figures.periodsUntilProbed - predicted.periodsUntilProbed) < 0.4)
-        #expect(figures.failedProbesPerMille == 0)
-        #expect(figures.falseFailuresPerHour == 0)
-        #expect(figures.allFailedAfter >= figures.firstFailedAfter)
-        #expect(figures.firstFailedAfter - figures.suspectedAfter >= 3.99)
+        let stats = try GossipStats.measure(nodeCount: 10, lossPercent: 0, seed: 1)
+        let predicted = stats.predictions
+        #expect(stats.eventRounds < 3 * predicted.roundsUntilAllKnow)
+        #expect(abs(stats.periodsUntilProbed - predicted.periodsUntilProbed) < 0.4)
+        #expect(stats.failedProbesPerMille == 0)
+        #expect(stats.falseFailuresPerHour == 0)
+        #expect(stats.allFailedAfter >= stats.firstFailedAfter)
+        #expect(stats.firstFailedAfter - stats.suspectedAfter >= 3.99)
         // One ping and one ack.
-        #expect((1.8...2.4).contains(figures.idlePacketsPerSecond))
-        #expect(figures.row.contains("10"))
+        #expect((1.8...2.4).contains(stats.idlePacketsPerSecond))
+        #expect(stats.row.contains("10"))
     }
 
     @Test("of many nodes: a newcomer is known to all as fast as gossip predicts")
     func joinOfManyNodes() throws {
         // Unoptimized builds would take a minute for 300 nodes.
-        let seconds = try GossipFigures.joinSeconds(nodeCount: Self.manyNodes, seed: 1)
+        let seconds = try GossipStats.joinSeconds(nodeCount: Self.manyNodes, seed: 1)
         #expect(seconds.measured > 0)
         #expect(seconds.measured < 3 * seconds.predicted)
     }

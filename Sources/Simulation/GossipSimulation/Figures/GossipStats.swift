@@ -7,7 +7,7 @@ internal import SwimCore
 /// Measured and predicted figures of a cluster with the LAN profile.
 ///
 /// Times are simulated, so the same seed gives the same figures on every machine.
-public struct GossipFigures: Sendable {
+public struct GossipStats: Sendable {
     public var nodeCount: Int
     /// The share of packets lost, in percent.
     public var lossPercent: Int
@@ -44,17 +44,17 @@ public struct GossipFigures: Sendable {
     ) throws(RunFailure) -> (measured: Double, predicted: Double) {
         let predictions = GossipPredictions(
             nodeCount: nodeCount, lossPercent: 0, settings: .lan)
-        var figures = GossipFigures(
+        var stats = GossipStats(
             nodeCount: nodeCount, lossPercent: 0, predictions: predictions)
-        var trial = FiguresTrial(
+        var trial = StatsTrial(
             nodeCount: nodeCount, lossPercent: 0, seed: seed, hasLifeguard: true)
         do throws(Violation) {
             try trial.boot()
-            try trial.measureJoin(&figures)
+            try trial.measureJoin(&stats)
         } catch {
             throw trial.world.failure(error, seed: seed)
         }
-        return (figures.joinSeconds, figures.joinSecondsPredicted)
+        return (stats.joinSeconds, stats.joinSecondsPredicted)
     }
 
     /// The join time predicted from the gossip rounds, in seconds.
@@ -69,37 +69,37 @@ public struct GossipFigures: Sendable {
     ///   reaches all members.
     public static func measure(
         nodeCount: Int, lossPercent: Int, seed: UInt64
-    ) throws(RunFailure) -> GossipFigures {
+    ) throws(RunFailure) -> GossipStats {
         let predictions = GossipPredictions(
             nodeCount: nodeCount, lossPercent: lossPercent, settings: .lan)
-        var figures = GossipFigures(
+        var stats = GossipStats(
             nodeCount: nodeCount, lossPercent: lossPercent, predictions: predictions)
-        var trial = FiguresTrial(
+        var trial = StatsTrial(
             nodeCount: nodeCount, lossPercent: lossPercent, seed: seed, hasLifeguard: true)
-        var plain = FiguresTrial(
+        var plain = StatsTrial(
             nodeCount: nodeCount, lossPercent: lossPercent, seed: seed, hasLifeguard: false)
         do throws(Violation) {
             try trial.boot()
-            try trial.measureIdle(&figures)
-            try trial.measureEvents(&figures)
-            try trial.measureJoin(&figures)
-            try trial.measureCrash(&figures)
+            try trial.measureIdle(&stats)
+            try trial.measureEvents(&stats)
+            try trial.measureJoin(&stats)
+            try trial.measureCrash(&stats)
             trial.breakStreams()
             let bare = try trial.measureFalsePositives()
-            figures.bareFailedProbesPerMille = bare.probes
-            figures.bareFalseFailuresPerHour = bare.failures
+            stats.bareFailedProbesPerMille = bare.probes
+            stats.bareFalseFailuresPerHour = bare.failures
             try plain.boot()
             plain.breakStreams()
-            figures.plainFalseFailuresPerHour = try plain.measureFalsePositives().failures
+            stats.plainFalseFailuresPerHour = try plain.measureFalsePositives().failures
         } catch {
             throw trial.world.failure(error, seed: seed)
         }
-        return figures
+        return stats
     }
 }
 
 /// A cluster without planned acts, for measurements.
-struct FiguresTrial {
+struct StatsTrial {
     var world: GossipWorld
     private let nodeCount: Int
     private var random: SplitMix64
@@ -151,7 +151,7 @@ struct FiguresTrial {
         }
     }
 
-    mutating func measureIdle(_ figures: inout GossipFigures) throws(Violation) {
+    mutating func measureIdle(_ stats: inout GossipStats) throws(Violation) {
         let seconds: Int64 = nodeCount > 100 ? 20 : 60
         let began = world.now
         let packets = world.watch.traffic.packets
@@ -159,15 +159,15 @@ struct FiguresTrial {
         let failures = world.watch.falseFailures
         world.watch.probeTimes = []
         try world.run(until: world.now + seconds * Self.second)
-        figures.idlePacketsPerSecond =
+        stats.idlePacketsPerSecond =
             Double(world.watch.traffic.packets - packets) / Double(seconds) / Double(nodeCount)
-        figures.failedProbesPerMille =
+        stats.failedProbesPerMille =
             1000 * Double(world.watch.failedProbes - failed)
             / Double(max(1, world.watch.probes - probes))
-        figures.falseFailuresPerHour =
+        stats.falseFailuresPerHour =
             Double(world.watch.falseFailures - failures) * 3600 / Double(seconds)
             / Double(nodeCount)
-        figures.periodsUntilProbed = periodsUntilProbed(began)
+        stats.periodsUntilProbed = periodsUntilProbed(began)
         world.watch.probeTimes = nil
     }
 
@@ -193,7 +193,7 @@ struct FiguresTrial {
         return Double(sum) / Double(max(1, count))
     }
 
-    mutating func measureEvents(_ figures: inout GossipFigures) throws(Violation) {
+    mutating func measureEvents(_ stats: inout GossipStats) throws(Violation) {
         let trials = 10
         var sum = 0.0
         for _ in 0..<trials {
@@ -211,13 +211,13 @@ struct FiguresTrial {
             }
             let rounds = Double(world.now - began) / Double(world.bounds.gossip)
             sum += rounds
-            figures.eventRoundsMost = max(figures.eventRoundsMost, rounds)
+            stats.eventRoundsMost = max(stats.eventRoundsMost, rounds)
             try world.run(until: world.now + 5 * Self.second)
         }
-        figures.eventRounds = sum / Double(trials)
+        stats.eventRounds = sum / Double(trials)
     }
 
-    mutating func measureJoin(_ figures: inout GossipFigures) throws(Violation) {
+    mutating func measureJoin(_ stats: inout GossipStats) throws(Violation) {
         let began = world.now
         world.watch.watched = WatchedNode(name: "n\(nodeCount)")
         world.nodes[nodeCount].seeds = [random.pick(0...(nodeCount - 1))]
@@ -226,12 +226,12 @@ struct FiguresTrial {
         try wait(for: "all to know the newcomer", seconds: 120, poll: 10_000_000) { world in
             (world.watch.watched?.joins ?? 0) >= goal
         }
-        figures.joinSeconds = seconds((world.watch.watched?.lastJoin ?? began) - began)
+        stats.joinSeconds = seconds((world.watch.watched?.lastJoin ?? began) - began)
         try world.run(until: world.now + 10 * Self.second)
     }
 
     /// Stops the node that joined last.
-    mutating func measureCrash(_ figures: inout GossipFigures) throws(Violation) {
+    mutating func measureCrash(_ stats: inout GossipStats) throws(Violation) {
         let began = world.now
         world.watch.watched = WatchedNode(name: "n\(nodeCount)")
         world.stop(nodeCount)
@@ -240,9 +240,9 @@ struct FiguresTrial {
             (world.watch.watched?.failures ?? 0) >= goal
         }
         guard let watched = world.watch.watched else { return }
-        figures.suspectedAfter = seconds((watched.suspectedAt ?? began) - began)
-        figures.firstFailedAfter = seconds((watched.firstFailure ?? began) - began)
-        figures.allFailedAfter = seconds(watched.lastFailure - began)
+        stats.suspectedAfter = seconds((watched.suspectedAt ?? began) - began)
+        stats.firstFailedAfter = seconds((watched.firstFailure ?? began) - began)
+        stats.allFailedAfter = seconds(watched.lastFailure - began)
         // Wait until the members have removed the node, so that it no longer affects the figures.
         try world.run(until: world.now + 60 * Self.second)
     }

@@ -6,7 +6,7 @@ internal import HostCore
 internal import Records
 
 /// The state of the mirrors on one server, for its metrics and its health report.
-package struct MirrorFigures: Sendable {
+package struct MirrorStats: Sendable {
     /// The totals over a topic's partitions that this server leads.
     package struct Topic: Sendable {
         package var mirror: String

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// The state of a ``WriteAheadLog``, for metrics.
-package struct WALFigures: Sendable, Equatable {
+package struct WALStats: Sendable, Equatable {
     /// The bytes of frames that were synced in the write-ahead log, and in their own stores.
     package var (recordedBytes, directBytes): (UInt64, UInt64) = (0, 0)
     /// The size of the batches from the oldest record that is not flushed on.

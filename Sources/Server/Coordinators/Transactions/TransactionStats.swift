@@ -5,7 +5,7 @@ internal import Synchronization
 package import TransactionCore
 
 /// The transactions that a server coordinates, in numbers.
-package struct TransactionFigures: Sendable, Equatable {
+package struct TransactionStats: Sendable, Equatable {
     /// The commits since the server started.
     package var commitCount = 0
     /// The aborts since the server started, by their origin.
@@ -20,9 +20,9 @@ package struct TransactionFigures: Sendable, Equatable {
 
 /// Counts the observations of all coordinators of a server; any thread may call.
 final class TransactionCounters: Sendable {
-    private let counts = Mutex(TransactionFigures())
+    private let counts = Mutex(TransactionStats())
 
-    var figures: TransactionFigures { counts.withLock { $0 } }
+    var stats: TransactionStats { counts.withLock { $0 } }
 
     func count(_ observation: TransactionObservation) {
         counts.withLock { counts in
