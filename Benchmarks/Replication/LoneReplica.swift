@@ -16,7 +16,7 @@ final class LoneReplica {
         log.segmentSizeMax = 1 << 30
         // A checkpoint needs a sync, which a server runs on another thread and the bare log omits.
         log.checkpointInterval = 1 << 30
-        let id = ReplicaID(node: 1, life: 1)
+        let id = ReplicaID(node: 1, incarnation: 1)
         var settings = ReplicaSettings(
             id: id, group: GroupID(high: 1, low: 1, partition: 0),
             bootstrap: Configuration(voters: [id]), log: log)

@@ -211,16 +211,16 @@ struct ProducerIDTests {
     func neverAgain() async throws {
         let disk = SimulatedFileSystem(seed: 11)
         var given: Set<Int64> = []
-        for life in 0..<6 {
+        for incarnation in 0..<6 {
             let broker = try BrokerFixture.open(disk)
-            for _ in 0..<(life == 0 ? 2500 : 3) {
+            for _ in 0..<(incarnation == 0 ? 2500 : 3) {
                 let id = try await broker.allocateProducerID()
                 #expect(id >= 0)
                 #expect(given.insert(id).inserted, "\(id) was given twice")
             }
-            if life % 3 != 0 { disk.stop() }
+            if incarnation % 3 != 0 { disk.stop() }
             await broker.close()
-            if life % 3 == 2 { disk.crash() } else { disk.crashKeepingCache() }
+            if incarnation % 3 == 2 { disk.crash() } else { disk.crashKeepingCache() }
         }
     }
 

@@ -95,16 +95,16 @@ struct LostFilesTests {
             atPath: root + "/real", withIntermediateDirectories: true)
         try FileManager.default.createSymbolicLink(
             atPath: root + "/link", withDestinationPath: root + "/real")
-        for life in 0..<2 {
+        for incarnation in 0..<2 {
             let broker = try BrokerFixture.open(PosixFileSystem(), at: root + "/link") {
                 $0.diskCriticalBytes = 0
             }
-            if life == 0 {
+            if incarnation == 0 {
                 _ = try await broker.createTopic("logs", partitionCount: 1, settings: [:])
             }
             let partition = try broker.partition("logs", 0)
-            _ = try await partition.append(BrokerFixture.batch(life..<(life + 1)))
-            #expect(try await BrokerFixture.numbers(partition) == Array(0...life))
+            _ = try await partition.append(BrokerFixture.batch(incarnation..<(incarnation + 1)))
+            #expect(try await BrokerFixture.numbers(partition) == Array(0...incarnation))
             await broker.close()
         }
     }

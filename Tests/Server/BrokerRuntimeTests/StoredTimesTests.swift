@@ -57,12 +57,12 @@ struct StoredTimesTests {
         var random = SplitMix64(seed: seed)
         let clock = TestClock()
         let disk = try GroupFixture.disk(seed: seed)
-        for life in 0..<2 {
+        for incarnation in 0..<2 {
             let broker = try await GroupFixture.open(disk, clock: clock.clock) {
                 $0.housekeepingMilliseconds = 500
             }
             let topic =
-                life == 0
+                incarnation == 0
                 ? try await broker.createTopic(
                     "logs", partitionCount: 1,
                     settings: ["segment.ms": "1000", "retention.ms": "\(Int64.max)"])

@@ -24,7 +24,7 @@ public struct Placement: Sendable, Equatable {
         /// The assignment that brought the replica to its server.
         ///
         /// It distinguishes the replica from an earlier one there, see
-        /// ``StoreID/life(assignment:)``.
+        /// ``StoreID/incarnation(assignment:)``.
         public var assignment: UInt32
         public var role: Role
 

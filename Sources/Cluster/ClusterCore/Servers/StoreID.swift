@@ -39,7 +39,7 @@ public struct StoreID: RawRepresentable, Hashable, Comparable, Sendable {
     /// The number that distinguishes successive replicas of a group on one server.
     ///
     /// The first one has the lower half of the store's id, as the only replica of a group always had.
-    public func life(assignment: UInt32) -> UInt64 {
+    public func incarnation(assignment: UInt32) -> UInt64 {
         UInt64(truncatingIfNeeded: rawValue) &+ UInt64(assignment) &- 1
     }
 }

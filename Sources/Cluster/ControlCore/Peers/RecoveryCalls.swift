@@ -151,12 +151,12 @@ extension GroupRestoration: ByteCodable {
 
 extension ReplicaID: ByteCodable {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        self.init(node: try reader.read(), life: try reader.read())
+        self.init(node: try reader.read(), incarnation: try reader.read())
     }
 
     package func append(to bytes: inout [UInt8]) {
         bytes.write(node)
-        bytes.write(life)
+        bytes.write(incarnation)
     }
 }
 

@@ -45,8 +45,10 @@ extension StoreCheck {
                 } else if name == DefaultsFile.fileName {
                     try LineFile(name, in: path, on: files).write(DefaultsFile(nil).lines)
                 } else {
-                    let life = mark?.id.life(assignment: 1) ?? recordedIncarnation ?? 0
-                    try HardStateJournal.create(in: path, on: files, with: restoredRecords(life))
+                    let incarnation =
+                        mark?.id.incarnation(assignment: 1) ?? recordedIncarnation ?? 0
+                    try HardStateJournal.create(
+                        in: path, on: files, with: restoredRecords(incarnation))
                 }
             } catch {
                 throw Fault(error)
@@ -58,8 +60,8 @@ extension StoreCheck {
     /// A new `store.id`; if the feature level is lost, it assumes the highest known level.
     private func restoredMark(newID: StoreID) -> StoreMark {
         var id = mark?.id ?? newID
-        if let life = recordedIncarnation {
-            id.rawValue = (id.rawValue >> 64) << 64 | UInt128(life)
+        if let incarnation = recordedIncarnation {
+            id.rawValue = (id.rawValue >> 64) << 64 | UInt128(incarnation)
         }
         return StoreMark(
             id: metadata.state.clusterID ?? id,
@@ -78,15 +80,17 @@ extension StoreCheck {
 
     /// The records of a new journal: all intact records, plus enough to pass the check for an
     /// outdated journal.
-    private func restoredRecords(_ life: UInt64) -> [HardStateRecord] {
+    private func restoredRecords(_ incarnation: UInt64) -> [HardStateRecord] {
         var latest =
             record(of: .metadata)
-            ?? HardStateRecord(group: .metadata, life: life, state: HardState())
+            ?? HardStateRecord(group: .metadata, incarnation: incarnation, state: HardState())
         if latest.state.term < metadata.electedTerm {
             latest.state = HardState(term: metadata.electedTerm, vote: nil)
         }
         // Order matters: a Raft group's last record overrides its earlier records.
-        return orphans.map { HardStateRecord(group: $0.group, life: life, state: HardState()) }
+        return orphans.map {
+            HardStateRecord(group: $0.group, incarnation: incarnation, state: HardState())
+        }
             + records + [latest]
     }
 }

@@ -151,7 +151,7 @@ package final class StoreCheck {
     }
 
     /// The half of the store id that the journal's records contain as their incarnation id.
-    var recordedIncarnation: UInt64? { (record(of: .metadata) ?? records.first)?.life }
+    var recordedIncarnation: UInt64? { (record(of: .metadata) ?? records.first)?.incarnation }
 
     func record(of group: GroupID) -> HardStateRecord? { records.first { $0.group == group } }
 
@@ -174,8 +174,10 @@ package final class StoreCheck {
     /// The problem to report if the journal was written under a different store id.
     private var foreignJournal: Loss? {
         // Check only the metadata replica: later assignments have other incarnation ids.
-        let life = record(of: .metadata)?.life
-        guard !isBeingReset, let life, let id = mark?.id, life != id.life(assignment: 1) else {
+        let incarnation = record(of: .metadata)?.incarnation
+        guard !isBeingReset, let incarnation, let id = mark?.id,
+            incarnation != id.incarnation(assignment: 1)
+        else {
             return nil
         }
         return Loss(StoreMark.fileName, in: path, "is damaged, or hardstate is of another store")

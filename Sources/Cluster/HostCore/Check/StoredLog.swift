@@ -119,7 +119,8 @@ extension StoreCheck {
                 log.needsFolder = isJournalLost && !isMember && id != .consumerGroups
                 return log
             }
-            guard !trustsID || mark?.id.life(assignment: assignment) == record.life else {
+            guard !trustsID || mark?.id.incarnation(assignment: assignment) == record.incarnation
+            else {
                 return log
             }
             log.vouched = record.durable

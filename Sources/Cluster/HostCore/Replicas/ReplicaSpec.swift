@@ -174,7 +174,7 @@ package struct ReplicaSpec: Sendable, Equatable {
         in directory: DataDirectory, record: HardStateRecord?, now: Timestamp, seed: UInt64
     ) throws(Fault) -> Replica {
         // Ignore the journal record of an earlier replica of the Raft group on this server.
-        let own = record.flatMap { $0.life == place.id.life ? $0 : nil }
+        let own = record.flatMap { $0.incarnation == place.id.incarnation ? $0 : nil }
         var settings: ReplicaSettings
         let logGroup: UInt64
         switch content {

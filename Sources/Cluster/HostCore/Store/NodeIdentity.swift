@@ -40,7 +40,7 @@ package struct NodeIdentity: Sendable {
 extension ReplicaID {
     /// The id of the replica that the given replica assignment has placed on a server.
     package init(_ server: UInt32, of store: StoreID, assignment: UInt32) {
-        self.init(node: UInt64(server), life: store.life(assignment: assignment))
+        self.init(node: UInt64(server), incarnation: store.incarnation(assignment: assignment))
     }
 
     /// The number of the replica's server.

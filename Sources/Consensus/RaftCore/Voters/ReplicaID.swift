@@ -2,7 +2,7 @@
 
 /// The id of a node's copy of a group's log on one disk.
 ///
-/// Never reused: a node whose disk was wiped returns with another ``life``, so that it cannot vote
+/// Never reused: a node whose disk was wiped returns with another ``incarnation``, so that it cannot vote
 /// again in a term whose vote it has lost (KIP-853). Messages with equal ids come from the same
 /// disk.
 public struct ReplicaID: Hashable, Comparable, Sendable {
@@ -10,20 +10,20 @@ public struct ReplicaID: Hashable, Comparable, Sendable {
     public var node: UInt64
     /// Distinguishes successive replicas of the group on the same node; derived from the store's id
     /// and the number of the assignment.
-    public var life: UInt64
+    public var incarnation: UInt64
 
     /// Creates an id.
-    public init(node: UInt64, life: UInt64 = 0) {
+    public init(node: UInt64, incarnation: UInt64 = 0) {
         self.node = node
-        self.life = life
+        self.incarnation = incarnation
     }
 
     @inlinable
     public static func < (left: ReplicaID, right: ReplicaID) -> Bool {
-        (left.node, left.life) < (right.node, right.life)
+        (left.node, left.incarnation) < (right.node, right.incarnation)
     }
 }
 
 extension ReplicaID: CustomStringConvertible {
-    public var description: String { life == 0 ? "\(node)" : "\(node).\(life)" }
+    public var description: String { incarnation == 0 ? "\(node)" : "\(node).\(incarnation)" }
 }

@@ -196,12 +196,12 @@ public final class HardStateJournal {
 
     // MARK: Reading
 
-    /// Returns the latest record of a group; `nil` if none exists for this life of the replica.
-    public func record(of group: GroupID, life: UInt64) -> HardStateRecord? {
-        content.records[group].flatMap { $0.life == life ? $0 : nil }
+    /// Returns the latest record of a group; `nil` if none exists for this incarnation of the replica.
+    public func record(of group: GroupID, incarnation: UInt64) -> HardStateRecord? {
+        content.records[group].flatMap { $0.incarnation == incarnation ? $0 : nil }
     }
 
-    /// Returns the latest record of a group, of whatever life of the replica.
+    /// Returns the latest record of a group, of whatever incarnation of the replica.
     public func record(of group: GroupID) -> HardStateRecord? { content.records[group] }
 
     /// The latest record of each group, in the order of their first records.

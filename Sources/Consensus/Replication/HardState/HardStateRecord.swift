@@ -13,7 +13,7 @@ public import Records
 ///  at size field                            at size field
 ///   0   4  magic "CWHS"                     56   8  term
 ///   4   1  version = 1                      64   8  vote: node
-///   5   1  flags: 0 voted, 1 forgotten,     72   8  vote: life
+///   5   1  flags: 0 voted, 1 forgotten,     72   8  vote: incarnation
 ///          2 head of the file, 3 cleaned    80   8  commit hint
 ///   6   2  age of the last entry's term     88   8  durable index
 ///   8   4  partition                        96   8  durable end offset
@@ -23,7 +23,7 @@ public import Records
 ///  32   8  number of the record in its file 124  3  zero
 ///  40   8  number of records known to be   127   1  0xc5
 ///          synced
-///  48   8  life of the replica
+///  48   8  incarnation of the replica
 /// ```
 ///
 /// The head has version 2 while the store's write-ahead log must have a manifest. Releases that would not
@@ -43,8 +43,8 @@ public struct HardStateRecord: Sendable, Equatable {
 
     /// The replica's group.
     public var group: GroupID
-    /// The life of the replica (``ReplicaID/life``).
-    public var life: UInt64
+    /// The incarnation of the replica (``ReplicaID/incarnation``).
+    public var incarnation: UInt64
     /// The replica's term and vote.
     public var state: HardState
     /// An entry that is committed and durable on this replica; a hint for startup.
@@ -67,11 +67,11 @@ public struct HardStateRecord: Sendable, Equatable {
 
     /// Creates a record.
     public init(
-        group: GroupID, life: UInt64, state: HardState, commit: LogIndex = .zero,
+        group: GroupID, incarnation: UInt64, state: HardState, commit: LogIndex = .zero,
         durable: DurableExtent = .none, isForgotten: Bool = false
     ) {
         self.group = group
-        self.life = life
+        self.incarnation = incarnation
         self.state = state
         self.commit = commit
         self.durable = durable
@@ -98,7 +98,7 @@ public struct HardStateRecord: Sendable, Equatable {
     /// The first record of a file.
     static func head(expectsWAL: Bool) -> HardStateRecord {
         var head = HardStateRecord(
-            group: GroupID(high: 0, low: 0, partition: 0), life: 0, state: HardState())
+            group: GroupID(high: 0, low: 0, partition: 0), incarnation: 0, state: HardState())
         head.isHead = true
         head.expectsWAL = expectsWAL
         return head
@@ -122,10 +122,10 @@ public struct HardStateRecord: Sendable, Equatable {
         bytes.appendBigEndian(group.low)
         bytes.appendBigEndian(number)
         bytes.appendBigEndian(synced)
-        bytes.appendBigEndian(life)
+        bytes.appendBigEndian(incarnation)
         bytes.appendBigEndian(state.term.rawValue)
         bytes.appendBigEndian(state.vote?.node ?? 0)
-        bytes.appendBigEndian(state.vote?.life ?? 0)
+        bytes.appendBigEndian(state.vote?.incarnation ?? 0)
         bytes.appendBigEndian(commit.rawValue)
         bytes.appendBigEndian(durable.index.rawValue)
         bytes.appendBigEndian(durable.end.rawValue)
@@ -169,12 +169,12 @@ public struct HardStateRecord: Sendable, Equatable {
     /// Decodes a record whose checksum was verified.
     private init(reading raw: UnsafeRawBufferPointer) {
         let flags: UInt8 = unsafe raw.bigEndian(at: 5)
-        let vote = unsafe ReplicaID(node: raw.bigEndian(at: 64), life: raw.bigEndian(at: 72))
+        let vote = unsafe ReplicaID(node: raw.bigEndian(at: 64), incarnation: raw.bigEndian(at: 72))
         unsafe self.init(
             group: GroupID(
                 high: raw.bigEndian(at: 16), low: raw.bigEndian(at: 24),
                 partition: raw.bigEndian(at: 8)),
-            life: raw.bigEndian(at: 48),
+            incarnation: raw.bigEndian(at: 48),
             state: HardState(
                 term: Term(raw.bigEndian(at: 56, as: UInt64.self)),
                 vote: flags & 1 != 0 ? vote : nil),

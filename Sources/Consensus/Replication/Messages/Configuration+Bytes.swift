@@ -13,7 +13,7 @@ public import RaftCore
 ///   1   1  number of voters, at most 32
 ///   2   1  number of outgoing voters, at most 32; 0 unless joint
 ///   3   1  number of learners, at most 32
-///   4   …  the ids in this order, each ascending: 8 node, 8 life
+///   4   …  the ids in this order, each ascending: 8 node, 8 incarnation
 /// ```
 extension Configuration {
     private static let versionValue: UInt8 = 1
@@ -25,7 +25,7 @@ extension Configuration {
         ]
         for id in voters + outgoing + learners {
             bytes.appendBigEndian(id.node)
-            bytes.appendBigEndian(id.life)
+            bytes.appendBigEndian(id.incarnation)
         }
         return bytes
     }
@@ -41,7 +41,7 @@ extension Configuration {
             (0..<(counts[0] + counts[1] + counts[2])).map { number in
                 unsafe ReplicaID(
                     node: raw.bigEndian(at: 4 + 16 * number),
-                    life: raw.bigEndian(at: 12 + 16 * number))
+                    incarnation: raw.bigEndian(at: 12 + 16 * number))
             }
         }
         let voters = Array(ids[..<counts[0]])

@@ -98,7 +98,7 @@ struct MessageReader {
     }
 
     mutating func id(_ name: String) throws(PeerMessageError) -> ReplicaID {
-        ReplicaID(node: try number(name), life: try number(name))
+        ReplicaID(node: try number(name), incarnation: try number(name))
     }
 
     /// Reads a byte of flags, of which only the first `count` may be set.

@@ -34,7 +34,7 @@ struct MessageWriter {
 
     mutating func add(_ id: ReplicaID) {
         add(id.node)
-        add(id.life)
+        add(id.incarnation)
     }
 
     mutating func add(_ flags: Bool...) {

@@ -10,7 +10,7 @@ internal import Records
 /// first:
 ///
 /// ```
-/// version = 1 │ kind │ group: 8 high, 8 low, partition │ from: node, life │ to: node, life │ term │ …
+/// version = 1 │ kind │ group: 8 high, 8 low, partition │ from: node, incarnation │ to: node, incarnation │ term │ …
 ///         kind + 128: omits from and to, + 64: omits high and low; same as in the previous message
 ///
 /// kind                    further fields

@@ -102,7 +102,8 @@ extension ReplicaNode {
     /// - Parameter pin: The last pinned entry, if it has changed.
     func record(of replica: Replica, pinning pin: LogIndex? = nil) -> HardStateRecord {
         var record = HardStateRecord(
-            group: replica.group, life: replica.id.life, state: replica.raft.hardState,
+            group: replica.group, incarnation: replica.id.incarnation,
+            state: replica.raft.hardState,
             commit: max(replica.commitFloor, min(replica.raft.commit, replica.raft.durableIndex)),
             durable: replica.vouched.joined(with: replica.log.durable))
         if replica.log.archive != nil {

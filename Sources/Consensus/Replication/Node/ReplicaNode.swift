@@ -262,7 +262,8 @@ public final class ReplicaNode {
         if forgetting {
             ask(
                 HardStateRecord(
-                    group: group, life: replica.id.life, state: HardState(), isForgotten: true))
+                    group: group, incarnation: replica.id.incarnation, state: HardState(),
+                    isForgotten: true))
         }
         return replica
     }

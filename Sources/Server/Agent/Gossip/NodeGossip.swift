@@ -35,7 +35,7 @@ final class NodeGossip: Sendable {
         /// Whether the Serf node was asked to end.
         var isLeaving = false
         /// The task that runs the Serf node until its end.
-        var life: Task<Void, Never>?
+        var task: Task<Void, Never>?
     }
 
     /// The name among the members.
@@ -117,7 +117,7 @@ final class NodeGossip: Sendable {
             state.phase = .running(serf)
             // Unstructured: the task lasts as long as the Serf node, not as long as the starting
             // task.
-            state.life = Task {
+            state.task = Task {
                 await withDiscardingTaskGroup { group in
                     group.addTask { await self.follow(events, of: serf) }
                     do {
@@ -170,7 +170,7 @@ final class NodeGossip: Sendable {
 
     /// Returns once gossip has ended.
     func finish() async {
-        await state.withLock { $0.life }?.value
+        await state.withLock { $0.task }?.value
     }
 
     /// Notes that the end is wanted, and returns the Serf node if one runs.

@@ -31,7 +31,8 @@ extension GossipRun {
             // The node's seeds may all be down, so replace them. A node without seeds waits to be
             // found.
             world.nodes[node].seeds = live
-            world.queue.plan(.join(node: node, life: world.nodes[node].life), at: world.now)
+            world.queue.plan(
+                .join(node: node, processEpoch: world.nodes[node].processEpoch), at: world.now)
         }
         let out = world.nodes.filter(\.isOut).map(\.name)
         world.note { "out of it: \(out)" }

@@ -7,7 +7,7 @@ internal import SwimCore
 /// A scheduled event in a simulated cluster.
 enum GossipEvent {
     /// A core's deadline is due; ignored if the node has restarted since.
-    case tick(node: Int, life: Int)
+    case tick(node: Int, processEpoch: Int)
     /// A packet arrives; `from` is -1 for random bytes without a sender.
     case packet(from: Int, to: Int, [UInt8])
     case request(stream: Int, [UInt8])
@@ -16,10 +16,10 @@ enum GossipEvent {
     /// A process starts; ignored if all faults were removed at once since this was planned.
     case start(node: Int, era: Int)
     /// A node retries its seeds.
-    case join(node: Int, life: Int)
-    case thaw(node: Int, life: Int)
+    case join(node: Int, processEpoch: Int)
+    case thaw(node: Int, processEpoch: Int)
     /// A node replies to a query.
-    case respond(node: Int, life: Int, QueryToken, [UInt8])
+    case respond(node: Int, processEpoch: Int, QueryToken, [UInt8])
     /// Cut links are restored; ignored if all faults were removed at once since.
     case mend([Link], era: Int)
     /// A period of slow or lost packets ends.

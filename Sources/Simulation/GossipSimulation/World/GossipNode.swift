@@ -24,7 +24,7 @@ struct GossipNode {
     /// The running core; `nil` if the process is down.
     var core: Serf?
     /// Incremented with each start and each end of the process.
-    var life = 0
+    var processEpoch = 0
     var hasStarted = false
     /// Whether the node stays down until the end of the run.
     var isOut = false
@@ -95,7 +95,7 @@ struct GossipNode {
     /// Ends the process and discards its memory.
     mutating func stop() {
         core = nil
-        life += 1
+        processEpoch += 1
         isFrozen = false
         waiting = []
         waitingPackets = 0

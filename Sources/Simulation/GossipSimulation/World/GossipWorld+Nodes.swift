@@ -9,12 +9,14 @@ internal import SwimCore
 extension GossipWorld {
     mutating func start(_ node: Int) throws(Violation) {
         guard !nodes[node].isUp, !nodes[node].isOut else { return }
-        nodes[node].life += 1
+        nodes[node].processEpoch += 1
         if nodes[node].hasStarted { marks.insert(.restarted) }
         nodes[node].hasStarted = true
         nodes[node].hasJoined = false
-        let life = nodes[node].life
-        note { "\(nodes[node].name) starts its life \(life) with \(tell(nodes[node].tags))" }
+        let processEpoch = nodes[node].processEpoch
+        note {
+            "\(nodes[node].name) starts its life \(processEpoch) with \(tell(nodes[node].tags))"
+        }
         do throws(SerfError) {
             nodes[node].core = try Serf(
                 settings: settings, name: nodes[node].name, endpoint: nodes[node].endpoint,
@@ -25,7 +27,7 @@ extension GossipWorld {
         }
         watch.started(nodes[node], now)
         try act(node, .start)
-        try joinSeeds(node, life)
+        try joinSeeds(node, processEpoch)
     }
 
     /// Ends a process without notice to the others.
@@ -37,12 +39,13 @@ extension GossipWorld {
     }
 
     /// Contacts the seeds, which the shell repeats until one has replied.
-    mutating func joinSeeds(_ node: Int, _ life: Int) throws(Violation) {
-        guard nodes[node].life == life, nodes[node].isUp, !nodes[node].hasJoined else { return }
+    mutating func joinSeeds(_ node: Int, _ processEpoch: Int) throws(Violation) {
+        guard nodes[node].processEpoch == processEpoch, nodes[node].isUp, !nodes[node].hasJoined
+        else { return }
         let seeds = nodes[node].seeds.filter { $0 != node }
         guard !seeds.isEmpty else { return }
         guard nodes[node].isAwake, !watch.deliveries.isJoining(node) else {
-            return queue.plan(.join(node: node, life: life), at: now + joinRetry)
+            return queue.plan(.join(node: node, processEpoch: processEpoch), at: now + joinRetry)
         }
         try join(node, seeds, replays: replaysEvents, for: .join)
     }
@@ -64,7 +67,8 @@ extension GossipWorld {
     ) throws(Violation) -> UInt64 {
         lastCommand += 1
         let id = lastCommand
-        commands[id] = IssuedCommand(node: node, life: nodes[node].life, purpose: purpose)
+        commands[id] = IssuedCommand(
+            node: node, processEpoch: nodes[node].processEpoch, purpose: purpose)
         if purpose != .respond { note { "\(nodes[node].name) is told: \(tell(command))" } }
         try act(node, .command(CommandID(rawValue: id), command))
         return id
@@ -74,7 +78,7 @@ extension GossipWorld {
         _ id: CommandID, _ result: Result<CommandOutcome, SerfError>, _ node: Int
     ) throws(Violation) {
         guard let issued = commands.removeValue(forKey: id.rawValue), issued.node == node,
-            issued.life == nodes[node].life
+            issued.processEpoch == nodes[node].processEpoch
         else { throw Violation("\(nodes[node].name) ends command \(id.rawValue) a second time") }
         if issued.purpose != .respond {
             note { "\(nodes[node].name) is done with \(issued.purpose): \(tell(result))" }
@@ -105,7 +109,7 @@ extension GossipWorld {
         if case .success(.joined(let count, _)) = result, count > 0 {
             nodes[node].hasJoined = true
         } else if issued.purpose == .join {
-            queue.plan(.join(node: node, life: issued.life), at: now + joinRetry)
+            queue.plan(.join(node: node, processEpoch: issued.processEpoch), at: now + joinRetry)
         }
     }
 
@@ -116,15 +120,15 @@ extension GossipWorld {
         note { "\(nodes[node].name) is frozen for \(Double(time / 1_000_000) / 1000) s" }
         nodes[node].isFrozen = true
         marks.insert(.frozen)
-        queue.plan(.thaw(node: node, life: nodes[node].life), at: now + time)
+        queue.plan(.thaw(node: node, processEpoch: nodes[node].processEpoch), at: now + time)
     }
 
     /// Resumes a frozen process.
     ///
     /// Its clock has advanced meanwhile; the process handles either the clock or its socket buffers
     /// first.
-    mutating func thaw(_ node: Int, _ life: Int) throws(Violation) {
-        guard nodes[node].life == life, nodes[node].isFrozen else { return }
+    mutating func thaw(_ node: Int, _ processEpoch: Int) throws(Violation) {
+        guard nodes[node].processEpoch == processEpoch, nodes[node].isFrozen else { return }
         note { "\(nodes[node].name) thaws; \(nodes[node].waiting.count) things wait" }
         if nodes[node].waitingPackets > 20 { marks.insert(.thawedLate) }
         nodes[node].isFrozen = false
@@ -136,7 +140,7 @@ extension GossipWorld {
         let isClockFirst = chanceOfWorld.happens(percent: 50)
         if isClockFirst { try act(node, .tick) }
         for thing in waiting {
-            guard nodes[node].life == life, nodes[node].isUp else { return }
+            guard nodes[node].processEpoch == processEpoch, nodes[node].isUp else { return }
             switch thing {
             case .packet(let bytes, let from): try act(node, .packet(bytes, from: from))
             case .request(let stream, let body): try deliverRequest(stream, body)
@@ -144,7 +148,7 @@ extension GossipWorld {
             case .streamEnd(let stream, let failure): try deliverEnd(stream, failure)
             }
         }
-        guard nodes[node].life == life, nodes[node].isUp else { return }
+        guard nodes[node].processEpoch == processEpoch, nodes[node].isUp else { return }
         try act(node, .tick)
     }
 
@@ -183,8 +187,8 @@ extension GossipWorld {
         marks.insert(.streamsBroken)
         for number in streams.indices.suffix(200)
         where !streams[number].isOver
-            && streams[number].openerLife
-                == nodes[streams[number].opener].life
+            && streams[number].openerEpoch
+                == nodes[streams[number].opener].processEpoch
         {
             queue.plan(.streamEnd(stream: number, .closed), at: now)
         }
@@ -196,7 +200,9 @@ extension GossipWorld {
         network.calm(fair)
         kept = []
         keptMax = 0
-        for node in nodes.indices where nodes[node].isFrozen { try thaw(node, nodes[node].life) }
+        for node in nodes.indices where nodes[node].isFrozen {
+            try thaw(node, nodes[node].processEpoch)
+        }
         watch.disturbed(now)
     }
 }

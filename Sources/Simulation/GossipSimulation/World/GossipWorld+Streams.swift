@@ -8,12 +8,12 @@ internal import SwimCore
 /// A connection from one node to another, for one request and one reply.
 struct SimulatedStream {
     let opener: Int
-    let openerLife: Int
+    let openerEpoch: Int
     let id: StreamID
     let accepter: Int
     /// The message at which the stream breaks, if any.
     let breaksAt: Way?
-    var accepterLife = 0
+    var accepterEpoch = 0
     var acceptedID = StreamID(rawValue: 0)
     /// Whether the opener has a reply or a failure, or has closed the stream.
     var isOver = false
@@ -41,7 +41,7 @@ extension GossipWorld {
         if breaks { marks.insert(.streamsBroken) }
         streams.append(
             SimulatedStream(
-                opener: node, openerLife: nodes[node].life, id: id, accepter: target ?? -1,
+                opener: node, openerEpoch: nodes[node].processEpoch, id: id, accepter: target ?? -1,
                 breaksAt: !breaks ? nil : chanceOfWorld.happens(percent: 50) ? .request : .answer))
         nodes[node].opened[id.rawValue] = number
         queue.plan(.streamEnd(stream: number, .timedOut), at: now + timeout.nanoseconds)
@@ -74,7 +74,7 @@ extension GossipWorld {
         nodes[target].acceptedCount += 1
         let id = StreamID(rawValue: 2 * nodes[target].acceptedCount)
         streams[number].acceptedID = id
-        streams[number].accepterLife = nodes[target].life
+        streams[number].accepterEpoch = nodes[target].processEpoch
         nodes[target].accepted[id.rawValue] = number
         let opener = nodes[stream.opener].endpoint
         // The source port is ephemeral.
@@ -137,7 +137,7 @@ extension GossipWorld {
 
     private func isWaited(for number: Int) -> Bool {
         let stream = streams[number]
-        return !stream.isOver && nodes[stream.opener].life == stream.openerLife
+        return !stream.isOver && nodes[stream.opener].processEpoch == stream.openerEpoch
     }
 
     private mutating func finish(_ number: Int) {

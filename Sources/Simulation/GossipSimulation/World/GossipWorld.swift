@@ -59,7 +59,7 @@ struct GossipWorld {
     /// A command that was passed to a core, and its purpose.
     struct IssuedCommand {
         var node: Int
-        var life: Int
+        var processEpoch: Int
         var purpose: Purpose
 
         enum Purpose: Equatable {
@@ -117,16 +117,16 @@ struct GossipWorld {
         events += 1
         digest.mix(UInt64(bitPattern: time))
         switch event {
-        case .tick(let node, let life): try tick(node, life)
+        case .tick(let node, let processEpoch): try tick(node, processEpoch)
         case .packet(let from, let to, let bytes): try deliver(bytes, from, to)
         case .request(let stream, let body): try deliverRequest(stream, body)
         case .answer(let stream, let body): try deliverAnswer(stream, body)
         case .streamEnd(let stream, let failure): try deliverEnd(stream, failure)
         case .start(let node, let era): if era == self.era { try start(node) }
-        case .join(let node, let life): try joinSeeds(node, life)
-        case .thaw(let node, let life): try thaw(node, life)
-        case .respond(let node, let life, let token, let payload):
-            guard nodes[node].life == life, nodes[node].isAwake else { break }
+        case .join(let node, let processEpoch): try joinSeeds(node, processEpoch)
+        case .thaw(let node, let processEpoch): try thaw(node, processEpoch)
+        case .respond(let node, let processEpoch, let token, let payload):
+            guard nodes[node].processEpoch == processEpoch, nodes[node].isAwake else { break }
             try command(.respond(token, payload), for: .respond, node)
         case .mend(let links, let era): mend(links, era)
         case .clear(let slowness, let loss, let era): clear(slowness, loss, era)
@@ -141,8 +141,10 @@ struct GossipWorld {
         now = max(now, time)
     }
 
-    private mutating func tick(_ node: Int, _ life: Int) throws(Violation) {
-        guard nodes[node].life == life, nodes[node].tickAt == now, nodes[node].isAwake else {
+    private mutating func tick(_ node: Int, _ processEpoch: Int) throws(Violation) {
+        guard nodes[node].processEpoch == processEpoch, nodes[node].tickAt == now,
+            nodes[node].isAwake
+        else {
             return
         }
         nodes[node].tickAt = .max
@@ -195,7 +197,7 @@ struct GossipWorld {
         }
         guard time != nodes[node].tickAt else { return }
         nodes[node].tickAt = time
-        queue.plan(.tick(node: node, life: nodes[node].life), at: time)
+        queue.plan(.tick(node: node, processEpoch: nodes[node].processEpoch), at: time)
     }
 
     // MARK: Effects
@@ -260,7 +262,7 @@ struct GossipWorld {
         let delay = network.latency()
         queue.plan(
             .respond(
-                node: node, life: nodes[node].life, query.token,
+                node: node, processEpoch: nodes[node].processEpoch, query.token,
                 Array("\(nodes[node].name) to ".utf8) + query.payload), at: now + delay)
     }
 

@@ -28,7 +28,7 @@ struct GroupClient: Sendable {
 
     var phase = Phase.down
     /// Incremented with each start and end of the process; events of earlier lives are ignored.
-    var life = 0
+    var processEpoch = 0
     /// Incremented with each join and sync; replies to earlier calls are ignored.
     var call = 0
     var memberID = ""
@@ -43,7 +43,7 @@ struct GroupClient: Sendable {
 /// Identifies the call that a reply belongs to.
 struct GroupCall: Sendable, Equatable {
     var client: Int
-    var life: Int
+    var processEpoch: Int
     /// 0 for a call whose reply is ignored, such as a duplicate.
     var number: Int
 }

@@ -43,7 +43,7 @@ extension GroupHistory {
     /// Sends a delayed commit of a process that has been replaced.
     private mutating func haunt(_ client: Int) {
         let it = clients[client]
-        let ghost = GroupCall(client: client, life: 0, number: 0)
+        let ghost = GroupCall(client: client, processEpoch: 0, number: 0)
         for partition in it.assignment.prefix(1) {
             let commit = OffsetCommit(
                 groupID: Self.name(it.group), generation: it.generation, memberID: it.memberID,
@@ -56,7 +56,7 @@ extension GroupHistory {
     /// Sends the request of an administrative tool, whose reply is ignored.
     private mutating func tellTool(_ client: Int, _ request: GroupRequest, after delay: Int = 0) {
         queue.plan(
-            .request(GroupCall(client: client, life: 0, number: 0), request),
+            .request(GroupCall(client: client, processEpoch: 0, number: 0), request),
             at: now + Int64(delay))
     }
 

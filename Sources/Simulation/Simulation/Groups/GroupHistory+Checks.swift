@@ -33,7 +33,7 @@ extension GroupHistory {
         default: throw Violation("\(request.request.name) is answered \(response)")
         }
         // Replies in the quiet period are never lost.
-        guard request.call.life > 0 else { return }
+        guard request.call.processEpoch > 0 else { return }
         if period != .quiet, chance(settings.lossRate) { return count(.losses) }
         queue.plan(
             .answer(request.call, response), at: now + Int64(draw(0...settings.delayMax)))

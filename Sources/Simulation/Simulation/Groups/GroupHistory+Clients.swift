@@ -20,7 +20,7 @@ extension GroupHistory {
 
     /// Starts a client's process.
     mutating func start(_ client: Int, after delay: Int) {
-        clients[client].life += 1
+        clients[client].processEpoch += 1
         clients[client].memberID = ""
         clients[client].generation = -1
         clients[client].assignment = []
@@ -32,7 +32,7 @@ extension GroupHistory {
     /// Ends a client's process without notice to the coordinator.
     mutating func kill(_ client: Int) {
         note("kill", "client \(client)")
-        clients[client].life += 1
+        clients[client].processEpoch += 1
         clients[client].phase = .down
     }
 
@@ -41,17 +41,22 @@ extension GroupHistory {
         clients[client].phase = .resting
         clients[client].call += 1
         clients[client].assignment = []
-        queue.plan(.wake(client: client, life: clients[client].life), at: now + Int64(delay))
+        queue.plan(
+            .wake(client: client, processEpoch: clients[client].processEpoch),
+            at: now + Int64(delay))
     }
 
-    mutating func wake(_ client: Int, _ life: Int) {
-        guard isAwake(client, life, .wake(client: client, life: life)) else { return }
+    mutating func wake(_ client: Int, _ processEpoch: Int) {
+        guard isAwake(client, processEpoch, .wake(client: client, processEpoch: processEpoch))
+        else { return }
         if clients[client].phase == .resting { join(client) }
     }
 
     /// Returns whether a process is running; if it is paused, postpones the event.
-    private mutating func isAwake(_ client: Int, _ life: Int, _ event: Event) -> Bool {
-        guard clients[client].life == life, clients[client].isUp else { return false }
+    private mutating func isAwake(_ client: Int, _ processEpoch: Int, _ event: Event) -> Bool {
+        guard clients[client].processEpoch == processEpoch, clients[client].isUp else {
+            return false
+        }
         guard clients[client].pausedUntil <= now else {
             queue.plan(event, at: clients[client].pausedUntil)
             return false
@@ -94,14 +99,17 @@ extension GroupHistory {
     private mutating func call(_ client: Int, timeout: Int64, _ request: GroupRequest) {
         clients[client].call += 1
         let call = GroupCall(
-            client: client, life: clients[client].life, number: clients[client].call)
+            client: client, processEpoch: clients[client].processEpoch, number: clients[client].call
+        )
         send(call, request)
         queue.plan(.timeout(call), at: now + timeout)
     }
 
     /// Sends a request without waiting for the reply.
     private mutating func tell(_ client: Int, _ request: GroupRequest) {
-        send(GroupCall(client: client, life: clients[client].life, number: 0), request)
+        send(
+            GroupCall(client: client, processEpoch: clients[client].processEpoch, number: 0),
+            request)
     }
 
     /// Sends a request over the network, which may lose or duplicate it.
@@ -114,12 +122,12 @@ extension GroupHistory {
         guard period == .troubled, chance(settings.duplicateRate) else { return }
         // The reply to the duplicate is ignored.
         count(.duplicates)
-        let ghost = GroupCall(client: call.client, life: 0, number: 0)
+        let ghost = GroupCall(client: call.client, processEpoch: 0, number: 0)
         queue.plan(.request(ghost, request), at: now + Int64(draw(0...(settings.delayMax * 20))))
     }
 
     mutating func timeOut(_ call: GroupCall) {
-        guard isAwake(call.client, call.life, .timeout(call)),
+        guard isAwake(call.client, call.processEpoch, .timeout(call)),
             clients[call.client].call == call.number
         else { return }
         switch clients[call.client].phase {
@@ -129,9 +137,10 @@ extension GroupHistory {
     }
 
     /// Sends a heartbeat, and sometimes a commit.
-    mutating func beat(_ client: Int, _ life: Int) {
+    mutating func beat(_ client: Int, _ processEpoch: Int) {
         let it = clients[client]
-        guard isAwake(client, life, .heartbeat(client: client, life: life)), it.phase == .stable
+        guard isAwake(client, processEpoch, .heartbeat(client: client, processEpoch: processEpoch)),
+            it.phase == .stable
         else { return }
         tell(
             client,
@@ -142,7 +151,7 @@ extension GroupHistory {
         if chance(30) { commit(client) }
         if chance(5) { fetch(it.group, client) }
         queue.plan(
-            .heartbeat(client: client, life: life), at: now + it.heartbeatInterval)
+            .heartbeat(client: client, processEpoch: processEpoch), at: now + it.heartbeatInterval)
     }
 
     private mutating func commit(_ client: Int) {
@@ -192,7 +201,7 @@ extension GroupHistory {
     // MARK: Replies
 
     mutating func hear(_ call: GroupCall, _ response: GroupResponse) throws(Violation) {
-        guard isAwake(call.client, call.life, .answer(call, response)) else { return }
+        guard isAwake(call.client, call.processEpoch, .answer(call, response)) else { return }
         let isCurrent = call.number == clients[call.client].call
         switch response {
         case .joinGroup(let answer):
@@ -253,7 +262,7 @@ extension GroupHistory {
         clients[client].phase = .stable
         clients[client].assignment = answer.assignment.map { Int32($0) }
         queue.plan(
-            .heartbeat(client: client, life: clients[client].life),
+            .heartbeat(client: client, processEpoch: clients[client].processEpoch),
             at: now + clients[client].heartbeatInterval)
     }
 

@@ -81,7 +81,7 @@ extension GroupHistory {
         }
         let late = Int64(draw(0...10))
         nextTick = max(deadline, now) + late
-        queue.plan(.tick(life: life), at: max(deadline, now) + late)
+        queue.plan(.tick(processEpoch: processEpoch), at: max(deadline, now) + late)
     }
 
     mutating func tick() throws(Violation) {
@@ -120,7 +120,7 @@ extension GroupHistory {
         log.underWay.append(
             GroupHistoryLog.Append(
                 token: token, records: records, written: written, endsAt: endsAt, fate: fate))
-        queue.plan(.appendEnds(life: life), at: endsAt)
+        queue.plan(.appendEnds(processEpoch: processEpoch), at: endsAt)
     }
 
     mutating func endAppend() throws(Violation) {
@@ -196,7 +196,7 @@ extension GroupHistory {
         coordinator = nil
         open = [:]
         nextTick = nil
-        life += 1
+        processEpoch += 1
         queue.plan(.restart, at: now + Int64(draw(0...1000)))
     }
 

@@ -22,12 +22,12 @@ public struct GroupHistory {
         case request(GroupCall, GroupRequest)
         case answer(GroupCall, GroupResponse)
         /// A resting client joins again.
-        case wake(client: Int, life: Int)
+        case wake(client: Int, processEpoch: Int)
         /// A call's reply did not arrive in time.
         case timeout(GroupCall)
-        case heartbeat(client: Int, life: Int)
-        case appendEnds(life: Int)
-        case tick(life: Int)
+        case heartbeat(client: Int, processEpoch: Int)
+        case appendEnds(processEpoch: Int)
+        case tick(processEpoch: Int)
         case chaos
         case restart
         case calm
@@ -89,7 +89,7 @@ public struct GroupHistory {
     var topicIDs: [UInt128] = []
     var coordinator: SabotagedCoordinator?
     /// Incremented with each crash of the coordinator.
-    var life = 0
+    var processEpoch = 0
     var nextTick: Int64?
     var idleTicks = 0
     /// The coordinator's pending requests; never iterated in hash order.
@@ -149,13 +149,13 @@ public struct GroupHistory {
         switch event {
         case .request(let call, let request): try arrive(call, request)
         case .answer(let call, let response): try hear(call, response)
-        case .wake(let client, let life): wake(client, life)
+        case .wake(let client, let processEpoch): wake(client, processEpoch)
         case .timeout(let call): timeOut(call)
-        case .heartbeat(let client, let life): beat(client, life)
-        case .appendEnds(let life):
-            if life == self.life { try endAppend() }
-        case .tick(let life):
-            if life == self.life { try tick() }
+        case .heartbeat(let client, let processEpoch): beat(client, processEpoch)
+        case .appendEnds(let processEpoch):
+            if processEpoch == self.processEpoch { try endAppend() }
+        case .tick(let processEpoch):
+            if processEpoch == self.processEpoch { try tick() }
         case .chaos: try stir()
         case .restart: try restart()
         case .calm: try calm()

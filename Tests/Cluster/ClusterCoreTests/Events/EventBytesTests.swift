@@ -323,8 +323,8 @@ struct EventBytesTests {
     }
 
     @Test("of store and assignment give the life of a replica")
-    func life() {
-        #expect(Self.store.life(assignment: 1) != Self.store.life(assignment: 2))
-        #expect(Self.store.life(assignment: 1) == UInt64(Self.idBytes.suffix(16), radix: 16))
+    func incarnation() {
+        #expect(Self.store.incarnation(assignment: 1) != Self.store.incarnation(assignment: 2))
+        #expect(Self.store.incarnation(assignment: 1) == UInt64(Self.idBytes.suffix(16), radix: 16))
     }
 }

@@ -214,10 +214,10 @@ struct PeerBytesTests {
         check(RemainsCall(lost: [3, 2], isFinal: true), "01 00000002 00000003")
         check(RemainsCall(lost: [], isFinal: false), "00")
         #expect(RemainsCall(decoding: [2]) == nil && RemainsCall(decoding: []) == nil)
-        let id = ReplicaID(node: 3, life: .max)
+        let id = ReplicaID(node: 3, incarnation: .max)
         let members = Configuration(
-            voters: [ReplicaID(node: 1, life: 5), id], outgoing: [id],
-            learners: [ReplicaID(node: 9, life: 6)])
+            voters: [ReplicaID(node: 1, incarnation: 5), id], outgoing: [id],
+            learners: [ReplicaID(node: 9, incarnation: 6)])
         let survivor = Survivor(
             id: id, lastIndex: LogIndex(9), lastTerm: Term(2), term: Term(4),
             configuration: members, votes: true, canLead: false)
@@ -246,7 +246,7 @@ struct PeerBytesTests {
     @Test("each property of a remaining replica has its own flag", arguments: [1, 2, 4])
     func remainsFlags(flag: Int) {
         var survivor = Survivor(
-            id: ReplicaID(node: 3, life: 5), lastIndex: LogIndex(9), lastTerm: Term(2),
+            id: ReplicaID(node: 3, incarnation: 5), lastIndex: LogIndex(9), lastTerm: Term(2),
             term: Term(6), configuration: Configuration(voters: [], outgoing: [], learners: []),
             votes: flag == 1, canLead: flag == 2)
         survivor.isLeaving = flag == 4
@@ -263,7 +263,7 @@ struct PeerBytesTests {
     func restore() {
         let order = GroupRestoration(
             group: group, lastIndex: LogIndex(9), lastTerm: Term(2), term: Term(1004),
-            learners: [ReplicaID(node: 3, life: .max)])
+            learners: [ReplicaID(node: 3, incarnation: .max)])
         check(
             RestoreCall(orders: [order]),
             """

@@ -17,7 +17,7 @@ struct ShardRouterTests {
     }
 
     private func message(_ partitions: [Int], from node: UInt64 = 2) -> NodeMessage {
-        let id = ReplicaID(node: node, life: 1)
+        let id = ReplicaID(node: node, incarnation: 1)
         let messages = partitions.enumerated().map { place, partition in
             PeerMessage(
                 group: group(partition),

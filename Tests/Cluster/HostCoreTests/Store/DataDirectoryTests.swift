@@ -91,9 +91,9 @@ struct DataDirectoryTests {
     @Test("a cluster member that has lost store.id treats its data directory as damaged")
     func lostID() throws {
         let directory = try open()
-        let life = NodeIdentity(store: directory.storeID).replica.life
+        let incarnation = NodeIdentity(store: directory.storeID).replica.incarnation
         try directory.openJournal().append([
-            HardStateRecord(group: .metadata, life: life, state: HardState())
+            HardStateRecord(group: .metadata, incarnation: incarnation, state: HardState())
         ])
         try directory.write(StoreMembership(cluster: StoreID(rawValue: 1), server: 2))
         _ = try directory.openJournal()

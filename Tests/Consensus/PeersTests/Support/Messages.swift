@@ -34,7 +34,8 @@ extension PeerMessage {
         self.init(
             group: GroupID(high: 1, low: 2, partition: group),
             message: Message(
-                from: ReplicaID(node: from, life: 1), to: ReplicaID(node: to, life: 1),
+                from: ReplicaID(node: from, incarnation: 1),
+                to: ReplicaID(node: to, incarnation: 1),
                 term: Term(3), body: body),
             entries: entries)
     }

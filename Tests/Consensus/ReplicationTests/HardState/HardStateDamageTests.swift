@@ -35,7 +35,7 @@ struct HardStateDamageTests {
             let journal = try HardStateJournal(
                 directory: JournalModel.directory, on: disk, reserve: 0)
             return .opened(
-                model.count(of: JournalModel.groups.map { journal.record(of: $0, life: 3) }))
+                model.count(of: JournalModel.groups.map { journal.record(of: $0, incarnation: 3) }))
         } catch {
             // A damaged file stays unchanged, for later analysis.
             #expect(disk.contents(JournalModel.path) == bytes)

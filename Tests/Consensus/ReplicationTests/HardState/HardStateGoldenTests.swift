@@ -17,11 +17,11 @@ struct HardStateGoldenTests {
         let harness = try JournalHarness()
         try harness.journal.append([
             JournalHarness.record(1, term: 3, vote: 2, commit: 40),
-            JournalHarness.record(2, term: 1, life: 8),
+            JournalHarness.record(2, term: 1, incarnation: 8),
         ])
         #expect(harness.sync())
         try harness.journal.append([JournalHarness.record(1, term: 4)])
-        try harness.journal.forget(JournalHarness.group(2), life: 8)
+        try harness.journal.forget(JournalHarness.group(2), incarnation: 8)
         let bytes = try #require(harness.disk.contents(JournalHarness.path))
         #expect(try golden.text("hardstate", orRewrite: bytes) == GoldenFiles.text(bytes))
     }
@@ -34,7 +34,7 @@ struct HardStateGoldenTests {
         let harness = try JournalHarness(disk: disk, mayBeMissing: false)
         #expect(harness.journal.records == [JournalHarness.record(1, term: 4)])
         #expect(harness.state(1) == HardState(term: Term(4)))
-        #expect(harness.state(1, life: 3) == nil)
-        #expect(harness.state(2, life: 8) == nil)
+        #expect(harness.state(1, incarnation: 3) == nil)
+        #expect(harness.state(2, incarnation: 8) == nil)
     }
 }

@@ -23,9 +23,9 @@ struct HardStateJournalTests {
         _ term: UInt64, vote: UInt64? = nil, commit: UInt64 = 0, group: GroupID? = nil
     ) -> HardStateRecord {
         HardStateRecord(
-            group: group ?? self.group, life: 5,
+            group: group ?? self.group, incarnation: 5,
             state: HardState(
-                term: Term(term), vote: vote.map { ReplicaID(node: $0, life: .max) }),
+                term: Term(term), vote: vote.map { ReplicaID(node: $0, incarnation: .max) }),
             commit: LogIndex(commit),
             durable: DurableExtent(
                 start: Offset(Int64(term % 7)), index: LogIndex(commit),
@@ -43,7 +43,7 @@ struct HardStateJournalTests {
         let disk = try disk()
         let other = GroupID(high: .max, low: .max, partition: .max)
         let journal = try HardStateJournal(directory: "/store", on: disk)
-        #expect(journal.record(of: group, life: 5) == nil)
+        #expect(journal.record(of: group, incarnation: 5) == nil)
         let records = [
             record(.max, vote: .max, commit: .max), record(4, commit: 9, group: other),
         ]
@@ -51,8 +51,8 @@ struct HardStateJournalTests {
         try sync(journal)
         disk.crash()
         let again = try HardStateJournal(directory: "/store", on: disk, mayBeMissing: false)
-        #expect(again.record(of: group, life: 5) == records[0])
-        #expect(again.record(of: other, life: 5) == records[1])
+        #expect(again.record(of: group, incarnation: 5) == records[0])
+        #expect(again.record(of: other, incarnation: 5) == records[1])
     }
 
     @Test("leaves room for votes on a full disk, however much it vouches for")
@@ -82,11 +82,11 @@ struct HardStateJournalTests {
         let journal = try HardStateJournal(directory: "/store", on: disk)
         try journal.append([record(3, vote: 1), record(3, vote: 2)])
         try journal.append([record(4)])
-        #expect(journal.record(of: group, life: 5) == record(4))
+        #expect(journal.record(of: group, incarnation: 5) == record(4))
         try sync(journal)
         disk.crash()
         let again = try HardStateJournal(directory: "/store", on: disk)
-        #expect(again.record(of: group, life: 5) == record(4))
+        #expect(again.record(of: group, incarnation: 5) == record(4))
     }
 
     @Test("a group that is forgotten has no words left, and can come again")
@@ -94,24 +94,24 @@ struct HardStateJournalTests {
         let disk = try disk()
         var journal = try HardStateJournal(directory: "/store", on: disk)
         try journal.append([record(3, vote: 1)])
-        try journal.forget(group, life: 5)
+        try journal.forget(group, incarnation: 5)
         try sync(journal)
-        #expect(journal.record(of: group, life: 5) == nil)
+        #expect(journal.record(of: group, incarnation: 5) == nil)
         disk.crash()
         journal = try HardStateJournal(directory: "/store", on: disk)
-        #expect(journal.record(of: group, life: 5) == nil)
+        #expect(journal.record(of: group, incarnation: 5) == nil)
         try journal.append([record(1)])
         try sync(journal)
         disk.crash()
         journal = try HardStateJournal(directory: "/store", on: disk)
-        #expect(journal.record(of: group, life: 5) == record(1))
+        #expect(journal.record(of: group, incarnation: 5) == record(1))
     }
 
     @Test("what was said of one life of a replica is not said of another")
-    func lives() throws {
+    func incarnations() throws {
         let journal = try HardStateJournal(directory: "/store", on: try disk())
         try journal.append([record(3, vote: 1)])
-        #expect(journal.record(of: group, life: 6) == nil)
+        #expect(journal.record(of: group, incarnation: 6) == nil)
     }
 
     @Test("a store that must have a journal does not open without one")
@@ -166,13 +166,13 @@ struct HardStateJournalTests {
         disk.faults.capacity = disk.usedSpace + 100
         #expect(throws: FileError.self) { try journal.append([record(2)]) }
         #expect(journal.failure == nil)
-        #expect(journal.record(of: group, life: 5) == record(1))
+        #expect(journal.record(of: group, incarnation: 5) == record(1))
         disk.faults.capacity = 1 << 30
         try journal.append([record(3)])
         try sync(journal)
         disk.crash()
         let again = try HardStateJournal(directory: "/store", on: disk)
-        #expect(again.record(of: group, life: 5) == record(3))
+        #expect(again.record(of: group, incarnation: 5) == record(3))
     }
 
     @Test("a disk that is full leaves room for votes")
@@ -184,7 +184,7 @@ struct HardStateJournalTests {
             try journal.append([record(UInt64(term))])
             try sync(journal)
         }
-        #expect(journal.record(of: group, life: 5) == record(100))
+        #expect(journal.record(of: group, incarnation: 5) == record(100))
     }
 
     @Test("grown to its bound the file is written anew, with one record a group")

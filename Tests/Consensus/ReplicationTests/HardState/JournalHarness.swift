@@ -31,17 +31,18 @@ struct JournalHarness {
     }
 
     static func record(
-        _ number: Int, term: UInt64, vote: UInt64? = nil, commit: UInt64 = 0, life: UInt64 = 1
+        _ number: Int, term: UInt64, vote: UInt64? = nil, commit: UInt64 = 0,
+        incarnation: UInt64 = 1
     ) -> HardStateRecord {
         HardStateRecord(
-            group: group(number), life: life,
+            group: group(number), incarnation: incarnation,
             state: HardState(
-                term: Term(term), vote: vote.map { ReplicaID(node: $0, life: 100 + $0) }),
+                term: Term(term), vote: vote.map { ReplicaID(node: $0, incarnation: 100 + $0) }),
             commit: LogIndex(commit))
     }
 
-    func state(_ number: Int, life: UInt64 = 1) -> HardState? {
-        journal.record(of: Self.group(number), life: life)?.state
+    func state(_ number: Int, incarnation: UInt64 = 1) -> HardState? {
+        journal.record(of: Self.group(number), incarnation: incarnation)?.state
     }
 
     /// Runs one sync; returns whether it succeeded.
@@ -55,9 +56,10 @@ struct JournalHarness {
 
 extension HardStateJournal {
     /// Removes a group's term and vote, as a node does when a replica is deleted.
-    func forget(_ group: GroupID, life: UInt64) throws(FileError) {
+    func forget(_ group: GroupID, incarnation: UInt64) throws(FileError) {
         try append([
-            HardStateRecord(group: group, life: life, state: HardState(), isForgotten: true)
+            HardStateRecord(
+                group: group, incarnation: incarnation, state: HardState(), isForgotten: true)
         ])
     }
 }

@@ -47,12 +47,13 @@ final class JournalModel {
     func makeRecord() -> HardStateRecord {
         let group = Self.groups[draw(0..<Self.groups.count)]
         guard draw(0..<8) > 0 else {
-            return HardStateRecord(group: group, life: 3, state: HardState(), isForgotten: true)
+            return HardStateRecord(
+                group: group, incarnation: 3, state: HardState(), isForgotten: true)
         }
         highestTerm += 1
-        let vote = draw(0..<2) == 0 ? nil : ReplicaID(node: UInt64(draw(1..<4)), life: 11)
+        let vote = draw(0..<2) == 0 ? nil : ReplicaID(node: UInt64(draw(1..<4)), incarnation: 11)
         return HardStateRecord(
-            group: group, life: 3, state: HardState(term: Term(highestTerm), vote: vote),
+            group: group, incarnation: 3, state: HardState(term: Term(highestTerm), vote: vote),
             commit: LogIndex(UInt64(draw(0..<1000))))
     }
 
@@ -91,7 +92,7 @@ final class JournalModel {
     func reopen() throws -> Int? {
         journal = try HardStateJournal(
             directory: Self.directory, on: disk, sizeMax: sizeMax, reserve: reserve)
-        let words = Self.groups.map { journal.record(of: $0, life: 3) }
+        let words = Self.groups.map { journal.record(of: $0, incarnation: 3) }
         var possible = (syncedCount...history.count).map { Array(history.prefix($0)) }
         for (index, records) in refused where index >= syncedCount {
             possible += (1...records.count).map { Array(history[..<index] + records[..<$0]) }
@@ -105,7 +106,8 @@ final class JournalModel {
 
     /// Whether the journal's content equals that of the first `count` records.
     func matches(_ count: Int) -> Bool {
-        Self.words(history.prefix(count)) == Self.groups.map { journal.record(of: $0, life: 3) }
+        Self.words(history.prefix(count))
+            == Self.groups.map { journal.record(of: $0, incarnation: 3) }
     }
 
     /// Returns the length of the longest prefix with this content; `nil` if none matches.

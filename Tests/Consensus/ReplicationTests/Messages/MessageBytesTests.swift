@@ -12,8 +12,8 @@ import Testing
 @Suite("The bytes of messages between nodes")
 struct MessageBytesTests {
     private static let group = GroupID(high: 0x0123_4567_89ab_cdef, low: 42, partition: 3)
-    private static let from = ReplicaID(node: 1, life: 0xfeed)
-    private static let to = ReplicaID(node: 200, life: 7)
+    private static let from = ReplicaID(node: 1, incarnation: 0xfeed)
+    private static let to = ReplicaID(node: 200, incarnation: 7)
 
     /// Returns entries as a leader sends them, with valid headers.
     private static func entries(term: UInt64) -> [LogEntry] {
@@ -141,7 +141,7 @@ struct MessageBytesTests {
 
     @Test("of a heartbeat are few")
     func heartbeatSize() {
-        let id = ReplicaID(node: 1, life: 1)
+        let id = ReplicaID(node: 1, incarnation: 1)
         let beat = PeerMessage(
             group: Self.group,
             message: Message(
@@ -153,8 +153,8 @@ struct MessageBytesTests {
     @Test("of a thousand heartbeats are 40 KB at most, whatever the ids", arguments: [1, 100])
     func heartbeats(partitions: UInt64) throws {
         var random = SplitMix64(seed: 9)
-        let from = ReplicaID(node: random.next(), life: random.next())
-        let to = ReplicaID(node: random.next(), life: random.next())
+        let from = ReplicaID(node: random.next(), incarnation: random.next())
+        let to = ReplicaID(node: random.next(), incarnation: random.next())
         var topic = (high: random.next(), low: random.next())
         var all = NodeMessage(
             from: from.node, incarnation: 1 << 40, to: to.node, cluster: random.next(),

@@ -35,7 +35,7 @@ final class Fleet {
         groups = (0..<groupCount).map {
             GroupID(high: 8, low: UInt64($0 / 10), partition: UInt32($0))
         }
-        ids = (1...count).map { ReplicaID(node: UInt64($0), life: 70 + UInt64($0)) }
+        ids = (1...count).map { ReplicaID(node: UInt64($0), incarnation: 70 + UInt64($0)) }
         disks = (1...count).map { SimulatedFileSystem(seed: UInt64($0)) }
         nodes = Array(repeating: nil, count: count)
         rounds = Array(repeating: nil, count: count)
@@ -55,7 +55,7 @@ final class Fleet {
         replicaSettings.raft = settings
         return try Replica(
             replicaSettings, directory: directory, logGroup: UInt64(group.partition), on: disk,
-            record: journal.record(of: group, life: ids[number].life), now: Self.now,
+            record: journal.record(of: group, incarnation: ids[number].incarnation), now: Self.now,
             seed: starts &* 1009 &+ UInt64(group.partition))
     }
 

@@ -139,7 +139,7 @@ struct ManyGroupsTests {
         fleet.elect()
         let group = fleet.groups[0]
         let node = try #require(fleet.nodes[0])
-        #expect(node.journal.record(of: group, life: fleet.ids[0].life) != nil)
+        #expect(node.journal.record(of: group, incarnation: fleet.ids[0].incarnation) != nil)
         fleet.turn(0) { #expect($0.remove(group, forgetting: true) != nil) }
         #expect(fleet.groups.dropFirst().allSatisfy { node.replica(of: $0) != nil })
         fleet.run(ticks: 60)
@@ -150,9 +150,9 @@ struct ManyGroupsTests {
         #expect(fleet.leaders(of: group) != [0])
         fleet.crash(0)
         let journal = try HardStateJournal(directory: "/store", on: fleet.disks[0])
-        #expect(journal.record(of: group, life: fleet.ids[0].life) == nil)
+        #expect(journal.record(of: group, incarnation: fleet.ids[0].incarnation) == nil)
         for other in fleet.groups.dropFirst() {
-            #expect(journal.record(of: other, life: fleet.ids[0].life) != nil)
+            #expect(journal.record(of: other, incarnation: fleet.ids[0].incarnation) != nil)
         }
     }
 
@@ -186,7 +186,8 @@ struct ManyGroupsTests {
         let node = try #require(fleet.nodes[0])
         // Use up the reserved space first.
         let room = 1 + HardStateJournal.reserve / 128
-        let filler = HardStateRecord(group: group, life: 1, state: HardState(), isForgotten: true)
+        let filler = HardStateRecord(
+            group: group, incarnation: 1, state: HardState(), isForgotten: true)
         var written = 0
         while written < room, (try? node.journal.append([filler])) != nil { written += 1 }
         fleet.sync(0)
@@ -203,7 +204,7 @@ struct ManyGroupsTests {
         fleet.sync(0)
         #expect(fleet.network.flatMap(\.messages).contains { $0.message.term == Term(50) })
         fleet.settle()
-        let saved = node.journal.record(of: group, life: fleet.ids[0].life)
+        let saved = node.journal.record(of: group, incarnation: fleet.ids[0].incarnation)
         #expect(saved?.state.term == Term(50) && Term(50) > term)
     }
 }

@@ -41,7 +41,7 @@ final class NodeHarness {
     private var starts: UInt64 = 0
 
     init(_ count: Int) {
-        ids = (1...count).map { ReplicaID(node: UInt64($0), life: 7) }
+        ids = (1...count).map { ReplicaID(node: UInt64($0), incarnation: 7) }
         disks = (1...count).map { SimulatedFileSystem(seed: UInt64($0)) }
         nodes = Array(repeating: nil, count: count)
         events = Array(repeating: [], count: count)
@@ -85,7 +85,7 @@ final class NodeHarness {
         replicaSettings.syncing = syncing
         let replica = try Replica(
             replicaSettings, directory: "/store/log", logGroup: 99, on: disks[number],
-            record: node.journal.record(of: group, life: ids[number].life),
+            record: node.journal.record(of: group, incarnation: ids[number].incarnation),
             now: Timestamp(milliseconds: 1), seed: node.settings.incarnation)
         node.add(replica)
     }

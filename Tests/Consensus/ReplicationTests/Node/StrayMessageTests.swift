@@ -40,7 +40,7 @@ struct StrayMessageTests {
         message.messages[0].group.partition = 9
         #expect(term(harness, after: message) == 0)
         message = envelope(heartbeat(harness, term: 40))
-        message.messages[0].message.to.life += 1
+        message.messages[0].message.to.incarnation += 1
         #expect(term(harness, after: message) == 0)
         #expect(harness.network.isEmpty)
         #expect(term(harness, after: envelope(heartbeat(harness, term: 40))) == 40)

@@ -37,7 +37,7 @@ struct WALMarkTests {
             node = ReplicaNode(
                 ReplicaNode.Settings(node: 1, cluster: 5, incarnation: 1), shard: 0, of: commons,
                 now: NodeTime(wall: now, milliseconds: 0))
-            let id = ReplicaID(node: 1, life: 7)
+            let id = ReplicaID(node: 1, incarnation: 7)
             for (number, group) in groups.enumerated() {
                 let settings = ReplicaSettings(
                     id: id, group: group, bootstrap: Configuration(voters: [id]), log: LogSettings()

@@ -222,12 +222,12 @@ import Testing
         try await withNode(testSettings("first")) { first in
             var settings = testSettings("second", seeds: [try await first.address])
             settings.bind(to: OwnAddress.next())
-            for life in ["1", "2", "3"] {
-                settings.tags = ["life": life]
+            for task in ["1", "2", "3"] {
+                settings.tags = ["life": task]
                 try await withNode(settings) { second in
                     try await eventually("its tags are seen") {
                         let member = try await first.members.first { $0.name == "second" }
-                        return member?.tags == ["life": life] && member?.status == .alive
+                        return member?.tags == ["life": task] && member?.status == .alive
                     }
                     try await eventuallySeen(first, second)
                 }

@@ -44,7 +44,7 @@ struct GroupConnectionTests {
     }
 
     @Test("a member joins, syncs, commits and leaves over one connection")
-    func life() async throws {
+    func incarnation() async throws {
         try await withListener(broker: brokerSettings { $0.groups.initialRebalanceDelay = 0 }) {
             listener, broker in
             _ = try await broker.groups.listGroups()

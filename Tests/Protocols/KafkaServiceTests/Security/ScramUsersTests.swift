@@ -70,7 +70,7 @@ struct ScramUsersTests {
     }
 
     @Test("are created, shown, changed and removed")
-    func life() async throws {
+    func incarnation() async throws {
         let fixture = try AdminFixture()
         #expect(try await Self.describe(fixture, nil) == [:])
         let made = try await Self.alter(fixture, [Self.upsertion("bob"), Self.upsertion("eve", 2)])

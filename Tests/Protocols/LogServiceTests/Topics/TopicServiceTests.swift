@@ -11,7 +11,7 @@ import Testing
 @Suite("Topics", .timeLimit(.minutes(10)))
 struct TopicServiceTests {
     @Test("a topic is created, listed, described, configured and deleted")
-    func life() async throws {
+    func incarnation() async throws {
         try await BrokerFixture.run { fixture in
             let created = try await fixture.topics.createTopic(
                 .with {

@@ -65,9 +65,9 @@ struct GroupCoordinatorTests {
     @Test("writes its state anew as it grows, and comes back with all of it")
     func growth() async throws {
         let disk = try GroupFixture.disk(seed: 2)
-        for life in 0..<Int64(12) {
+        for incarnation in 0..<Int64(12) {
             let broker = try await GroupFixture.open(disk) { $0.groupSnapshotBytes = 1 << 10 }
-            if life == 0 {
+            if incarnation == 0 {
                 _ = try await broker.createTopic("logs", partitionCount: 3, settings: [:])
             }
             let topic = try broker.topic("logs")
@@ -76,7 +76,7 @@ struct GroupCoordinatorTests {
             await withTaskGroup { tasks in
                 for group in 0..<Int64(20) {
                     tasks.addTask {
-                        for number in (life * 20)..<(life * 20 + 15 + life) {
+                        for number in (incarnation * 20)..<(incarnation * 20 + 15 + incarnation) {
                             let errors = await GroupFixture.commit(
                                 broker, "group \(group)", topic,
                                 [0: number, 1: number + group, 2: group],
@@ -88,7 +88,7 @@ struct GroupCoordinatorTests {
             }
             await broker.close()
             let again = try await GroupFixture.open(disk)
-            let last = life * 20 + 14 + life
+            let last = incarnation * 20 + 14 + incarnation
             for group in 0..<Int64(20) {
                 #expect(
                     await GroupFixture.committed(again, "group \(group)", "logs", 3)

@@ -65,7 +65,7 @@ struct IncarnationOracleTests {
 @Suite("The status oracle")
 struct StatusOracleTests {
     @Test("takes a life in events and lists")
-    func life() throws {
+    func processEpoch() throws {
         var oracle = StatusOracle(nodeCount: 2)
         try oracle.happened(.joined([member(1)]), at: 0)
         try oracle.look(0, [member(1)], 0, isEach: true)

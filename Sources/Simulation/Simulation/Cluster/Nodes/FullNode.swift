@@ -67,7 +67,7 @@ struct FullNode: SimulatedNode {
         disk = SimulatedFileSystem(seed: setup.seed)
         random = SplitMix64(seed: setup.seed ^ 0xf0)
         // The incarnation must rise even after the disk was replaced.
-        incarnation = setup.id.life << 32
+        incarnation = setup.id.incarnation << 32
     }
 
     // MARK: Inspection
@@ -187,7 +187,8 @@ struct FullNode: SimulatedNode {
         }
         let replica = try Replica(
             settings, directory: Self.directory, logGroup: 7, on: disk,
-            record: journal.record(of: Self.group, life: id.life), now: time.wall, seed: seed)
+            record: journal.record(of: Self.group, incarnation: id.incarnation), now: time.wall,
+            seed: seed)
         return (journal, replica)
     }
 

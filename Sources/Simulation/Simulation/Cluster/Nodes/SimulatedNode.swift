@@ -254,5 +254,5 @@ struct Hash {
         value = mixed &* 0x94d0_49bb_1331_11eb &+ 0x9e37_79b9_7f4a_7c15
     }
 
-    mutating func combine(_ id: ReplicaID) { combine(id.node << 32 | id.life) }
+    mutating func combine(_ id: ReplicaID) { combine(id.node << 32 | id.incarnation) }
 }

@@ -5,11 +5,11 @@ public import SimulationCore
 /// A scheduled event in a simulated cluster.
 enum ClusterEvent<Packet> {
     /// A tick of a node's clock; ignored if the node has restarted since.
-    case tick(slot: Int, life: Int)
+    case tick(slot: Int, processEpoch: Int)
     case deliver(from: Int, to: Int, Packet)
-    case disk(slot: Int, life: Int, DiskOperation, fails: Bool)
+    case disk(slot: Int, processEpoch: Int, DiskOperation, fails: Bool)
     /// A node processes its waiting proposals.
-    case propose(slot: Int, life: Int)
+    case propose(slot: Int, processEpoch: Int)
     /// A client's request arrives at a node.
     case request(slot: Int, operation: Int, attempt: Int)
     case answer(operation: Int, attempt: Int, OperationAnswer)
@@ -20,8 +20,8 @@ enum ClusterEvent<Packet> {
     case heal
     case start(slot: Int)
     case resume(slot: Int)
-    case exit(slot: Int, life: Int)
-    case diskHasRoom(slot: Int, life: Int)
+    case exit(slot: Int, processEpoch: Int)
+    case diskHasRoom(slot: Int, processEpoch: Int)
     /// Checks whether the run has converged.
     case look
 }

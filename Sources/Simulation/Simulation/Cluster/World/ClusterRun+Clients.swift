@@ -103,23 +103,24 @@ extension ClusterRun {
     private mutating func gather(_ operation: Int, _ slot: Int) throws(Violation) {
         operations[operation].mayBeDone = true
         slots[slot].inbox.append(operations[operation].proposal)
-        let life = slots[slot].life
+        let processEpoch = slots[slot].processEpoch
         if slots[slot].inbox.count >= plan.clients.batchMax || plan.clients.linger == 0 {
-            return try hand(slot, life)
+            return try hand(slot, processEpoch)
         }
         guard !slots[slot].hasPlannedProposals else { return }
         slots[slot].hasPlannedProposals = true
-        queue.plan(.propose(slot: slot, life: life), at: now + plan.clients.linger)
+        queue.plan(.propose(slot: slot, processEpoch: processEpoch), at: now + plan.clients.linger)
     }
 
     /// Passes the waiting proposals to a node.
-    mutating func hand(_ slot: Int, _ life: Int) throws(Violation) {
-        guard slots[slot].life == life, slots[slot].node.isUp else { return }
+    mutating func hand(_ slot: Int, _ processEpoch: Int) throws(Violation) {
+        guard slots[slot].processEpoch == processEpoch, slots[slot].node.isUp else { return }
         slots[slot].hasPlannedProposals = false
         guard now >= slots[slot].pausedUntil, !slots[slot].inbox.isEmpty else {
             if !slots[slot].inbox.isEmpty {
                 slots[slot].hasPlannedProposals = true
-                queue.plan(.propose(slot: slot, life: life), at: slots[slot].pausedUntil)
+                queue.plan(
+                    .propose(slot: slot, processEpoch: processEpoch), at: slots[slot].pausedUntil)
             }
             return
         }

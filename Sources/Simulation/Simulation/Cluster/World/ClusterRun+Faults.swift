@@ -33,7 +33,8 @@ extension ClusterRun {
             marks.insert(.diskFull)
             slots[victim].node.harm(.full(true), &random)
             queue.plan(
-                .diskHasRoom(slot: victim, life: slots[victim].life), at: now + length(&random))
+                .diskHasRoom(slot: victim, processEpoch: slots[victim].processEpoch),
+                at: now + length(&random))
         case .wipe: try wipe(victim, &random)
         case .damage: try damage(victim, &random)
         case .crashAtCall:
@@ -160,7 +161,7 @@ extension ClusterRun {
         oracle.buried(
             victim, slots[victim].node.id, durable: slots[victim].node.durableIndex,
             newMembers: nobody)
-        slots[victim].node = Node(setup(victim, life: slots[victim].wipes, nobody))
+        slots[victim].node = Node(setup(victim, incarnation: slots[victim].wipes, nobody))
         slots[victim].hasStarted = false
     }
 

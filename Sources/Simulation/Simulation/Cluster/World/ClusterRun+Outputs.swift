@@ -84,7 +84,7 @@ extension ClusterRun {
     }
 
     private mutating func plan(_ operation: DiskOperation, _ slot: Int) {
-        let life = slots[slot].life
+        let processEpoch = slots[slot].processEpoch
         let mean: Int64
         switch operation.kind {
         case .log, .journal, .install: mean = plan.disk.syncMean
@@ -94,7 +94,7 @@ extension ClusterRun {
             // Complete pending operations quickly, so that the cluster converges in time.
             let time = now + 10 + chanceOfDisk.exponential(mean: min(mean, 500))
             return queue.plan(
-                .disk(slot: slot, life: life, operation, fails: false), at: time)
+                .disk(slot: slot, processEpoch: processEpoch, operation, fails: false), at: time)
         }
         var latency = plan.disk.syncMin + chanceOfDisk.exponential(mean: mean)
         if plan.disk.slowOneIn > 0, chanceOfDisk.pick(1...plan.disk.slowOneIn) == 1 {
@@ -112,7 +112,7 @@ extension ClusterRun {
         }
         let fails = slots[slot].syncFails
         slots[slot].syncFails = false
-        queue.plan(.disk(slot: slot, life: life, operation, fails: fails), at: time)
+        queue.plan(.disk(slot: slot, processEpoch: processEpoch, operation, fails: fails), at: time)
     }
 
     private mutating func wrote(

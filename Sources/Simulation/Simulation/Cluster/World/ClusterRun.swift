@@ -16,7 +16,7 @@ struct ClusterRun<Node: SimulatedNode> {
     struct Slot {
         var node: Node
         /// Incremented with each start and each end of the process.
-        var life = 0
+        var processEpoch = 0
         var pausedUntil: Int64 = 0
         var tick: Int64
         var diskStalledUntil: Int64 = 0
@@ -95,7 +95,7 @@ struct ClusterRun<Node: SimulatedNode> {
         for number in 0..<(plan.nodeCount + plan.spareCount) {
             let isFirst = number < plan.nodeCount
             let own = isFirst ? members : Configuration(voters: [])
-            slots.append(Slot(node: Node(setup(number, life: 0, own)), tick: plan.tick))
+            slots.append(Slot(node: Node(setup(number, incarnation: 0, own)), tick: plan.tick))
             oracle.logs.append(ShadowLog(members: own))
             drift(number)
             if isFirst { queue.plan(.start(slot: number), at: plan.lateStarts[number]) }
@@ -118,11 +118,11 @@ struct ClusterRun<Node: SimulatedNode> {
         slots[slot].tick = plan.tick + plan.tick * drift / 1000
     }
 
-    mutating func setup(_ slot: Int, life: UInt64, _ members: Configuration) -> NodeSetup {
+    mutating func setup(_ slot: Int, incarnation: UInt64, _ members: Configuration) -> NodeSetup {
         var settings = plan.raft
         settings.reluctance = plan.reluctances[slot]
         return NodeSetup(
-            id: ReplicaID(node: UInt64(slot) + 1, life: life), settings: settings,
+            id: ReplicaID(node: UInt64(slot) + 1, incarnation: incarnation), settings: settings,
             members: members, seed: chanceOfNodes.next(), segmentSizeMax: plan.segmentSizeMax,
             retentionSize: plan.segmentSizeMax == 4096 ? 4 * 4096 : nil,
             isTraced: options.trace != nil, vouches: options.vouches)
@@ -193,11 +193,11 @@ struct ClusterRun<Node: SimulatedNode> {
 
     private mutating func handle(_ event: ClusterEvent<Node.Packet>) throws(Violation) {
         switch event {
-        case .tick(let slot, let life): try tick(slot, life)
+        case .tick(let slot, let processEpoch): try tick(slot, processEpoch)
         case .deliver(let from, let to, let packet): try deliver(packet, from, to)
-        case .disk(let slot, let life, let operation, let fails):
-            try complete(slot, life, operation, fails: fails)
-        case .propose(let slot, let life): try hand(slot, life)
+        case .disk(let slot, let processEpoch, let operation, let fails):
+            try complete(slot, processEpoch, operation, fails: fails)
+        case .propose(let slot, let processEpoch): try hand(slot, processEpoch)
         case .request(let slot, let operation, let attempt):
             try request(slot, operation, attempt)
         case .answer(let operation, let attempt, let answer):
@@ -212,19 +212,21 @@ struct ClusterRun<Node: SimulatedNode> {
             network.heal()
         case .start(let slot): try start(slot)
         case .resume: break
-        case .exit(let slot, let life):
-            if slots[slot].life == life { try stop(slot, .powerCut) }
-        case .diskHasRoom(let slot, let life):
-            if slots[slot].life == life { slots[slot].node.harm(.full(false), &chanceOfDisk) }
+        case .exit(let slot, let processEpoch):
+            if slots[slot].processEpoch == processEpoch { try stop(slot, .powerCut) }
+        case .diskHasRoom(let slot, let processEpoch):
+            if slots[slot].processEpoch == processEpoch {
+                slots[slot].node.harm(.full(false), &chanceOfDisk)
+            }
         case .look: try look()
         }
     }
 
     // MARK: Nodes
 
-    private mutating func tick(_ slot: Int, _ life: Int) throws(Violation) {
-        guard slots[slot].life == life, slots[slot].node.isUp else { return }
-        queue.plan(.tick(slot: slot, life: life), at: now + slots[slot].tick)
+    private mutating func tick(_ slot: Int, _ processEpoch: Int) throws(Violation) {
+        guard slots[slot].processEpoch == processEpoch, slots[slot].node.isUp else { return }
+        queue.plan(.tick(slot: slot, processEpoch: processEpoch), at: now + slots[slot].tick)
         guard now >= slots[slot].pausedUntil else { return }
         try act(slot) { node, outputs throws(Violation) in try node.tick(&outputs) }
         try checkBeliefs(slot)
@@ -244,12 +246,12 @@ struct ClusterRun<Node: SimulatedNode> {
     }
 
     private mutating func complete(
-        _ slot: Int, _ life: Int, _ operation: DiskOperation, fails: Bool
+        _ slot: Int, _ processEpoch: Int, _ operation: DiskOperation, fails: Bool
     ) throws(Violation) {
-        guard slots[slot].life == life else { return }
+        guard slots[slot].processEpoch == processEpoch else { return }
         if now < slots[slot].pausedUntil {
             return queue.plan(
-                .disk(slot: slot, life: life, operation, fails: fails),
+                .disk(slot: slot, processEpoch: processEpoch, operation, fails: fails),
                 at: slots[slot].pausedUntil)
         }
         note { "at \(slot + 1): \(operation.kind) \(fails ? "fails" : "is done")" }
@@ -277,7 +279,7 @@ struct ClusterRun<Node: SimulatedNode> {
             marks.insert(.storageFailed)
             slots[slot].isEnding = true
             queue.plan(
-                .exit(slot: slot, life: slots[slot].life),
+                .exit(slot: slot, processEpoch: slots[slot].processEpoch),
                 at: now + chanceOfDisk.time(0...200_000))
         }
         guard slots[slot].node.isUp else { return }
@@ -306,8 +308,8 @@ struct ClusterRun<Node: SimulatedNode> {
 
     mutating func start(_ slot: Int) throws(Violation) {
         guard !slots[slot].node.isUp, !slots[slot].isOut else { return }
-        slots[slot].life += 1
-        let life = slots[slot].life
+        slots[slot].processEpoch += 1
+        let processEpoch = slots[slot].processEpoch
         note { "node \(slot + 1) starts" }
         if slots[slot].hasStarted { marks.insert(.restarted) }
         if slots[slot].node.isDamaged { marks.insert(.damagedAtStart) }
@@ -333,7 +335,7 @@ struct ClusterRun<Node: SimulatedNode> {
         oracle.logs[slot].report = RoleReport(role: .follower, term: state.term, leader: nil)
         for output in outputs { try perform(output, slot) }
         let first = chanceOfWorld.time(0...slots[slot].tick)
-        queue.plan(.tick(slot: slot, life: life), at: now + first)
+        queue.plan(.tick(slot: slot, processEpoch: processEpoch), at: now + first)
     }
 
     /// Returns the members as of a log's start: the last configuration before it, or the initial
@@ -347,7 +349,7 @@ struct ClusterRun<Node: SimulatedNode> {
     mutating func stop(_ slot: Int, _ crash: Crash) throws(Violation) {
         guard slots[slot].node.isUp else { return }
         note { "node \(slot + 1) ends by \(crash)" }
-        slots[slot].life += 1
+        slots[slot].processEpoch += 1
         slots[slot].pausedUntil = 0
         slots[slot].inbox = []
         slots[slot].hasPlannedProposals = false

@@ -22,7 +22,7 @@ struct ConsumerHistory {
         case request(Call?, GroupRequest)
         case answer(Call, GroupResponse)
         case commit(OffsetCommit, OwnershipModel.Tenure?)
-        case appendEnds(life: Int)
+        case appendEnds(processEpoch: Int)
         case tick, chaos, crash, catchUp
     }
 
@@ -51,7 +51,7 @@ struct ConsumerHistory {
     private var topics = HistoryTopics(version: 1, topics: [HistoryTopics.fixed])
     private var olderTopics = [HistoryTopics()]
     private var coordinator: HistoryCoordinator
-    private var life = 0
+    private var processEpoch = 0
     private var nextTick = Int64.max
     /// Whether the coordinator has inherited targets in the fixed topic, and has had members since.
     private var hasInheritedTargets = false
@@ -120,7 +120,7 @@ struct ConsumerHistory {
             open[requestID] = .membership(call, request)
             try perform(coordinator.handle(requestID, request, at: time))
         case .commit(let commit, let tenure): try deliver(commit, sentIn: tenure)
-        case .appendEnds(let life): if life == self.life { try endAppend() }
+        case .appendEnds(let processEpoch): if processEpoch == self.processEpoch { try endAppend() }
         case .tick:
             guard nextTick <= now else { return }
             nextTick = .max
@@ -307,7 +307,7 @@ struct ConsumerHistory {
         let endsAt = max(log.underWay.last?.endsAt ?? now, now + generator.time(0...delayMax))
         log.underWay.append(
             .init(token: token, records: records, written: records, endsAt: endsAt, fate: fate))
-        queue.plan(.appendEnds(life: life), at: endsAt)
+        queue.plan(.appendEnds(processEpoch: processEpoch), at: endsAt)
         guard case .consumerGroup = records[0],
             case .group(_, let old?) = coordinator.snapshot.first,
             !old.members.isEmpty
@@ -336,7 +336,7 @@ struct ConsumerHistory {
     private mutating func crash() throws(Violation) {
         _ = log.crash(written: generator.pick(0...log.underWay.count))
         log.adopt()
-        life += 1
+        processEpoch += 1
         open = [:]
         // The clients' connections break, with the answers that are in flight.
         for slot in clients.indices {
