@@ -18,7 +18,7 @@ final class LoneReplica {
         log.checkpointInterval = 1 << 30
         let id = ReplicaID(node: 1, incarnation: 1)
         var settings = ReplicaSettings(
-            id: id, group: GroupID(high: 1, low: 1, partition: 0),
+            id: id, group: RaftGroupID(high: 1, low: 1, partition: 0),
             bootstrap: Configuration(voters: [id]), log: log)
         settings.syncing = .never
         let now = NodeTime(wall: Timestamp(milliseconds: 1), milliseconds: 1)

@@ -53,7 +53,7 @@ final class BrokerMirrorHost: MirrorHost, NodeHost {
 
     var state: ClusterState { broker.state }
 
-    func leader(of group: GroupID) -> ClusterView.Leader? { broker.leader(of: group) }
+    func leader(of group: RaftGroupID) -> ClusterView.Leader? { broker.leader(of: group) }
 
     func coordinator(ofPart part: Int) -> Coordinator? {
         guard let port = broker.coordinator(ofPart: part) else { return nil }
@@ -96,7 +96,7 @@ final class BrokerMirrorHost: MirrorHost, NodeHost {
         }
     }
 
-    func confirmLeadership(of group: GroupID, then completion: @escaping Completion<Void>) {
+    func confirmLeadership(of group: RaftGroupID, then completion: @escaping Completion<Void>) {
         guard
             let partition = group == .metadata
                 ? broker.metadata : broker.replicas.partition(of: group)

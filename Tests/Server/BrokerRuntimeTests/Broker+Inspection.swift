@@ -30,13 +30,13 @@ extension Broker {
 
     /// Runs a closure on the log thread; `nil` if the group has no open replica here.
     func inspect<Value: Sendable>(
-        _ group: GroupID, _ body: @escaping @Sendable (Replica) -> Value?
+        _ group: RaftGroupID, _ body: @escaping @Sendable (Replica) -> Value?
     ) async throws(Fault) -> Value? {
         try await replicas.inspect(hostOf: group) { $0.node.replica(of: group).flatMap(body) }
     }
 
     /// The number of a group's voters, as the replica here knows them; 0 while they change.
-    func voterCount(of group: GroupID) async throws(Fault) -> Int {
+    func voterCount(of group: RaftGroupID) async throws(Fault) -> Int {
         try await inspect(group) { replica in
             let members = replica.raft.configuration
             return members.isJoint ? 0 : members.voters.count

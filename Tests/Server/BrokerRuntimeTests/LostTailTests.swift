@@ -27,7 +27,7 @@ struct LostTailTests {
         for number in 0..<30 {
             _ = try await partition.append(BrokerFixture.batch(number..<(number + 1), size: 300))
         }
-        let group = GroupID(high: topic.topicID.high, low: topic.topicID.low, partition: 0)
+        let group = RaftGroupID(high: topic.topicID.high, low: topic.topicID.low, partition: 0)
         let record = try await vouched(disk, group) { $0.end == Offset(30) }
         let copy = disk.copy(seed: 2)
         await broker.close()
@@ -44,7 +44,7 @@ struct LostTailTests {
 
     /// Waits until the journal states a sufficient durable extent for a log.
     private func vouched(
-        _ disk: SimulatedFileSystem, _ group: GroupID, _ isEnough: (DurableExtent) -> Bool
+        _ disk: SimulatedFileSystem, _ group: RaftGroupID, _ isEnough: (DurableExtent) -> Bool
     ) async throws -> HardStateRecord {
         while true {
             let records = try HardStateJournal.records(in: "/data", on: disk)

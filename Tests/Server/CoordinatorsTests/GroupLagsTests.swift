@@ -11,7 +11,7 @@ import Testing
 @Suite("The collection of lags", .timeLimit(.minutes(10)))
 struct GroupLagsTests {
     private let position = GroupPosition(
-        group: "readers", partition: GroupID(topic: TestServer.topicID, partition: 0),
+        group: "readers", partition: RaftGroupID(topic: TestServer.topicID, partition: 0),
         offset: Offset(5))
 
     @Test("gets from a coordinator only the offsets in the partitions that a server leads")

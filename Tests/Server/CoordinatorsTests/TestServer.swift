@@ -71,7 +71,8 @@ struct TestServer {
         for setting in GroupsTopic.settings { try settings.set(setting.name, to: setting.value) }
         return (0..<GroupsTopic.partitionCount).map { number in
             ReplicaSpec(
-                group: GroupID(topic: GroupsTopic.id, partition: number), topic: GroupsTopic.name,
+                group: RaftGroupID(topic: GroupsTopic.id, partition: number),
+                topic: GroupsTopic.name,
                 content: .partition(
                     ReplicaFolder(topic: GroupsTopic.id, partition: number), settings),
                 place: ReplicaPlace(only: identity.replica), hasPeers: false)
@@ -136,7 +137,7 @@ extension TopicSource {
             backlog: { (_, _) throws(Fault) in throw elsewhere }, describe: { _ in [] },
             hasLeader: { _ in true },
             catchUp: catchUp,
-            groupsLedBy: { $0 == 2 ? [GroupID(topic: logs.topicID, partition: 0)] : [] },
+            groupsLedBy: { $0 == 2 ? [RaftGroupID(topic: logs.topicID, partition: 0)] : [] },
             remotePositions: remotePositions)
     }
 }

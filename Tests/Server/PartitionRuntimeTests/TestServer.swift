@@ -46,7 +46,7 @@ struct TestServer {
         return try DataDirectory("/data", on: fileSystem, newID: StoreID(rawValue: 7))
     }
 
-    static func group(_ number: Int) -> GroupID { GroupID(topic: topic, partition: number) }
+    static func group(_ number: Int) -> RaftGroupID { RaftGroupID(topic: topic, partition: number) }
 
     /// The only replica of a partition.
     static func spec(
@@ -54,7 +54,7 @@ struct TestServer {
         settings: TopicSettings = TopicSettings()
     ) -> ReplicaSpec {
         ReplicaSpec(
-            group: GroupID(topic: id, partition: number), topic: name,
+            group: RaftGroupID(topic: id, partition: number), topic: name,
             content: .partition(
                 ReplicaFolder(topic: id, partition: number, assignment: assignment), settings),
             place: ReplicaPlace(

@@ -11,7 +11,7 @@ internal import Replication
 /// higher leader epochs.
 struct DeletionTermSurvey {
     /// The terms that the replicas of each partition have reported, by server.
-    typealias TermsByGroup = [GroupID: [UInt32: Term]]
+    typealias TermsByGroup = [RaftGroupID: [UInt32: Term]]
 
     /// Milliseconds for which a deletion waits for the terms of replicas.
     private static let timeout: Int64 = 1000
@@ -36,7 +36,7 @@ struct DeletionTermSurvey {
         let ids = Set(topics.map(\.id))
         let servers = topics.flatMap { topic in
             topic.placements.enumerated()
-                .filter { !hasConnectedLeader(GroupID(topic: topic.id, partition: $0.0)) }
+                .filter { !hasConnectedLeader(RaftGroupID(topic: topic.id, partition: $0.0)) }
                 .flatMap { $0.1.replicas.map(\.server) }
         }
         context.gather(
@@ -62,7 +62,7 @@ struct DeletionTermSurvey {
     {
         let terms = topics.flatMap { topic in
             topic.placements.indices.compactMap { number in
-                context.view.leader(of: GroupID(topic: topic.id, partition: number))?.term
+                context.view.leader(of: RaftGroupID(topic: topic.id, partition: number))?.term
             }
         }
         guard context.state.featureLevel >= ClusterState.epochLevel else {
@@ -81,7 +81,7 @@ struct DeletionTermSurvey {
     /// recovery may have raised the term unnoticed, so the bound allows for one.
     private func highestTerm(of topic: ClusterState.Topic, _ stored: TermsByGroup) -> Term {
         topic.placements.enumerated().flatMap { number, placement -> [Term] in
-            let group = GroupID(topic: topic.id, partition: number)
+            let group = RaftGroupID(topic: topic.id, partition: number)
             let reported = stored[group] ?? [:]
             let voters = placement.wanted.voters
             let isKnown =
@@ -96,7 +96,7 @@ struct DeletionTermSurvey {
     ///
     /// The connection matters: a server without a replica remembers a group's last leader even
     /// after that leader is lost.
-    private func hasConnectedLeader(_ group: GroupID) -> Bool {
+    private func hasConnectedLeader(_ group: RaftGroupID) -> Bool {
         context.view.leader(of: group)?.server.map(context.view.isConnected) == true
     }
 

@@ -15,7 +15,7 @@ package final class LeaderChanges {
     private let stopping: StopGate
     /// The Raft groups whose leadership transfer has ended since ``handOver(within:then:)`` was
     /// last called.
-    private var transferred: Set<GroupID> = []
+    private var transferred: Set<RaftGroupID> = []
 
     init(_ context: ControlContext, _ stopping: StopGate) {
         self.context = context
@@ -34,7 +34,7 @@ package final class LeaderChanges {
                 .partitionNotFound,
                 "\(name) has partitions 0 to \(topic.placements.count - 1), not \(number)")
         }
-        let group = GroupID(topic: topic.id, partition: number)
+        let group = RaftGroupID(topic: topic.id, partition: number)
         let replicas = topic.placements[number].wanted.servers
         // A sole replica counts as the leader, even before its election.
         guard let preferred = replicas.first, replicas != [view.own] else {
@@ -68,7 +68,7 @@ package final class LeaderChanges {
         stopping.leave()
         // Other servers refuse transfers from a server that has failed.
         guard context.failure == nil else { return completion(.success(())) }
-        var groups: [GroupID]?
+        var groups: [RaftGroupID]?
         transferred = []
         context.ask(.handOver) { result in
             if case .success(let response) = result {
@@ -87,7 +87,7 @@ package final class LeaderChanges {
     }
 
     /// Records that the leadership transfer of a Raft group has succeeded or failed.
-    func noteEnd(ofTransferOf group: GroupID) { transferred.insert(group) }
+    func noteEnd(ofTransferOf group: RaftGroupID) { transferred.insert(group) }
 
     func register(in handlers: inout PeerHandlers) {
         handlers.add(TransferCall.self) { [context] call, _, completion in

@@ -59,7 +59,7 @@ struct BucketRecovery {
     ///
     /// - Parameter completion: Receives `source` with the lost records added to its `losses`.
     func check(
-        _ source: RestoreSource?, for groups: [GroupID],
+        _ source: RestoreSource?, for groups: [RaftGroupID],
         _ remains: MajorityRecovery.ReplicasByGroup,
         then completion: @escaping Completion<RestoreSource?>
     ) {
@@ -92,7 +92,7 @@ struct BucketRecovery {
     /// should be restored from the bucket.
     ///
     /// Returns `nil` if a remaining replica is at least as complete as the restore point.
-    func row(of group: GroupID, in source: RestoreSource?, besides replicas: [RemainingReplica])
+    func row(of group: RaftGroupID, in source: RestoreSource?, besides replicas: [RemainingReplica])
         -> PointRow?
     {
         guard let source, let row = source.rows[LogID(group)], let end = row.state?.tailEnd else {
@@ -128,9 +128,9 @@ struct BucketRecovery {
     ///
     /// - Parameter completion: Receives the Raft groups of the partitions that were not restored.
     func restore(
-        _ groups: [GroupID], from source: RestoreSource?,
+        _ groups: [RaftGroupID], from source: RestoreSource?,
         _ remains: MajorityRecovery.ReplicasByGroup,
-        then completion: @escaping Completion<[GroupID]>
+        then completion: @escaping Completion<[RaftGroupID]>
     ) {
         let pending = Set(context.state.remote.restoration?.seeds.map(\.log.group) ?? [])
         let taken = groups.filter { row(of: $0, in: source, besides: remains[$0] ?? []) != nil }
@@ -147,9 +147,9 @@ struct BucketRecovery {
     ///
     /// - Parameter pending: The partitions of the restore that is already running, if any.
     private func begin(
-        restoring taken: [GroupID], from source: RestoreSource,
+        restoring taken: [RaftGroupID], from source: RestoreSource,
         _ remains: MajorityRecovery.ReplicasByGroup,
-        pending: Set<GroupID>, then completion: @escaping Completion<Void>
+        pending: Set<RaftGroupID>, then completion: @escaping Completion<Void>
     ) {
         proposals.propose(then: completion) { state in
             let servers = state.remote.restoration?.seeds.map(\.server) ?? []

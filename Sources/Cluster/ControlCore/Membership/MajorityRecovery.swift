@@ -24,7 +24,7 @@ internal import Replication
 /// Any remaining server can run the recovery. If it is interrupted, the same command resumes it.
 package final class MajorityRecovery {
     /// The open replicas on the remaining servers, by Raft group.
-    typealias ReplicasByGroup = [GroupID: [RemainingReplica]]
+    typealias ReplicasByGroup = [RaftGroupID: [RemainingReplica]]
 
     /// The data that a recovery can use: the open replicas and unopened files of the remaining
     /// servers, and the newest restore point.
@@ -187,10 +187,11 @@ package final class MajorityRecovery {
     ///
     /// Restoring such a partition would drop that replica from its group, and no reassignment would
     /// add it back.
-    private func partitions(without lost: Set<UInt32>, _ remains: ReplicasByGroup) -> [GroupID] {
+    private func partitions(without lost: Set<UInt32>, _ remains: ReplicasByGroup) -> [RaftGroupID]
+    {
         context.state.topics.flatMap { topic in
-            topic.placements.enumerated().compactMap { number, placement -> GroupID? in
-                let group = GroupID(topic: topic.id, partition: number)
+            topic.placements.enumerated().compactMap { number, placement -> RaftGroupID? in
+                let group = RaftGroupID(topic: topic.id, partition: number)
                 let isWhole =
                     placement.isSettled && !placement.replicas.contains { lost.contains($0.server) }
                 let openCount = remains[group]?.count ?? 0
@@ -224,7 +225,7 @@ package final class MajorityRecovery {
         _ remains: ReplicasByGroup, without lost: Set<UInt32>,
         then completion: @escaping Completion<Survey>
     ) {
-        let groups = [GroupID.metadata] + partitions(without: lost, remains)
+        let groups = [RaftGroupID.metadata] + partitions(without: lost, remains)
         var findings: [UnopenedLogSearch.Finding] = []
         Steps { [self] next in
             unopened.search(
@@ -367,7 +368,7 @@ package final class MajorityRecovery {
             .then { [self] response, next throws(Fault) in
                 let led = Set(
                     response.leaderships.map {
-                        GroupID(topic: $0.topic, partition: Int($0.partition))
+                        RaftGroupID(topic: $0.topic, partition: Int($0.partition))
                     })
                 let waiting = orders.filter { order in
                     // Do not wait for a group that has since elected a leader on another server, or
@@ -396,7 +397,8 @@ package final class MajorityRecovery {
 
     /// For each Raft group that has lost its majority, makes the newest replica the only voter.
     private func restore(
-        _ groups: [GroupID], _ remains: ReplicasByGroup, then completion: @escaping Completion<Void>
+        _ groups: [RaftGroupID], _ remains: ReplicasByGroup,
+        then completion: @escaping Completion<Void>
     ) {
         var orders: [UInt32: [GroupRestoration]] = [:]
         for group in groups {
@@ -424,7 +426,7 @@ package final class MajorityRecovery {
     /// the remaining servers never saw those terms.
     ///
     /// If a term were reused, clients and share groups would not notice that the log has changed.
-    private func termBound(of group: GroupID) -> Term {
+    private func termBound(of group: RaftGroupID) -> Term {
         guard let topic = context.state.topic(id: group.topic),
             let placement = context.state.placement(of: group)
         else { return .zero }
@@ -447,7 +449,7 @@ package final class MajorityRecovery {
         }
         for topic in context.state.topics {
             for (number, placement) in topic.placements.enumerated() {
-                let group = GroupID(topic: topic.id, partition: number)
+                let group = RaftGroupID(topic: topic.id, partition: number)
                 let left = remains[group] ?? []
                 var source: UInt32?
                 var isDamaged = false

@@ -42,7 +42,7 @@ final class UnopenedLogSearch {
 
     /// Searches servers for the files of Raft groups that cannot elect a leader.
     func search(
-        _ groups: [GroupID], on servers: [UInt32],
+        _ groups: [RaftGroupID], on servers: [UInt32],
         besides remains: MajorityRecovery.ReplicasByGroup,
         then completion: @escaping Completion<[Finding]>
     ) {
@@ -78,7 +78,7 @@ final class UnopenedLogSearch {
     }
 
     /// The directories of a Raft group that would prevent its restore if they had files.
-    private func suspects(of group: GroupID, _ open: [RemainingReplica]) -> [Finding] {
+    private func suspects(of group: RaftGroupID, _ open: [RemainingReplica]) -> [Finding] {
         let outlook = Survivors.outlook(of: open.map(\.survivor))
         guard outlook != .election else { return [] }
         let source = open.first { outlook == .restoration($0.survivor.id) }
@@ -100,7 +100,7 @@ final class UnopenedLogSearch {
     }
 
     /// The servers with a replica of a Raft group, each with the replica's assignment number.
-    private func assignments(of group: GroupID) -> [(server: UInt32, assignment: UInt32)] {
+    private func assignments(of group: RaftGroupID) -> [(server: UInt32, assignment: UInt32)] {
         let state = context.state
         guard group != .metadata else { return state.servers.map { ($0.number, 0) } }
         return state.placement(of: group)?.replicas.map { ($0.server, $0.assignment) } ?? []

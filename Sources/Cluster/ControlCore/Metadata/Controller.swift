@@ -224,7 +224,7 @@ extension ClusterState {
     }
 
     /// The replica placement of a Raft group's partition; `nil` if there is no such partition.
-    package func placement(of group: GroupID) -> Placement? {
+    package func placement(of group: RaftGroupID) -> Placement? {
         guard let placements = topic(id: group.topic)?.placements,
             placements.indices.contains(Int(group.partition))
         else { return nil }

@@ -12,7 +12,7 @@ package struct TransferCall: PeerCall {
     package static let kind = PeerCallKind.transfer
     package static let timeout = Duration.seconds(5)
 
-    var group: GroupID
+    var group: RaftGroupID
     /// The server that is to become the leader.
     var heir: UInt32
 }

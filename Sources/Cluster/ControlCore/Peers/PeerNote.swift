@@ -86,11 +86,11 @@ extension ServerCapacity: ByteCodable {
 ///     28     …  the in-sync servers (u32 each), whose replicas vote and have nearly all records
 /// ```
 package struct LeaderNote: ByteCodable, Equatable {
-    package var group: GroupID
+    package var group: RaftGroupID
     package var term: Term
     package var inSync: [UInt32]
 
-    package init(group: GroupID, term: Term, inSync: [UInt32]) {
+    package init(group: RaftGroupID, term: Term, inSync: [UInt32]) {
         self.group = group
         self.term = term
         self.inSync = inSync

@@ -25,7 +25,7 @@ struct StopPermitCall: PeerCall {
     static let timeout = Duration.seconds(2)
 
     var server: UInt32
-    var groups: [GroupID]
+    var groups: [RaftGroupID]
 }
 
 extension StopPermitCall {

@@ -155,7 +155,7 @@ final class Sweeper {
     private func delete(_ logs: [LogID], by sweep: Sweep) {
         phase = .deleting
         var topics = sweep.topics.union(context.state.topics.map(\.id))
-        if !context.settings.layout.hasPeers { topics.insert(GroupID.consumerGroups.topic) }
+        if !context.settings.layout.hasPeers { topics.insert(RaftGroupID.consumerGroups.topic) }
         cleaned =
             sweep.clusters == cleanedClusters
             ? cleaned.filter { topics.contains($0.key.topic) } : [:]

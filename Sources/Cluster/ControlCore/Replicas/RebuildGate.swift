@@ -45,10 +45,10 @@ final class RebuildGate {
     }
 
     /// The damaged replicas, merged from the separate reports of all shards.
-    private var unsound: [GroupID: ReportHistory] = [:]
+    private var unsound: [RaftGroupID: ReportHistory] = [:]
     /// For each server, the Raft groups whose replicas have failed there, and when the server was
     /// asked.
-    private var failures: [UInt32: (groups: Set<GroupID>, time: Int64)] = [:]
+    private var failures: [UInt32: (groups: Set<RaftGroupID>, time: Int64)] = [:]
     /// The servers that were asked for a status report and have not responded yet.
     private var asked: Set<UInt32> = []
 
@@ -90,7 +90,7 @@ final class RebuildGate {
                 asked.remove(server)
                 guard case .success(let response) = result else { return }
                 let groups = response.report.failures.map {
-                    GroupID(topic: $0.topic, partition: Int($0.partition))
+                    RaftGroupID(topic: $0.topic, partition: Int($0.partition))
                 }
                 failures[server] = (Set(groups), now)
                 decide(by: response.report, of: server)
@@ -116,9 +116,9 @@ final class RebuildGate {
     private func decide(by report: ServerReport, of leader: UInt32) {
         let own = context.own
         var stopping: [StopPermit] = []
-        var rebuilding: [GroupID] = []
+        var rebuilding: [RaftGroupID] = []
         for leadership in report.leaderships {
-            let group = GroupID(topic: leadership.topic, partition: Int(leadership.partition))
+            let group = RaftGroupID(topic: leadership.topic, partition: Int(leadership.partition))
             guard let replica = unsound[group] else { continue }
             let voters = leadership.followers.filter(\.isVoter)
             let others = voters.count { $0.isInSync && $0.server != own } + (leader == own ? 0 : 1)
@@ -161,7 +161,7 @@ final class RebuildGate {
     ///
     /// Each server reports its own failure before it asks for the reports of other servers. If two
     /// replicas are damaged together, at least one of their servers therefore sees both failures.
-    private func pause(of group: GroupID, since: Int64, relyingOn servers: [UInt32]) -> Int64 {
+    private func pause(of group: RaftGroupID, since: Int64, relyingOn servers: [UInt32]) -> Int64 {
         let alsoDamaged = servers.filter { server in
             guard let known = failures[server], known.time >= since else { return true }
             return known.groups.contains(group)

@@ -39,7 +39,7 @@ struct ReplicaAssignment {
     func spec(of folder: ReplicaFolder, _ applied: AppliedTopic) -> ReplicaSpec {
         let topic = applied.topic
         var spec = ReplicaSpec(
-            group: GroupID(topic: topic.id, partition: folder.partition), topic: topic.name,
+            group: RaftGroupID(topic: topic.id, partition: folder.partition), topic: topic.name,
             content: .partition(folder, applied.settings.values),
             place: place(of: folder, topic.placements[folder.partition]), hasPeers: hasPeers)
         spec.initialTerm = Term(initialTerm(of: folder, topic))

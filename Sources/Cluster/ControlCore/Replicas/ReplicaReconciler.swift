@@ -143,7 +143,7 @@ final class ReplicaReconciler {
         context.outputs.append(.topicsDeleted(deleted.map(\.applied.topic)))
         for entry in deleted {
             let topic = entry.applied.topic
-            let groups = entry.folders.indices.map { GroupID(topic: topic.id, partition: $0) }
+            let groups = entry.folders.indices.map { RaftGroupID(topic: topic.id, partition: $0) }
             for (group, goal) in zip(groups, entry.goals) where goal != nil {
                 context.command(.setGoal(nil, of: group))
             }
@@ -159,7 +159,7 @@ final class ReplicaReconciler {
     /// Closes local replicas, giving `fault` as the reason, and removes their directories.
     private func release(_ folders: [ReplicaFolder], because fault: Fault) {
         guard !folders.isEmpty else { return }
-        let groups = folders.map { GroupID(topic: $0.topic, partition: $0.partition) }
+        let groups = folders.map { RaftGroupID(topic: $0.topic, partition: $0.partition) }
         context.outputs += [
             .replicas(.release(groups, because: fault)), .replicas(.remove(folders)),
         ]
@@ -190,9 +190,9 @@ final class ReplicaReconciler {
         let isHeld = holdsGroupLog && topic.id == GroupsTopic.id
         let assignment = assignment
         var entry = Entry(applied: applied, folders: [], goals: [])
-        var staying: [GroupID] = []
+        var staying: [RaftGroupID] = []
         for number in topic.placements.indices {
-            let group = GroupID(topic: topic.id, partition: number)
+            let group = RaftGroupID(topic: topic.id, partition: number)
             let isKnown = before?.folders.indices.contains(number) ?? false
             let goal = isHeld ? nil : assignment.goal(of: topic.placements[number])
             if goal != (isKnown ? before?.goals[number] : nil) {

@@ -22,9 +22,9 @@ final class RetentionGate {
     /// The expired records that wait for the next catch-up with the controller.
     ///
     /// A catch-up that is already running began before their report, and so does not count.
-    private var submitted: [GroupID: ExpiredRecords] = [:]
+    private var submitted: [RaftGroupID: ExpiredRecords] = [:]
     /// The planned compactions that wait for the next catch-up with the controller.
-    private var passes: [GroupID: PlannedPass] = [:]
+    private var passes: [RaftGroupID: PlannedPass] = [:]
     private var failureCount = 0
 
     init(_ context: ControlContext, _ proposals: Proposals) {

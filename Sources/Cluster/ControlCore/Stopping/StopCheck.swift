@@ -12,9 +12,9 @@ struct StopCheck {
     /// The servers that have sent a status report.
     private let reporters: Set<UInt32>
     /// The leader with the highest reported term in each Raft group, with its report on the group.
-    private var leaders: [GroupID: (server: UInt32, report: ServerReport.Leadership)] = [:]
+    private var leaders: [RaftGroupID: (server: UInt32, report: ServerReport.Leadership)] = [:]
     /// For each Raft group, the servers that report a failed or damaged replica.
-    private var failures: [GroupID: Set<UInt32>] = [:]
+    private var failures: [RaftGroupID: Set<UInt32>] = [:]
 
     /// Evaluates the servers' responses; a server that has not sent its shutdown phase counts as
     /// absent.
@@ -24,11 +24,11 @@ struct StopCheck {
         reporters = Set(reports.keys)
         for (server, report) in reports.sorted(by: { $0.key < $1.key }) {
             for led in report.leaderships {
-                let group = GroupID(topic: led.topic, partition: Int(led.partition))
+                let group = RaftGroupID(topic: led.topic, partition: Int(led.partition))
                 if led.term >= leaders[group]?.report.term ?? 0 { leaders[group] = (server, led) }
             }
             for failure in report.failures {
-                let group = GroupID(topic: failure.topic, partition: Int(failure.partition))
+                let group = RaftGroupID(topic: failure.topic, partition: Int(failure.partition))
                 failures[group, default: []].insert(server)
             }
         }
@@ -49,7 +49,7 @@ struct StopCheck {
         }
         for topic in view.state.topics {
             for (number, placement) in topic.placements.enumerated() {
-                let group = GroupID(topic: topic.id, partition: number)
+                let group = RaftGroupID(topic: topic.id, partition: number)
                 if let need = need(of: group, planned: placement.wanted.voters) {
                     return "\(topic.name)-\(number) \(need)"
                 }
@@ -59,7 +59,7 @@ struct StopCheck {
     }
 
     /// The reason why one Raft group still needs this server; `nil` if it does not.
-    private func need(of group: GroupID, planned: [UInt32]) -> String? {
+    private func need(of group: RaftGroupID, planned: [UInt32]) -> String? {
         var voters = Set(planned)
         var inSync: Set<UInt32> = []
         if let leader = leaders[group] {

@@ -23,7 +23,7 @@ package enum ViewChange: Sendable {
 
     case state(ClusterState)
     /// These Raft groups were deleted.
-    case forget([GroupID])
+    case forget([RaftGroupID])
     /// The servers that this server cannot reach but another server can, each with the Raft groups
     /// that it leads.
     case relayed([UInt32: [LeaderNote]])
@@ -89,16 +89,16 @@ package struct ClusterView: Sendable {
     private var stopped: Set<UInt32> = []
     /// Servers that refuse records because their disks are full.
     private var full: Set<UInt32> = []
-    private var leaders: [GroupID: Leader] = [:]
+    private var leaders: [RaftGroupID: Leader] = [:]
     /// The last known leader on another server, for each Raft group whose local replica currently
     /// knows no leader.
-    private var unconfirmedLeaders: [GroupID: Leader] = [:]
+    private var unconfirmedLeaders: [RaftGroupID: Leader] = [:]
     /// The in-sync replicas of each Raft group, as its latest leader has reported them.
-    private var inSync: [GroupID: [UInt32]] = [:]
+    private var inSync: [RaftGroupID: [UInt32]] = [:]
     /// The servers that this server cannot reach but another server can.
     private var relayedServers: Set<UInt32> = []
     /// The Raft groups that the `relayedServers` lead, as other servers have reported them.
-    private var relayed: [GroupID: (server: UInt32, note: LeaderNote)] = [:]
+    private var relayed: [RaftGroupID: (server: UInt32, note: LeaderNote)] = [:]
 
     package init(own: UInt32, at now: Int64) {
         self.own = own
@@ -184,7 +184,7 @@ package struct ClusterView: Sendable {
     /// A group's leader may be known before its topic is. Late reports about deleted topics are
     /// dropped, since nothing would ever remove their entries.
     private mutating func set(
-        _ leader: Leader, _ servers: [UInt32]?, of group: GroupID, at now: Int64
+        _ leader: Leader, _ servers: [UInt32]?, of group: RaftGroupID, at now: Int64
     ) {
         let known = leaders[group]
         if let known, known.term > leader.term {
@@ -302,14 +302,14 @@ package struct ClusterView: Sendable {
 
     /// The latest leader of a Raft group that this server has heard of, directly or through another
     /// server.
-    package func leader(of group: GroupID) -> Leader? {
+    package func leader(of group: RaftGroupID) -> Leader? {
         relayedLeader(of: group).map { Leader(server: $0.server, term: $0.note.term) }
             ?? directLeader(of: group)
     }
 
     /// The leader of a Raft group as this server knows it first-hand, and reports it to other
     /// servers.
-    private func directLeader(of group: GroupID) -> Leader? {
+    private func directLeader(of group: RaftGroupID) -> Leader? {
         unconfirmedLeader(of: group) ?? leaders[group]
     }
 
@@ -318,7 +318,7 @@ package struct ClusterView: Sendable {
     ///
     /// No election follows in this case: the local replica was removed from its group, or the group
     /// is idle.
-    private func unconfirmedLeader(of group: GroupID) -> Leader? {
+    private func unconfirmedLeader(of group: RaftGroupID) -> Leader? {
         guard !unconfirmedLeaders.isEmpty, let leader = unconfirmedLeaders[group],
             leader.server.map(isConnected) == true
         else { return nil }
@@ -328,7 +328,7 @@ package struct ClusterView: Sendable {
 
     /// The leader of a Raft group as another server has reported it, unless this server knows a
     /// later term.
-    private func relayedLeader(of group: GroupID) -> (server: UInt32, note: LeaderNote)? {
+    private func relayedLeader(of group: RaftGroupID) -> (server: UInt32, note: LeaderNote)? {
         guard !relayed.isEmpty, let found = relayed[group] else { return nil }
         return found.note.term >= leaders[group]?.term ?? .zero ? found : nil
     }
@@ -337,12 +337,12 @@ package struct ClusterView: Sendable {
     package var controller: UInt32? { leader(of: .metadata)?.server }
 
     /// The servers in sync with a Raft group's leader; `nil` if no leader has reported them.
-    package func inSync(of group: GroupID) -> [UInt32]? {
+    package func inSync(of group: RaftGroupID) -> [UInt32]? {
         relayedLeader(of: group)?.note.inSync ?? inSync[group]
     }
 
     /// The Raft groups that a server is known first-hand to lead, ascending.
-    package func groups(ledBy server: UInt32) -> [GroupID] {
+    package func groups(ledBy server: UInt32) -> [RaftGroupID] {
         leaders.keys.filter { directLeader(of: $0)?.server == server }.sorted()
     }
 
@@ -350,7 +350,7 @@ package struct ClusterView: Sendable {
     ///
     /// - Parameter voters: The in-sync servers to assume if no leader has reported any: the
     ///   replicas of a new partition have nothing to fetch yet.
-    func note(of group: GroupID, voters: [UInt32]? = nil) -> LeaderNote {
+    func note(of group: RaftGroupID, voters: [UInt32]? = nil) -> LeaderNote {
         let wanted = { () -> [UInt32] in
             let placements = state.topic(id: group.topic)?.placements ?? []
             let number = Int(group.partition)
@@ -363,7 +363,7 @@ package struct ClusterView: Sendable {
     }
 
     /// A partition's leader, replicas and in-sync replicas, as they are reported to clients.
-    package func leadership(of group: GroupID, _ placement: Placement) -> PartitionLeadership {
+    package func leadership(of group: RaftGroupID, _ placement: Placement) -> PartitionLeadership {
         let leader = leader(of: group)
         let inSync = inSync(of: group)
         let replicas = placement.wanted.servers

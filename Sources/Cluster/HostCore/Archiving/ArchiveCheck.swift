@@ -21,7 +21,7 @@ package struct ArchiveCheck: Sendable {
     /// The most concurrent checks on a server; its thread pool enforces the limit across shards.
     package static let runningMax = 4
 
-    package let group: GroupID
+    package let group: RaftGroupID
     let subject: Subject
 
     /// Runs the check; blocks, and returns the reason to keep the local copy, if there is one.

@@ -28,8 +28,8 @@ final class ArchiveGoals {
     }
 
     private let node: ReplicaNode
-    private var goals: [GroupID: Goal] = [:]
-    private var confirmed: [GroupID] = []
+    private var goals: [RaftGroupID: Goal] = [:]
+    private var confirmed: [RaftGroupID] = []
     /// The id of the last Raft read that this type has started.
     ///
     /// The ids start at 2^63, so that they do not collide with the ids of the shard's other reads,
@@ -38,13 +38,13 @@ final class ArchiveGoals {
 
     init(_ node: ReplicaNode) { self.node = node }
 
-    func has(_ group: GroupID) -> Bool { goals[group] != nil }
+    func has(_ group: RaftGroupID) -> Bool { goals[group] != nil }
 
-    func remove(_ group: GroupID) { goals[group] = nil }
+    func remove(_ group: RaftGroupID) { goals[group] = nil }
 
     /// Removes and returns the Raft groups whose leadership was just confirmed, so that the target
     /// offset of their upload is now known.
-    func takeConfirmed() -> [GroupID] {
+    func takeConfirmed() -> [RaftGroupID] {
         guard !confirmed.isEmpty else { return [] }
         defer { confirmed = [] }
         return confirmed
@@ -55,7 +55,7 @@ final class ArchiveGoals {
     ///
     /// The first call for each `round`, which is one attempt to create a restore point, starts the
     /// leadership confirmation and the upload.
-    func row(of group: GroupID, for round: UInt64) -> PointRow? {
+    func row(of group: RaftGroupID, for round: UInt64) -> PointRow? {
         guard let replica = node.replica(of: group), replica.isReady, replica.log.isArchiveSettled
         else { return nil }
         let log = replica.log
@@ -90,7 +90,7 @@ final class ArchiveGoals {
 
     /// Records that all committed entries were uploaded, and that the new archive state was
     /// appended to the log.
-    func noteUpload(of group: GroupID, for round: UInt64) {
+    func noteUpload(of group: RaftGroupID, for round: UInt64) {
         if goals[group]?.round == round { goals[group]?.isUploaded = true }
     }
 

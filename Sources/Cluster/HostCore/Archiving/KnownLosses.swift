@@ -9,7 +9,7 @@ package import Replication
 /// The missing or damaged archive objects that the metadata log has recorded, so that replicas can
 /// upload their records again.
 package struct KnownLosses: Sendable, Equatable {
-    package private(set) var byGroup: [GroupID: ArchiveLoss] = [:]
+    package private(set) var byGroup: [RaftGroupID: ArchiveLoss] = [:]
     /// The clusters from which this cluster was restored; some of its objects are still under their
     /// prefixes in the bucket.
     package private(set) var ancestors: [StoreID] = []
@@ -26,7 +26,7 @@ package struct KnownLosses: Sendable, Equatable {
 
     /// Creates an inspection of a log's archive that also verifies the objects known to be damaged.
     package func inspection(
-        of group: GroupID, _ state: ArchiveState, in cluster: StoreID, now: Timestamp
+        of group: RaftGroupID, _ state: ArchiveState, in cluster: StoreID, now: Timestamp
     ) -> ArchiveInspection {
         var inspection = ArchiveInspection(
             of: LogID(group), state, in: ancestors + [cluster], now: now)
@@ -37,12 +37,12 @@ package struct KnownLosses: Sendable, Equatable {
 
 /// A log in whose archive a replica has found a missing or damaged object.
 package struct SuspectArchive: Sendable, Equatable {
-    package var group: GroupID
+    package var group: RaftGroupID
     /// The offsets whose objects must be read in full to find the damage; `nil` if listing the
     /// bucket reveals the damage.
     package var offsets: Range<Offset>?
 
-    package init(_ group: GroupID, offsets: Range<Offset>? = nil) {
+    package init(_ group: RaftGroupID, offsets: Range<Offset>? = nil) {
         self.group = group
         self.offsets = offsets
     }

@@ -37,15 +37,15 @@ final class LastCopyGuard {
     var losses = KnownLosses()
 
     private let node: ReplicaNode
-    private var states: [GroupID: State] = [:]
-    private var due: [GroupID] = []
-    private var running: Set<GroupID> = []
+    private var states: [RaftGroupID: State] = [:]
+    private var due: [RaftGroupID] = []
+    private var running: Set<RaftGroupID> = []
     /// The time at which a check of any log's objects last succeeded.
     private var lastSuccess: Int64?
 
     init(_ node: ReplicaNode) { self.node = node }
 
-    func remove(_ group: GroupID) { states[group] = nil }
+    func remove(_ group: RaftGroupID) { states[group] = nil }
 
     /// Whether replicas may be removed from a Raft group now; if not, the leader retries later.
     func permitsRemoval(of members: [ReplicaID], by leader: Replica) -> Bool {

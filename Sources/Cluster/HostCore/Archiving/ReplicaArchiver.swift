@@ -53,25 +53,25 @@ package final class ReplicaArchiver {
     private let repairs: ReplicaRepairs
     private(set) var bucket: (any Bucket)?
     private var random = SplitMix64(seed: 0)
-    private var running: [GroupID: RunningUpload] = [:]
-    private var failures: [GroupID: Failure] = [:]
+    private var running: [RaftGroupID: RunningUpload] = [:]
+    private var failures: [RaftGroupID: Failure] = [:]
     /// The Raft groups whose archives are checked for lost objects before their next upload.
-    private var groupsToInspect: Set<GroupID> = []
+    private var groupsToInspect: Set<RaftGroupID> = []
     /// For each log with lost objects, the term in which this replica finished uploading the lost
     /// records that it has.
-    private var mendedTerms: [GroupID: Term] = [:]
+    private var mendedTerms: [RaftGroupID: Term] = [:]
     /// For each log with lost objects, the time at which a follower on this shard last uploaded the
     /// lost records.
-    private var rescueTimes: [GroupID: Int64] = [:]
+    private var rescueTimes: [RaftGroupID: Int64] = [:]
     /// The archives that may have lost objects, and have yet to be reported to the control plane.
     private var suspects: [SuspectArchive] = []
     /// The Raft groups whose logs had an upload due at the last tick; the most urgent is last.
-    private var due: [GroupID] = []
+    private var due: [RaftGroupID] = []
     /// The Raft groups whose new archive state is being committed; another upload may be due
     /// afterwards.
-    private var committing: [GroupID] = []
+    private var committing: [RaftGroupID] = []
     private var steps: [UploadStep] = []
-    private var events: [(GroupID, ArchiveEvent)] = []
+    private var events: [(RaftGroupID, ArchiveEvent)] = []
 
     init(_ node: ReplicaNode, repairs: ReplicaRepairs) {
         self.node = node
@@ -113,7 +113,7 @@ package final class ReplicaArchiver {
     }
 
     /// Removes and returns the events since the last call.
-    package func takeEvents() -> [(GroupID, ArchiveEvent)] {
+    package func takeEvents() -> [(RaftGroupID, ArchiveEvent)] {
         guard !events.isEmpty else { return [] }
         defer { events = [] }
         return events
@@ -126,7 +126,7 @@ package final class ReplicaArchiver {
         return suspects
     }
 
-    func remove(_ group: GroupID) {
+    func remove(_ group: RaftGroupID) {
         failures[group] = nil
         mendedTerms[group] = nil
         rescueTimes[group] = nil
@@ -234,7 +234,7 @@ package final class ReplicaArchiver {
         return steps
     }
 
-    private func begin(_ group: GroupID) {
+    private func begin(_ group: RaftGroupID) {
         guard let bucket, let cluster = permit.cluster, let replica = node.replica(of: group),
             uploadDueTime(of: replica) != nil
         else { return }
@@ -308,7 +308,7 @@ package final class ReplicaArchiver {
         if !committing.contains(group) { committing.append(group) }
     }
 
-    private func recordFailure(_ failure: Upload.Failure, of group: GroupID) {
+    private func recordFailure(_ failure: Upload.Failure, of group: RaftGroupID) {
         let text: String
         switch failure {
         case .bucket(let error):
@@ -324,7 +324,7 @@ package final class ReplicaArchiver {
 }
 
 extension LogID {
-    package init(_ group: GroupID) { self.init(topic: group.topic, partition: group.partition) }
+    package init(_ group: RaftGroupID) { self.init(topic: group.topic, partition: group.partition) }
 
-    package var group: GroupID { GroupID(topic: topic, partition: Int(partition)) }
+    package var group: RaftGroupID { RaftGroupID(topic: topic, partition: Int(partition)) }
 }

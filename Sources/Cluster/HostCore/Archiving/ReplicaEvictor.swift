@@ -57,11 +57,11 @@ package final class ReplicaEvictor {
     private let node: ReplicaNode
     private let repairs: ReplicaRepairs
     /// The evictions that wait for a check of their objects; the most urgent eviction is last.
-    private var due: [(group: GroupID, cause: Cause)] = []
-    private var running: [GroupID: RunningCheck] = [:]
-    private var failures: [GroupID: Failure] = [:]
+    private var due: [(group: RaftGroupID, cause: Cause)] = []
+    private var running: [RaftGroupID: RunningCheck] = [:]
+    private var failures: [RaftGroupID: Failure] = [:]
     /// The path of the newest damaged segment file that waits for eviction in each log.
-    private var damagedStores: [GroupID: String] = [:]
+    private var damagedStores: [RaftGroupID: String] = [:]
 
     init(_ node: ReplicaNode, repairs: ReplicaRepairs) {
         self.node = node
@@ -71,14 +71,14 @@ package final class ReplicaEvictor {
     /// The reasons why segments are not being evicted.
     var failureReasons: [String] { failures.values.map(\.error.description) }
 
-    func remove(_ group: GroupID) {
+    func remove(_ group: RaftGroupID) {
         failures[group] = nil
         damagedStores[group] = nil
     }
 
     /// Schedules the eviction of a damaged segment file; returns `false` unless all its entries are
     /// safely archived.
-    package func evict(store path: String, of group: GroupID) -> Bool {
+    package func evict(store path: String, of group: RaftGroupID) -> Bool {
         guard bucket != nil, failures[group]?.error.isLoss != true,
             let replica = node.replica(of: group),
             end(of: .damage(path), in: replica) != nil
@@ -104,7 +104,7 @@ package final class ReplicaEvictor {
     }
 
     /// Picks the oldest evictable segments of the replicas, and returns the end offset for each group.
-    private func oldestSegments(of replicas: [Replica]) -> [GroupID: Offset] {
+    private func oldestSegments(of replicas: [Replica]) -> [RaftGroupID: Offset] {
         let segments = replicas.flatMap { replica in
             node.evictableSegments(of: replica).prefix(Self.evictionsMax).map {
                 (time: $0.time, group: replica.group, end: $0.end)

@@ -6,7 +6,7 @@ package import Replication
 
 /// A step of a log's upload, which runs on a thread that may wait for the bucket.
 package struct UploadStep: Sendable {
-    package let group: GroupID
+    package let group: RaftGroupID
     let upload: Upload
     let bucket: any Bucket
 

@@ -153,7 +153,7 @@ package final class StoreCheck {
     /// The half of the store id that the journal's records contain as their incarnation id.
     var recordedIncarnation: UInt64? { (record(of: .metadata) ?? records.first)?.incarnation }
 
-    func record(of group: GroupID) -> HardStateRecord? { records.first { $0.group == group } }
+    func record(of group: RaftGroupID) -> HardStateRecord? { records.first { $0.group == group } }
 
     /// The problem with `store.id` or `cluster.id`, if either is missing or contradicts other
     /// files.
@@ -254,7 +254,7 @@ extension StoreCheck.Loss {
 }
 
 extension ReplicaFolder {
-    var group: GroupID { GroupID(topic: topic, partition: partition) }
+    var group: RaftGroupID { RaftGroupID(topic: topic, partition: partition) }
 }
 
 extension FileSystem {

@@ -109,7 +109,8 @@ extension StoreCheck {
         // Ignore the journal of a member that has lost its votes: other servers will repair its logs.
         let known = Dictionary((hasLostVotes ? [] : records).map { ($0.group, $0) }) { $1 }
         let trustsID = !losses.contains { $0.name == StoreMark.fileName }
-        func log(_ name: String, _ id: GroupID, _ hash: UInt64, assignment: UInt32 = 1) -> StoredLog
+        func log(_ name: String, _ id: RaftGroupID, _ hash: UInt64, assignment: UInt32 = 1)
+            -> StoredLog
         {
             var log = StoredLog(path: path + "/" + name)
             log.group = hash
@@ -130,13 +131,14 @@ extension StoreCheck {
             log.witness = record.lastEntry
             return log
         }
-        var logs = [log("meta", .metadata, GroupID.metadata.high)]
+        var logs = [log("meta", .metadata, RaftGroupID.metadata.high)]
         logs[0].hasCopies = membership?.server ?? 0 > ClusterState.founder
         // A missing `meta/` is no loss by itself, because a starting server creates the folder.
         logs[0].needsFiles = logs[0].needsFolder && logs[0].hasCopies
         logs[0].needsFolder = logs[0].needsFolder && isJournalLost
         if names.contains(DataDirectory.groupsName) || !isMember && known[.consumerGroups] != nil {
-            logs.append(log(DataDirectory.groupsName, .consumerGroups, GroupID.consumerGroups.high))
+            logs.append(
+                log(DataDirectory.groupsName, .consumerGroups, RaftGroupID.consumerGroups.high))
         }
         let state = metadata.state
         let assigned = assignedFolders

@@ -15,6 +15,6 @@ package enum CleaningEvent: Sendable, Equatable {
 /// A compaction pass that waits for the control plane to confirm that the topic's settings are
 /// current.
 package struct PlannedPass: Sendable, Equatable {
-    package var group: GroupID
+    package var group: RaftGroupID
     var number: UInt64
 }

@@ -5,7 +5,7 @@ package import Replication
 
 /// The state of a replica's compaction, for metrics and the cluster's health.
 package struct CleaningFacts: Sendable {
-    package var group: GroupID
+    package var group: RaftGroupID
     /// The estimated bytes of closed segments that were never compacted.
     package var dirtySize: UInt64
     /// Milliseconds for which the removal of tombstones has waited for other replicas to compact.

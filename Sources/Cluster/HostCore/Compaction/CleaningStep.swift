@@ -5,7 +5,7 @@ package import Replication
 
 /// A step of a compaction pass, which runs on a thread other than the shard's thread.
 package struct CleaningStep: Sendable {
-    package let group: GroupID
+    package let group: RaftGroupID
     let pass: CleaningPass
     /// Whether the compaction pass was abandoned, so that the step only removes its temporary file.
     let discards: Bool

@@ -65,13 +65,13 @@ package final class ReplicaCleaner {
     /// compacts at a time.
     private var wantsCleaningTurn = false
     /// The Raft groups whose logs needed compaction at the last scan; the most urgent is last.
-    private var due: [GroupID] = []
-    private var failures: [GroupID: (error: LogError, time: Int64)] = [:]
+    private var due: [RaftGroupID] = []
+    private var failures: [RaftGroupID: (error: LogError, time: Int64)] = [:]
     /// The time of the next scan for logs that need compaction; `nil` before the first scan.
     private var nextScanTime: Int64?
     /// The earliest time at which the rate limit allows the next compaction step.
     private var nextStepTime: Int64 = 0
-    private var events: [(GroupID, CleaningEvent)] = []
+    private var events: [(RaftGroupID, CleaningEvent)] = []
 
     init(_ node: ReplicaNode, repairs: ReplicaRepairs, reconciler: GroupReconciler) {
         self.node = node
@@ -116,7 +116,7 @@ package final class ReplicaCleaner {
     }
 
     /// Removes and returns the events since the last call.
-    package func takeEvents() -> [(GroupID, CleaningEvent)] {
+    package func takeEvents() -> [(RaftGroupID, CleaningEvent)] {
         guard !events.isEmpty else { return [] }
         defer { events = [] }
         return events
@@ -136,7 +136,7 @@ package final class ReplicaCleaner {
     }
 
     /// Forgets a removed replica; the result of its running compaction step is discarded.
-    func remove(_ group: GroupID) {
+    func remove(_ group: RaftGroupID) {
         failures[group] = nil
         guard current?.replica.group == group else { return }
         current?.isAbandoned = true
@@ -181,7 +181,7 @@ package final class ReplicaCleaner {
     /// Finds the logs that need compaction, and sorts them by urgency.
     private func scan() {
         nextScanTime = now + settings.interval
-        var needs: [(need: Log.CleaningNeed, group: GroupID)] = []
+        var needs: [(need: Log.CleaningNeed, group: RaftGroupID)] = []
         let groupsAwaitingRebuild = repairs.groupsAwaitingRebuild
         for replica in compacted {
             node.tickCleaning(
@@ -272,7 +272,7 @@ package final class ReplicaCleaner {
         nextStepTime = max(nextStepTime, now + Self.pollInterval)
     }
 
-    private func fail(_ group: GroupID, _ error: LogError) {
+    private func fail(_ group: RaftGroupID, _ error: LogError) {
         failures[group] = (error, now)
         due.removeAll { $0 == group }
         events.append((group, .failed(error)))

@@ -5,7 +5,7 @@ package import Replication
 
 /// A step of a segment's download, which runs on a thread that may wait for the bucket.
 package struct DownloadStep: Sendable {
-    package let group: GroupID
+    package let group: RaftGroupID
     let download: Download
 
     /// Runs the step; blocks, and returns the failure that has ended the download, if any.

@@ -35,9 +35,9 @@ package final class ReplicaDownloader {
     private var current: ActiveDownload?
     /// The Raft groups whose replicas needed a download at the last tick; the next to download is
     /// last.
-    private var due: [GroupID] = []
-    private var failures: [GroupID: Failure] = [:]
-    private var events: [(GroupID, DownloadEvent)] = []
+    private var due: [RaftGroupID] = []
+    private var failures: [RaftGroupID: Failure] = [:]
+    private var events: [(RaftGroupID, DownloadEvent)] = []
 
     init(_ node: ReplicaNode, archiver: ReplicaArchiver, repairs: ReplicaRepairs) {
         self.node = node
@@ -57,7 +57,7 @@ package final class ReplicaDownloader {
     }
 
     /// Removes and returns the events since the last call.
-    package func takeEvents() -> [(GroupID, DownloadEvent)] {
+    package func takeEvents() -> [(RaftGroupID, DownloadEvent)] {
         guard !events.isEmpty else { return [] }
         defer { events = [] }
         return events
@@ -85,7 +85,7 @@ package final class ReplicaDownloader {
     ///
     /// - Parameter isChangingFiles: Whether a background job changes the files of a Raft group's
     ///   replica.
-    package func nextStep(isChangingFiles: (GroupID) -> Bool) -> DownloadStep? {
+    package func nextStep(isChangingFiles: (RaftGroupID) -> Bool) -> DownloadStep? {
         if let current, !current.isRunning {
             installOrDiscard(current, mayInstall: !isChangingFiles(current.replica.group))
         }
@@ -107,7 +107,7 @@ package final class ReplicaDownloader {
         if node.replica(of: step.group) === replica { recordFailure(failure, of: replica) }
     }
 
-    private func begin(_ group: GroupID) {
+    private func begin(_ group: RaftGroupID) {
         guard let replica = node.replica(of: group), needsDownload(replica),
             failures[group].map({ node.now.milliseconds - $0.time >= archiver.retryPause }) ?? true
         else { return }

@@ -52,12 +52,12 @@ final class GroupReconciler {
     /// The minimum milliseconds between a replica's election or leadership transfer and its next
     /// transfer.
     private let leaderPause: Int64
-    private var states: [GroupID: ReplicaState] = [:]
+    private var states: [RaftGroupID: ReplicaState] = [:]
     /// The wanted members and leader of each Raft group.
     ///
     /// They are kept apart from `states`, because a goal may arrive before its replica opens, and
     /// must survive when the replica is reopened.
-    private var goals: [GroupID: GroupGoal] = [:]
+    private var goals: [RaftGroupID: GroupGoal] = [:]
     /// The goals that the next tick asks the control plane to confirm as current.
     private var unconfirmed: [UnconfirmedGoal] = []
     /// The conditions for leadership transfers; `nil` until the control plane has set them.
@@ -84,9 +84,9 @@ final class GroupReconciler {
         updateSyncPolicy(of: replica)
     }
 
-    func remove(_ group: GroupID) { states[group] = nil }
+    func remove(_ group: RaftGroupID) { states[group] = nil }
 
-    func setGoal(_ goal: GroupGoal?, of group: GroupID) {
+    func setGoal(_ goal: GroupGoal?, of group: RaftGroupID) {
         goals[group] = goal
         version &+= 1
     }
@@ -118,13 +118,13 @@ final class GroupReconciler {
         return false
     }
 
-    func noteElection(of group: GroupID) { states[group]?.lastTransfer = node.now.milliseconds }
+    func noteElection(of group: RaftGroupID) { states[group]?.lastTransfer = node.now.milliseconds }
 
     /// Makes a replica that waits to be rebuilt hand over its leadership.
     ///
     /// The rebuild needs a majority without this replica, and a follower may be waiting for entries
     /// that this replica cannot read.
-    func noteUnsound(_ group: GroupID) {
+    func noteUnsound(_ group: RaftGroupID) {
         states[group]?.isUnsound = true
         states[group]?.changeTracker.renew()
     }
@@ -222,7 +222,7 @@ final class GroupReconciler {
 
     // MARK: Syncing
 
-    func setSyncingAlone(_ syncing: SyncPolicy, of group: GroupID) {
+    func setSyncingAlone(_ syncing: SyncPolicy, of group: RaftGroupID) {
         states[group]?.syncingAlone = syncing
     }
 
@@ -283,7 +283,7 @@ final class GroupReconciler {
     }
 
     /// Begins to transfer the leadership of a Raft group to the given server.
-    func transfer(_ group: GroupID, to server: UInt32) throws(Fault) {
+    func transfer(_ group: RaftGroupID, to server: UInt32) throws(Fault) {
         guard let replica = node.replica(of: group), replica.isReady else {
             throw Fault(.notLeader, "another server leads the Raft group")
         }
@@ -294,7 +294,7 @@ final class GroupReconciler {
 
     /// Begins to transfer each leadership for which another voter is responding, and returns the
     /// Raft groups concerned.
-    func handOver() -> [GroupID] {
+    func handOver() -> [RaftGroupID] {
         node.sortedReplicas.filter { $0.raft.role == .leader }.compactMap { replica in
             let voters = replica.raft.configuration.voters
             let target = replica.raft.followers

@@ -131,7 +131,7 @@ extension Replica {
     }
 }
 
-extension GroupID {
+extension RaftGroupID {
     /// The partition as a participant of transactions.
     package var participant: Participant {
         .partition(topic: topic.number, Int32(clamping: partition))

@@ -18,11 +18,11 @@ package enum ReplicaCommand: Sendable {
     /// afterwards.
     ///
     /// Like ``remove(_:)``, this command waits for ``ReplicaHost/permitDiscard()``.
-    case release([GroupID], because: Fault)
+    case release([RaftGroupID], because: Fault)
     /// Remove the folders of replicas in the background.
     case remove([ReplicaFolder])
     /// Apply a topic's settings to its open replicas, and to replicas that wait to be reopened.
-    case configure([GroupID], TopicSettings)
+    case configure([RaftGroupID], TopicSettings)
     /// A command for the ``ReplicaHost``, for which the shard's thread opens or removes no files.
     case host(HostCommand)
 }
@@ -30,7 +30,7 @@ package enum ReplicaCommand: Sendable {
 /// A command to a ``ReplicaHost``.
 package enum HostCommand: Sendable {
     /// Set the members and the leader that a Raft group should have; `nil` clears the goal.
-    case setGoal(GroupGoal?, of: GroupID)
+    case setGoal(GroupGoal?, of: RaftGroupID)
     /// Act on the goals of a ``ReplicaReport/unconfirmed(_:)`` report, which are now known to be
     /// current.
     case confirmGoals([UnconfirmedGoal])
@@ -50,11 +50,11 @@ package enum HostCommand: Sendable {
     /// a majority without them.
     case stop([StopPermit])
     /// Stop the damaged replicas that lead these Raft groups, if they still cannot commit.
-    case stopStalled([GroupID])
+    case stopStalled([RaftGroupID])
     /// Rebuild stopped replicas from the other members of their Raft groups.
-    case rebuild([GroupID])
+    case rebuild([RaftGroupID])
     /// Check the files of a replica that could not be read.
-    case check(GroupID)
+    case check(RaftGroupID)
     /// Set whether the server may upload to the bucket and evict archived segments.
     case permitArchiving(ArchivePermit)
     /// Set the archived objects that are known to be missing or damaged.
@@ -86,19 +86,19 @@ package enum HostRequest: Sendable {
     /// majority.
     case restore([GroupRestoration])
     /// Begin to transfer the leadership of a Raft group from this server to another server.
-    case transfer(GroupID, to: UInt32)
+    case transfer(RaftGroupID, to: UInt32)
     /// Begin to transfer all leaderships; a ``ReplicaReport/transferEnded(_:)`` report follows for
     /// each transfer.
     case handOver
     /// Ask the leaders on this server to permit a server's damaged replicas to stop for a rebuild.
-    case permitStops([GroupID], on: UInt32)
+    case permitStops([RaftGroupID], on: UInt32)
     /// Upload the committed entries of the logs that this server leads, for a restore point.
     ///
     /// The controller repeats the request until the response has each log's entry for the restore
     /// point. `round` identifies the controller's attempt to create the restore point.
-    case archive([GroupID], round: UInt64)
+    case archive([RaftGroupID], round: UInt64)
     /// Return the archive state and the local offsets of each of these replicas.
-    case listArchives([GroupID])
+    case listArchives([RaftGroupID])
     /// Append to the mirrored partitions that this server leads, and return the state of their
     /// logs.
     case mirror([MirrorStep])
@@ -114,7 +114,7 @@ package struct HostResponse: Sendable {
     /// The compaction state of each compacted replica; set by ``HostRequest/listLeaderships``.
     package var cleanings: [CleaningFacts] = []
     /// The Raft groups whose leadership transfer has begun.
-    package var transfers: [GroupID] = []
+    package var transfers: [RaftGroupID] = []
     /// The permissions for damaged replicas to stop, which the leaders on this server have given.
     package var permits: [StopPermit] = []
     /// The restore point entries of the logs whose uploads have finished.

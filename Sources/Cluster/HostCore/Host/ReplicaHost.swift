@@ -33,11 +33,11 @@ package final class ReplicaHost {
     private let reconciler: GroupReconciler
     private let stopPermits: StopPermits
     /// The name of each replica, for error messages.
-    private var names: [GroupID: String] = [:]
+    private var names: [RaftGroupID: String] = [:]
     /// The servers that were declared permanently lost, with which no messages are exchanged.
     private var lostServers: Set<UInt32> = []
     /// The Raft groups whose leadership transfer for a ``HostRequest/handOver`` has not ended.
-    private var pendingHandovers: Set<GroupID> = []
+    private var pendingHandovers: Set<RaftGroupID> = []
     /// The term in which this server was last reported to lead the metadata log; `nil` if it does
     /// not lead.
     private var controllingTerm: Term?
@@ -107,7 +107,7 @@ package final class ReplicaHost {
     }
 
     /// Whether a running sync prevents the removal of the replica of any of these Raft groups.
-    package func isSyncing(any groups: [GroupID]) -> Bool {
+    package func isSyncing(any groups: [RaftGroupID]) -> Bool {
         node.isSyncing || groups.contains { node.replica(of: $0)?.isSyncing == true }
     }
 
@@ -118,7 +118,7 @@ package final class ReplicaHost {
     }
 
     /// Removes a replica; if `permit` is `.granted`, also deletes its Raft term and vote.
-    package func remove(_ group: GroupID, discardingBy permit: DiscardPermit? = nil) {
+    package func remove(_ group: RaftGroupID, discardingBy permit: DiscardPermit? = nil) {
         // If the vote is kept, a reopened replica can tell from it that its records are gone.
         node.remove(group, forgetting: permit == .granted)
         names[group] = nil
@@ -131,7 +131,7 @@ package final class ReplicaHost {
     }
 
     /// Applies a topic's settings to a replica, if it is open.
-    package func configure(_ group: GroupID, _ settings: TopicSettings) throws(LogError) {
+    package func configure(_ group: RaftGroupID, _ settings: TopicSettings) throws(LogError) {
         guard let replica = node.replica(of: group) else { return }
         mirrors.configure(group, settings.mirror)
         reconciler.setSyncingAlone(SyncPolicy(settings.durability), of: group)
@@ -142,7 +142,7 @@ package final class ReplicaHost {
     ///
     /// An archived segment is evicted. Any other segment is checked, and repaired from other
     /// replicas.
-    package func suspect(_ group: GroupID, store path: String) {
+    package func suspect(_ group: RaftGroupID, store path: String) {
         // Prefer eviction: the other replicas may have evicted these entries already.
         if !archiver.evictor.evict(store: path, of: group) { repairs.suspect(group, store: path) }
     }
@@ -356,7 +356,7 @@ package final class ReplicaHost {
         reports.append(.controlling(leader))
     }
 
-    private func endHandover(of group: GroupID) {
+    private func endHandover(of group: RaftGroupID) {
         if pendingHandovers.remove(group) != nil { reports.append(.transferEnded(group)) }
     }
 }

@@ -9,12 +9,12 @@ package import Replication
 /// An event of a server's replicas, for its control plane.
 package enum ReplicaReport: Sendable {
     /// A replica has learned of a new leader or term, or has lost its leader.
-    case leader(GroupID, server: UInt32?, term: Term)
+    case leader(RaftGroupID, server: UInt32?, term: Term)
     /// A replica on this server was elected; always follows a ``leader(_:server:term:)`` report.
-    case elected(GroupID, term: Term, voters: [UInt32])
+    case elected(RaftGroupID, term: Term, voters: [UInt32])
     /// The in-sync voters of a Raft group that this server leads, ascending; reported once a term
     /// and after each change.
-    case inSync(GroupID, term: Term, [UInt32])
+    case inSync(RaftGroupID, term: Term, [UInt32])
     /// The voters of the metadata log, as the replica here knows them.
     case controllers([UInt32])
     /// This server leads the metadata log, with this term and high watermark; `nil` when it stops
@@ -32,7 +32,7 @@ package enum ReplicaReport: Sendable {
     /// A compaction pass is planned, and runs once the topic's settings are confirmed as current.
     case planned(PlannedPass)
     /// A leadership transfer that ``HostRequest/handOver`` began has succeeded or failed.
-    case transferEnded(GroupID)
+    case transferEnded(RaftGroupID)
     /// Replicas need a rebuild; repeated until they are rebuilt.
     case unsound([UnsoundReplica])
     /// Replicas have found missing or damaged objects in the bucket.
@@ -50,20 +50,20 @@ package enum ReplicaReport: Sendable {
 
 /// A Raft group that this server leads, and whose members now match a replica assignment.
 package struct SettledGroup: Sendable, Equatable {
-    package var group: GroupID
+    package var group: RaftGroupID
     package var assignment: UInt32
 }
 
 /// A Raft group whose leader needs the control plane to confirm, in the leader's term, that the
 /// group's goal is current.
 package struct UnconfirmedGoal: Sendable, Equatable {
-    package var group: GroupID
+    package var group: RaftGroupID
     package var term: Term
 }
 
 /// A replica that survives the loss of other servers, with the offset after its last record.
 package struct RemainingReplica: Sendable, Equatable {
-    package var group: GroupID
+    package var group: RaftGroupID
     package var survivor: Survivor
     package var end: Offset
     /// The sequence number of the replica's latest archive manifest; 0 if that manifest is from
@@ -72,7 +72,7 @@ package struct RemainingReplica: Sendable, Equatable {
     /// It is `nil` if the log has no archive, or if the server's release does not report it.
     package var uploadCount: UInt32?
 
-    package init(group: GroupID, survivor: Survivor, end: Offset) {
+    package init(group: RaftGroupID, survivor: Survivor, end: Offset) {
         self.group = group
         self.survivor = survivor
         self.end = end
@@ -81,7 +81,7 @@ package struct RemainingReplica: Sendable, Equatable {
 
 /// A command to restore a Raft group that has lost its majority from one surviving replica.
 package struct GroupRestoration: Sendable, Equatable {
-    package var group: GroupID
+    package var group: RaftGroupID
     /// The last entry of the replica's log when it was chosen as the most up-to-date survivor.
     package var lastIndex: LogIndex
     package var lastTerm: Term
@@ -91,7 +91,7 @@ package struct GroupRestoration: Sendable, Equatable {
     package var learners: [ReplicaID]
 
     package init(
-        group: GroupID, lastIndex: LogIndex, lastTerm: Term, term: Term, learners: [ReplicaID]
+        group: RaftGroupID, lastIndex: LogIndex, lastTerm: Term, term: Term, learners: [ReplicaID]
     ) {
         self.group = group
         self.lastIndex = lastIndex

@@ -28,7 +28,7 @@ struct JobLimits {
     /// There is at most one job per folder, segment range or log.
     private var waiting: [Kind: Deque<ShardJob>] = [:]
     /// The number of running and waiting jobs that change each replica's files.
-    private var groupCounts: [GroupID: Int] = [:]
+    private var groupCounts: [RaftGroupID: Int] = [:]
 
     var isEmpty: Bool { runningCounts.values.allSatisfy { $0 == 0 } }
 
@@ -36,7 +36,7 @@ struct JobLimits {
     func hasRoom(for kind: Kind) -> Bool { runningCounts[kind, default: 0] < kind.runningMax }
 
     /// Whether a running or waiting job changes the files of a Raft group's replica.
-    func isChangingFiles(of group: GroupID) -> Bool { groupCounts[group] != nil }
+    func isChangingFiles(of group: RaftGroupID) -> Bool { groupCounts[group] != nil }
 
     /// Adds a job; returns whether it may start now.
     mutating func add(_ job: ShardJob) -> Bool {

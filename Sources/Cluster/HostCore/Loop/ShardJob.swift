@@ -23,7 +23,7 @@ package enum ShardJob: Sendable {
     /// Download part of an evicted segment; runs on the upload threads, and only writes to a file
     /// that is already open.
     case download(DownloadStep)
-    case removeSegments(GroupID, SegmentRemoval)
+    case removeSegments(RaftGroupID, SegmentRemoval)
     /// Delete the old files of a replica that was rebuilt.
     case removeAside(ReplicaSpec)
     case removeFolder(ReplicaFolder)
@@ -49,7 +49,7 @@ package enum ShardJob: Sendable {
     }
 
     /// The Raft group whose replica's files the job changes, if any.
-    var group: GroupID? {
+    var group: RaftGroupID? {
         switch self {
         case .reopen(let spec, _, _), .removeAside(let spec): spec.group
         case .clean(let step): step.group

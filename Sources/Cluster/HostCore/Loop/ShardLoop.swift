@@ -55,7 +55,7 @@ package final class ShardLoop<Open: ShardReplica> {
     /// replicas.
     private var permitRequests: Deque<(DiscardPermit) -> Void> = []
     /// The partitions whose logs are closed and wait to be reopened.
-    private var reopens: [GroupID: PendingReopen<Open.Handle>] = [:]
+    private var reopens: [RaftGroupID: PendingReopen<Open.Handle>] = [:]
     private var jobs = JobLimits()
 
     package init(_ host: ReplicaHost, in directory: DataDirectory) {
@@ -83,7 +83,7 @@ package final class ShardLoop<Open: ShardReplica> {
     /// The open replicas, sorted by Raft group.
     package var replicas: [Open] { node.sortedReplicas.compactMap { $0.owner as? Open } }
 
-    package func replica(of group: GroupID) -> Open? { node.replica(of: group)?.owner as? Open }
+    package func replica(of group: RaftGroupID) -> Open? { node.replica(of: group)?.owner as? Open }
 
     /// Removes and returns the next action for the shard's thread to perform.
     package func nextOutput() -> ShardOutput<Open>? { outputs.popFirst() }
@@ -94,11 +94,11 @@ package final class ShardLoop<Open: ShardReplica> {
     /// If they are cut short, the server removes their unfinished files at its next start.
     private var runsBackgroundWork: Bool { phase == .running && !isRetired }
 
-    private func partition(of group: GroupID) -> Open.Handle? {
+    private func partition(of group: RaftGroupID) -> Open.Handle? {
         replica(of: group)?.partition ?? reopens[group]?.partition
     }
 
-    private func emit(_ event: ShardEvent, of group: GroupID) {
+    private func emit(_ event: ShardEvent, of group: RaftGroupID) {
         if let partition = partition(of: group) { outputs.append(.event(partition, event)) }
     }
 
@@ -343,7 +343,7 @@ package final class ShardLoop<Open: ShardReplica> {
     }
 
     /// Applies a topic's settings to a log, now or when it is reopened.
-    private func configure(_ group: GroupID, _ settings: TopicSettings) {
+    private func configure(_ group: RaftGroupID, _ settings: TopicSettings) {
         reopens[group]?.spec.configure(settings)
         replica(of: group)?.spec.configure(settings)
         do throws(LogError) {
@@ -354,7 +354,7 @@ package final class ShardLoop<Open: ShardReplica> {
     }
 
     /// Closes a Raft group's replica permanently; its files are not touched afterwards.
-    private func release(_ group: GroupID, because fault: Fault, by permit: DiscardPermit?) {
+    private func release(_ group: RaftGroupID, because fault: Fault, by permit: DiscardPermit?) {
         let open = replica(of: group)
         if let partition = partition(of: group) {
             outputs.append(.ended(partition, open, because: fault, permit))
@@ -403,7 +403,7 @@ package final class ShardLoop<Open: ShardReplica> {
         host.repairs.noteUnopened(spec.group, because: fault)
     }
 
-    private func closeLog(of group: GroupID, forRebuild: Bool) {
+    private func closeLog(of group: RaftGroupID, forRebuild: Bool) {
         guard let open = replica(of: group) else { return }
         host.remove(group)
         if forRebuild {
@@ -415,7 +415,7 @@ package final class ShardLoop<Open: ShardReplica> {
         scheduleReopening(open.partition, by: open.spec, after: nil)
     }
 
-    private func rebuild(_ group: GroupID, formerMembers: [ReplicaID]) {
+    private func rebuild(_ group: RaftGroupID, formerMembers: [ReplicaID]) {
         guard !isRetired else { return }
         closeLog(of: group, forRebuild: true)
         guard var reopen = reopens[group] else { return }

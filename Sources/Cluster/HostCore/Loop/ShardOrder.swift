@@ -11,12 +11,12 @@ package enum ShardOrder<Handle> {
     ///
     /// The command waits for a ``DiscardPermit``, and for all syncs and jobs that use the replicas'
     /// files.
-    case release([GroupID], because: Fault)
+    case release([RaftGroupID], because: Fault)
     /// Remove the folders of replicas; the command waits for a ``DiscardPermit``.
     case remove([ReplicaFolder])
     /// Reopen a partition's log later; the fault is that of a failed attempt to open it.
     case reopen(Handle, ReplicaSpec, after: Fault?)
-    case configure([GroupID], TopicSettings)
+    case configure([RaftGroupID], TopicSettings)
     /// A command for the ``ReplicaHost``; if it is urgent, it skips the queue.
     case host(HostCommand)
     /// Make all records durable; ``ShardLoop/isFinished`` tells when that is done.

@@ -24,7 +24,7 @@ package enum ShardOutput<Open: ShardReplica> {
     case ended(Open.Handle, Open?, because: Fault, DiscardPermit?)
     /// The Raft group's replica was closed permanently, so a new replica may be opened with this
     /// journal record.
-    case released(GroupID, HardStateRecord?)
+    case released(RaftGroupID, HardStateRecord?)
     /// The shard is stopping: append the queued batches, and refuse new batches.
     case appendLast(Open)
     /// Ask whether replicas may be deleted: call ``ShardLoop/issuePermit(to:)`` on the shard with

@@ -44,10 +44,10 @@ package struct MirrorStep: Sendable {
         }
     }
 
-    package var group: GroupID
+    package var group: RaftGroupID
     package var append: Append?
 
-    package init(_ group: GroupID, _ append: Append? = nil) {
+    package init(_ group: RaftGroupID, _ append: Append? = nil) {
         self.group = group
         self.append = append
     }
@@ -55,7 +55,7 @@ package struct MirrorStep: Sendable {
 
 /// The state of a mirrored partition's log at its leader, after a ``MirrorStep``.
 package struct MirrorPosition: Sendable {
-    package var group: GroupID
+    package var group: RaftGroupID
     package var term: Term
     package var start: Offset
     package var lastStableOffset: Offset

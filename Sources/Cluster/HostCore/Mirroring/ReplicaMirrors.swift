@@ -39,12 +39,12 @@ final class ReplicaMirrors {
     var mayWrite = true
 
     private let node: ReplicaNode
-    private var settings: [GroupID: TopicMirrorSettings] = [:]
+    private var settings: [RaftGroupID: TopicMirrorSettings] = [:]
     private var gapsLeft = 0
 
     init(_ node: ReplicaNode) { self.node = node }
 
-    func configure(_ group: GroupID, _ settings: TopicMirrorSettings?) {
+    func configure(_ group: RaftGroupID, _ settings: TopicMirrorSettings?) {
         self.settings[group] = settings
     }
 

@@ -10,18 +10,18 @@ package enum RepairWork: Sendable {
     case check(DamageCheck)
     /// Close the replica if it is open, move its files to a `.damaged` folder, and open it again
     /// with these ``ReplicaSpec/formerMembers``.
-    case rebuild(GroupID, formerMembers: [ReplicaID])
+    case rebuild(RaftGroupID, formerMembers: [ReplicaID])
     /// Mark the replica on disk as incomplete, so that it does not vote until it has caught up.
-    case mark(GroupID)
+    case mark(RaftGroupID)
     /// Remove the replica's old files, because its rebuild is complete.
-    case removeAside(GroupID)
+    case removeAside(RaftGroupID)
     /// An event for logs and metrics.
-    case event(GroupID, RepairEvent)
+    case event(RaftGroupID, RepairEvent)
 }
 
 /// A scan of a segment in which a read has failed.
 package struct DamageCheck: Sendable {
-    let group: GroupID
+    let group: RaftGroupID
     let path: String
     package let segment: SegmentCheck
 }
@@ -42,7 +42,7 @@ package enum RepairEvent: Sendable, Equatable {
 
 /// A damaged replica that needs a rebuild, as reported to the control plane.
 package struct UnsoundReplica: Sendable, Equatable {
-    package var group: GroupID
+    package var group: RaftGroupID
     /// Whether the replica has stopped taking part in its Raft group.
     package var isStopped: Bool
     /// The sets of voters in each of which a new leader needs a majority; empty unless the replica

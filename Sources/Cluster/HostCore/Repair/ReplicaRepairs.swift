@@ -57,8 +57,8 @@ package final class ReplicaRepairs {
     private static let expiredEntriesTimeout: Int64 = 5000
 
     private let node: ReplicaNode
-    private var states: [GroupID: RepairState] = [:]
-    private var budgets: [GroupID: Budgets] = [:]
+    private var states: [RaftGroupID: RepairState] = [:]
+    private var budgets: [RaftGroupID: Budgets] = [:]
     private var work: [RepairWork] = []
     /// Whether the replicas that need a rebuild must be reported to the control plane again.
     private var isReportDue = false
@@ -97,7 +97,7 @@ package final class ReplicaRepairs {
     }
 
     /// Schedules the rebuild of a replica whose log cannot be opened.
-    package func noteUnopened(_ group: GroupID, because fault: Fault) {
+    package func noteUnopened(_ group: RaftGroupID, because fault: Fault) {
         // The files of a newer release are not damaged.
         guard hasPeers, fault.code != .unsupportedFormat else { return }
         states[group] = RepairState(isUnopened: true)
@@ -105,7 +105,7 @@ package final class ReplicaRepairs {
     }
 
     /// Forgets a replica that has left this server.
-    package func forget(_ group: GroupID) {
+    package func forget(_ group: RaftGroupID) {
         states[group] = nil
         budgets[group] = nil
     }
@@ -152,7 +152,7 @@ package final class ReplicaRepairs {
 
     /// Schedules the rebuild of a replica, which starts once the leader of its Raft group permits
     /// it.
-    func scheduleRebuild(_ group: GroupID, because reason: String) {
+    func scheduleRebuild(_ group: RaftGroupID, because reason: String) {
         guard states[group]?.rebuildReason == nil else { return }
         states[group, default: RepairState()].rebuildReason = reason
         isReportDue = true
@@ -165,7 +165,7 @@ package final class ReplicaRepairs {
     /// Schedules a scan for damage of a segment file in which a read has failed.
     ///
     /// If `path` is `nil`, all segment files of the log are scanned.
-    package func suspect(_ group: GroupID, store path: String?) {
+    package func suspect(_ group: RaftGroupID, store path: String?) {
         guard let replica = node.replica(of: group), replica.hasCopies,
             states[group]?.rebuildReason == nil
         else { return }
@@ -239,12 +239,12 @@ package final class ReplicaRepairs {
     }
 
     /// Stops the damaged replicas that lead these Raft groups, if they still cannot commit.
-    func stopStalled(_ groups: [GroupID]) {
+    func stopStalled(_ groups: [RaftGroupID]) {
         stop(groups.filter { report(of: $0)?.stalledVoters.isEmpty == false })
     }
 
     /// Stops replicas that need a rebuild; a replica that leads names the next leader first.
-    private func stop(_ groups: [GroupID]) {
+    private func stop(_ groups: [RaftGroupID]) {
         for group in groups where states[group]?.rebuildReason != nil {
             guard let replica = node.replica(of: group) else { continue }
             node.fail(
@@ -253,7 +253,7 @@ package final class ReplicaRepairs {
     }
 
     /// Starts the rebuilds of stopped replicas.
-    func rebuild(_ groups: [GroupID]) {
+    func rebuild(_ groups: [RaftGroupID]) {
         for group in groups where report(of: group)?.isStopped == true {
             let replica = node.replica(of: group)
             // Skip a syncing replica; the control plane retries.
@@ -265,7 +265,7 @@ package final class ReplicaRepairs {
         }
     }
 
-    private func keepsFailing(_ group: GroupID) -> Bool {
+    private func keepsFailing(_ group: RaftGroupID) -> Bool {
         budgets[group]?.rebuilds.isSpent(at: now) ?? false
     }
 
@@ -273,7 +273,7 @@ package final class ReplicaRepairs {
     /// start.
     ///
     /// After too many recent rebuilds, a replica is reported only if it leads and cannot commit.
-    private func report(of group: GroupID) -> UnsoundReplica? {
+    private func report(of group: RaftGroupID) -> UnsoundReplica? {
         guard let repair = states[group], repair.rebuildReason != nil, !repair.isContradicted,
             node.journalFailure == nil
         else { return nil }
@@ -334,7 +334,7 @@ package final class ReplicaRepairs {
     }
 
     /// The Raft groups whose replicas need a rebuild, ascending.
-    var groupsAwaitingRebuild: [GroupID] {
+    var groupsAwaitingRebuild: [RaftGroupID] {
         states.filter { $0.value.rebuildReason != nil }.keys.sorted()
     }
 

@@ -8,10 +8,10 @@ package import Replication
 ///
 /// It becomes invalid once the replica knows a later term.
 package struct StopPermit: Sendable, Equatable {
-    package var group: GroupID
+    package var group: RaftGroupID
     package var term: Term
 
-    package init(group: GroupID, term: Term) {
+    package init(group: RaftGroupID, term: Term) {
         self.group = group
         self.term = term
     }
@@ -42,7 +42,7 @@ final class StopPermits {
     private static let permitTimeout: Int64 = 10_000
 
     private let node: ReplicaNode
-    private var permitsByGroup: [GroupID: TermPermits] = [:]
+    private var permitsByGroup: [RaftGroupID: TermPermits] = [:]
 
     init(_ node: ReplicaNode) { self.node = node }
 
@@ -57,7 +57,7 @@ final class StopPermits {
 
     /// Permits a server's replica to stop, if this shard leads its Raft group and the group has a
     /// majority without it.
-    func grant(_ group: GroupID, to server: UInt32) -> StopPermit? {
+    func grant(_ group: RaftGroupID, to server: UInt32) -> StopPermit? {
         guard let leader = node.replica(of: group), leader.isReady else { return nil }
         let raft = leader.raft
         guard let member = raft.configuration.members.first(where: { $0.server == server }),

@@ -41,7 +41,7 @@ package struct ReplicaSpec: Sendable, Equatable {
         case own(folder: String, logGroup: UInt64, LogSettings)
     }
 
-    package var group: GroupID
+    package var group: RaftGroupID
     /// The name of the topic or of the internal log.
     package var topic: String
     package var content: Content
@@ -70,7 +70,7 @@ package struct ReplicaSpec: Sendable, Equatable {
     package var limits = HistoryLimits()
 
     package init(
-        group: GroupID, topic: String, content: Content, place: ReplicaPlace, hasPeers: Bool
+        group: RaftGroupID, topic: String, content: Content, place: ReplicaPlace, hasPeers: Bool
     ) {
         self.group = group
         self.topic = topic

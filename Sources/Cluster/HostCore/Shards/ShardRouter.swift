@@ -17,13 +17,13 @@ package struct ShardRouter: Sendable {
     }
 
     /// The shard of a Raft group; a topic's partitions are assigned to the shards round-robin.
-    package func shard(of group: GroupID) -> Int {
+    package func shard(of group: RaftGroupID) -> Int {
         Int((group.low &+ UInt64(group.partition)) % UInt64(count))
     }
 
     /// Groups items by shard, keeping their order; omits the shards without items.
     package func split<Item>(
-        _ items: [Item], by group: (Item) -> GroupID
+        _ items: [Item], by group: (Item) -> RaftGroupID
     ) -> [(shard: Int, items: [Item])] {
         var parts = (0..<count).map { (shard: $0, items: [Item]()) }
         for item in items { parts[shard(of: group(item))].items.append(item) }
@@ -31,7 +31,7 @@ package struct ShardRouter: Sendable {
     }
 
     package func split(_ folders: [ReplicaFolder]) -> [(shard: Int, items: [ReplicaFolder])] {
-        split(folders) { GroupID(topic: $0.topic, partition: $0.partition) }
+        split(folders) { RaftGroupID(topic: $0.topic, partition: $0.partition) }
     }
 
     package func split(_ command: HostCommand) -> [(shard: Int, command: HostCommand)] {

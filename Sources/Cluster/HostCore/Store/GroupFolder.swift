@@ -26,7 +26,8 @@ package struct GroupFolder: Sendable {
         return ReplicaSpec(
             group: .consumerGroups, topic: GroupsTopic.name,
             content: .own(
-                folder: DataDirectory.groupsName, logGroup: GroupID.consumerGroups.high, settings),
+                folder: DataDirectory.groupsName, logGroup: RaftGroupID.consumerGroups.high,
+                settings),
             place: ReplicaPlace(only: identity.replica), hasPeers: false)
     }
 

@@ -11,7 +11,7 @@ internal import Replication
 struct ClusterReport {
     /// For each partition, the responding leader with the highest term, and its report on the
     /// partition.
-    private(set) var rows: [GroupID: (server: UInt32, row: MirrorReport.Row)] = [:]
+    private(set) var rows: [RaftGroupID: (server: UInt32, row: MirrorReport.Row)] = [:]
     /// The problems and statistics that the controller has reported.
     private(set) var notes: [MirrorReport.Note] = []
 
@@ -42,6 +42,6 @@ struct ClusterReport {
     /// Returns the leader's report on each partition of a topic; `nil` if no leader of the
     /// partition responded.
     func rows(of topic: ClusterState.Topic) -> [MirrorReport.Row?] {
-        (0..<topic.partitionCount).map { rows[GroupID(topic: topic.id, partition: $0)]?.row }
+        (0..<topic.partitionCount).map { rows[RaftGroupID(topic: topic.id, partition: $0)]?.row }
     }
 }

@@ -103,7 +103,7 @@ extension MirrorStatus.Partition {
     ) {
         self.init(number: number, state: .unknown)
         let isCopying = topic.mirror?.phase == .copying
-        if let (server, row) = report.rows[GroupID(topic: topic.id, partition: number)] {
+        if let (server, row) = report.rows[RaftGroupID(topic: topic.id, partition: number)] {
             leader = server
             start = row.start
             end = row.end

@@ -133,7 +133,7 @@ final class ImportGate {
 
     private func confirmLeadership(ofPart part: Int, then completion: @escaping Completion<Void>) {
         guard context.hasPeers else { return completion(.success(())) }
-        let log = GroupID(topic: GroupsTopic.id, partition: part)
+        let log = RaftGroupID(topic: GroupsTopic.id, partition: part)
         context.host.confirmLeadership(of: log, then: completion)
     }
 

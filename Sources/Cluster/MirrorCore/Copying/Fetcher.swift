@@ -79,7 +79,7 @@ final class Fetcher {
         for topic in topics where topic.isMirror {
             let retention = topic.mirror?.tombstoneRetention
             for partition in 0..<topic.partitionCount {
-                let group = GroupID(topic: topic.id, partition: partition)
+                let group = RaftGroupID(topic: topic.id, partition: partition)
                 guard let term = context.term(leading: group) else { continue }
                 let copy =
                     known[group].flatMap { $0.term == term ? $0 : nil }

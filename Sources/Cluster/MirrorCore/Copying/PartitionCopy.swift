@@ -89,7 +89,7 @@ final class PartitionCopy {
     /// The milliseconds for which the log may refuse appends before the copy attempt fails.
     private static let appendTimeout: Int64 = 1000
 
-    let group: GroupID
+    let group: RaftGroupID
     let key: TopicPartition
     let term: Term
     private let creationTime: Timestamp
@@ -125,7 +125,7 @@ final class PartitionCopy {
     private var outOfRange: (offset: Offset, epoch: Int32)?
 
     init(_ partition: Int, of topic: ClusterState.Topic, term: Term, at now: Timestamp) {
-        group = GroupID(topic: topic.id, partition: partition)
+        group = RaftGroupID(topic: topic.id, partition: partition)
         key = TopicPartition(topic: topic.name, partition: Int32(partition))
         self.topic = topic
         self.term = term

@@ -58,7 +58,7 @@ final class MirrorContext {
     }
 
     /// The term in which this server leads a Raft group; `nil` if its view shows another leader or none.
-    func term(leading group: GroupID) -> Term? {
+    func term(leading group: RaftGroupID) -> Term? {
         host.leader(of: group).flatMap { $0.server == own ? $0.term : nil }
     }
 
@@ -77,7 +77,7 @@ final class MirrorContext {
     ///
     /// If no leader is known, the result is this server, which then rejects the call.
     func coordinator(ofPart part: Int) -> UInt32 {
-        host.leader(of: GroupID(topic: GroupsTopic.id, partition: part))?.server ?? own
+        host.leader(of: RaftGroupID(topic: GroupsTopic.id, partition: part))?.server ?? own
     }
 
     /// Returns the sequence number for a new import of committed offsets.

@@ -19,7 +19,7 @@ package protocol MirrorHost: AnyObject {
     /// The cluster's state, as far as this server has applied it.
     var state: ClusterState { get }
 
-    func leader(of group: GroupID) -> ClusterView.Leader?
+    func leader(of group: RaftGroupID) -> ClusterView.Leader?
     /// The group coordinator for a partition of the internal topic for consumer groups; `nil`
     /// unless it runs on this server.
     func coordinator(ofPart part: Int) -> Coordinator?
@@ -31,7 +31,7 @@ package protocol MirrorHost: AnyObject {
     /// Passes appends and position reads to this server's replicas, which perform them in the order
     /// of the calls.
     func perform(_ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>)
-    func confirmLeadership(of group: GroupID, then completion: @escaping Completion<Void>)
+    func confirmLeadership(of group: RaftGroupID, then completion: @escaping Completion<Void>)
     /// Runs an operation of the control plane.
     func control(
         _ operation: @escaping ControlNode.Operation, then completion: @escaping Completion<Void>)

@@ -44,7 +44,7 @@ struct MirrorReport: ByteCodable {
     /// - whether the mirroring has ended (u8, 1 for yes)
     /// - the failure (string)
     struct Row: Sendable {
-        var group: GroupID
+        var group: RaftGroupID
         var term: Term
         /// The local log's start offset, last stable offset and high watermark.
         var start, lastStableOffset, end: Int64

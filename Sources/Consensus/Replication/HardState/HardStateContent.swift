@@ -4,11 +4,11 @@ internal import Disk
 
 /// The latest record of each group in a journal.
 struct HardStateContent {
-    private(set) var records: [GroupID: HardStateRecord] = [:]
+    private(set) var records: [RaftGroupID: HardStateRecord] = [:]
     /// All groups in the order of their first record, forgotten ones included, so that equal
     /// histories produce equal files.
-    private var order: [GroupID] = []
-    private var isInOrder: Set<GroupID> = []
+    private var order: [RaftGroupID] = []
+    private var isInOrder: Set<RaftGroupID> = []
     var expectsWAL = false
 
     /// The latest record of each group, in the order of their first records.

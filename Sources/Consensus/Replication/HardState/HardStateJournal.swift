@@ -197,12 +197,12 @@ public final class HardStateJournal {
     // MARK: Reading
 
     /// Returns the latest record of a group; `nil` if none exists for this incarnation of the replica.
-    public func record(of group: GroupID, incarnation: UInt64) -> HardStateRecord? {
+    public func record(of group: RaftGroupID, incarnation: UInt64) -> HardStateRecord? {
         content.records[group].flatMap { $0.incarnation == incarnation ? $0 : nil }
     }
 
     /// Returns the latest record of a group, of whatever incarnation of the replica.
-    public func record(of group: GroupID) -> HardStateRecord? { content.records[group] }
+    public func record(of group: RaftGroupID) -> HardStateRecord? { content.records[group] }
 
     /// The latest record of each group, in the order of their first records.
     public var records: [HardStateRecord] { content.last }

@@ -42,7 +42,7 @@ public struct HardStateRecord: Sendable, Equatable {
     private static let checksumPosition = 120
 
     /// The replica's group.
-    public var group: GroupID
+    public var group: RaftGroupID
     /// The incarnation of the replica (``ReplicaID/incarnation``).
     public var incarnation: UInt64
     /// The replica's term and vote.
@@ -67,7 +67,7 @@ public struct HardStateRecord: Sendable, Equatable {
 
     /// Creates a record.
     public init(
-        group: GroupID, incarnation: UInt64, state: HardState, commit: LogIndex = .zero,
+        group: RaftGroupID, incarnation: UInt64, state: HardState, commit: LogIndex = .zero,
         durable: DurableExtent = .none, isForgotten: Bool = false
     ) {
         self.group = group
@@ -98,7 +98,7 @@ public struct HardStateRecord: Sendable, Equatable {
     /// The first record of a file.
     static func head(expectsWAL: Bool) -> HardStateRecord {
         var head = HardStateRecord(
-            group: GroupID(high: 0, low: 0, partition: 0), incarnation: 0, state: HardState())
+            group: RaftGroupID(high: 0, low: 0, partition: 0), incarnation: 0, state: HardState())
         head.isHead = true
         head.expectsWAL = expectsWAL
         return head
@@ -171,7 +171,7 @@ public struct HardStateRecord: Sendable, Equatable {
         let flags: UInt8 = unsafe raw.bigEndian(at: 5)
         let vote = unsafe ReplicaID(node: raw.bigEndian(at: 64), incarnation: raw.bigEndian(at: 72))
         unsafe self.init(
-            group: GroupID(
+            group: RaftGroupID(
                 high: raw.bigEndian(at: 16), low: raw.bigEndian(at: 24),
                 partition: raw.bigEndian(at: 8)),
             incarnation: raw.bigEndian(at: 48),

@@ -105,7 +105,7 @@ extension PeerMessage {
         let flagged = try reader.byte("the kind")
         let kind = flagged & ~(Self.sameEndsFlag | Self.sameTopicFlag)
         guard flagged == kind || previous != nil else { throw .malformed("the kind") }
-        var group = GroupID(high: 0, low: 0, partition: 0)
+        var group = RaftGroupID(high: 0, low: 0, partition: 0)
         if flagged & Self.sameTopicFlag != 0, let previous {
             group = previous.group
         } else {

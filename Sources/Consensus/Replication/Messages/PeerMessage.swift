@@ -7,7 +7,7 @@ public import Records
 /// A message between replicas: the core's message, its group, and the entries' content.
 public struct PeerMessage: Sendable, Equatable {
     /// The group of both replicas.
-    public var group: GroupID
+    public var group: RaftGroupID
     /// The core's message.
     public var message: Message
     /// The content of the message's entries, in the same order; empty for other messages.
@@ -28,7 +28,7 @@ public struct PeerMessage: Sendable, Equatable {
 
     /// Creates a message.
     public init(
-        group: GroupID, message: Message, entries: [LogEntry] = [], offset: Offset = .zero
+        group: RaftGroupID, message: Message, entries: [LogEntry] = [], offset: Offset = .zero
     ) {
         self.group = group
         self.message = message

@@ -7,7 +7,7 @@ internal import Records
 /// Entries to read from a log, for a follower that is far behind.
 public struct EntryRead: Sendable {
     /// The group of the replica that asks.
-    let group: GroupID
+    let group: RaftGroupID
     let id: ReplicaID
     var request: StoredRequest
     private let reader: EntryReader

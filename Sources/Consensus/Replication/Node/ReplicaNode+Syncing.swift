@@ -123,7 +123,7 @@ extension ReplicaNode {
         }
     }
 
-    func endSync(_ ticket: SyncTicket, of group: GroupID, _ result: Result<Void, FileError>) {
+    func endSync(_ ticket: SyncTicket, of group: RaftGroupID, _ result: Result<Void, FileError>) {
         // The replica may have been removed, or another one have taken its place.
         guard let replica = replicas[group], replica.isSyncing else { return }
         replica.isSyncing = false
@@ -152,7 +152,7 @@ extension ReplicaNode {
     }
 
     /// The latest record of a group in the journal.
-    package func journalRecord(of group: GroupID) -> HardStateRecord? {
+    package func journalRecord(of group: RaftGroupID) -> HardStateRecord? {
         commons.journal.with { $0.record(of: group) }
     }
 

@@ -112,7 +112,7 @@ public final class ReplicaNode {
     /// The time of the present turn.
     public var now: NodeTime
 
-    private(set) var replicas: [GroupID: Replica] = [:]
+    private(set) var replicas: [RaftGroupID: Replica] = [:]
     /// The replicas sorted by group; `nil` after a change of them.
     private var sorted: [Replica]?
     /// Replicas whose clocks run, in the order in which they woke.
@@ -238,7 +238,7 @@ public final class ReplicaNode {
     ///
     /// - Returns: The replica, if it existed.
     @discardableResult
-    public func remove(_ group: GroupID, forgetting: Bool) -> Replica? {
+    public func remove(_ group: RaftGroupID, forgetting: Bool) -> Replica? {
         guard let replica = replicas.removeValue(forKey: group) else { return nil }
         sorted = nil
         for node in replica.peerNodes { release(node) }
@@ -269,7 +269,7 @@ public final class ReplicaNode {
     }
 
     /// Returns the replica of a group.
-    public func replica(of group: GroupID) -> Replica? { replicas[group] }
+    public func replica(of group: RaftGroupID) -> Replica? { replicas[group] }
 
     /// All replicas, sorted by group.
     public var sortedReplicas: [Replica] {
@@ -285,7 +285,7 @@ public final class ReplicaNode {
     // MARK: Turns
 
     /// Passes an input to a replica's core: a read, a change of members, a transfer.
-    public func perform(_ input: Input, of group: GroupID) {
+    public func perform(_ input: Input, of group: RaftGroupID) {
         guard let replica = replicas[group] else { return }
         call(replica) { $0.perform(input, into: &$1) }
     }

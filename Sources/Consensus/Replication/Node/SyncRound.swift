@@ -9,7 +9,7 @@ public struct SyncRound: Sendable {
     public enum Part: Sendable {
         /// The journal of terms and votes.
         case journal(HardStateTicket)
-        case log(GroupID, SyncTicket)
+        case log(RaftGroupID, SyncTicket)
 
         /// Syncs the part; blocks.
         public func run() -> Result<Void, FileError> {

@@ -24,7 +24,7 @@ public struct SyncScheduler: Sendable {
     /// A file or log that is synced separately.
     public enum Target: Hashable, Comparable, Sendable {
         case journal
-        case log(GroupID)
+        case log(RaftGroupID)
     }
 
     /// A set of targets to sync now.

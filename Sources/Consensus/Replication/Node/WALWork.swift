@@ -9,13 +9,13 @@ package import Disk
 package enum WALWork: Sendable {
     case batch(WALCommit)
     /// A sync of a log's store, which releases its records.
-    case flush(GroupID, SyncTicket)
+    case flush(RaftGroupID, SyncTicket)
     case upkeep(WALUpkeep)
 
     /// The result, for ``ReplicaNode/end(_:)``.
     package enum Outcome: Sendable {
         case batch(Result<Void, FileError>)
-        case flush(GroupID, SyncTicket, Result<Void, FileError>)
+        case flush(RaftGroupID, SyncTicket, Result<Void, FileError>)
         case upkeep(WALUpkeep.Outcome)
     }
 

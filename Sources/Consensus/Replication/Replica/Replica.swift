@@ -21,7 +21,7 @@ public final class Replica {
     /// The replica's id.
     public let id: ReplicaID
     /// The replica's group.
-    public let group: GroupID
+    public let group: RaftGroupID
     /// The log; the node's owner may read its snapshots, but must write through the node.
     public let log: Log
     /// The core; read-only for the owner.

@@ -64,7 +64,7 @@ public struct ReplicaSettings: Sendable {
     /// The replica's id.
     public var id: ReplicaID
     /// The replica's group.
-    public var group: GroupID
+    public var group: RaftGroupID
     /// The initial members of the group; configurations in the log take precedence.
     public var bootstrap: Configuration
     /// The log's settings; the replica overrides the commit rule.
@@ -96,7 +96,7 @@ public struct ReplicaSettings: Sendable {
     public var lagBytesMax: UInt64 = 256 << 20
 
     /// Creates settings with defaults.
-    public init(id: ReplicaID, group: GroupID, bootstrap: Configuration, log: LogSettings) {
+    public init(id: ReplicaID, group: RaftGroupID, bootstrap: Configuration, log: LogSettings) {
         self.id = id
         self.group = group
         self.bootstrap = bootstrap

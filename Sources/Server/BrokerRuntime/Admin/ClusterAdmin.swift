@@ -181,7 +181,7 @@ public struct ClusterAdmin: Sendable {
         }
         let sizes = await sizes()
         let moves = BalancePlan.moves(of: state, on: loads) {
-            sizes[GroupID(topic: $0, partition: $1)]
+            sizes[RaftGroupID(topic: $0, partition: $1)]
         }
         let begun =
             dryRun || moves.isEmpty
@@ -196,9 +196,9 @@ public struct ClusterAdmin: Sendable {
     }
 
     /// The bytes of each partition of which a server with a replica tells.
-    private func sizes() async -> [GroupID: UInt64] {
+    private func sizes() async -> [RaftGroupID: UInt64] {
         let partitions = queries.catalog.all.flatMap(\.partitions)
-        var sizes: [GroupID: UInt64] = [:]
+        var sizes: [RaftGroupID: UInt64] = [:]
         for (partition, found) in zip(partitions, await queries.describe(partitions))
         where found.isKnown {
             sizes[partition.group] = found.sizeBytes

@@ -24,7 +24,7 @@ public struct PartitionQueries: Sendable {
         guard let placements = catalog[id]?.topic.placements, placements.indices.contains(number)
         else { return nil }
         return view.read {
-            $0.leadership(of: GroupID(topic: id, partition: number), placements[number])
+            $0.leadership(of: RaftGroupID(topic: id, partition: number), placements[number])
         }
     }
 
@@ -45,7 +45,7 @@ public struct PartitionQueries: Sendable {
     public func awaitElections(where isAsked: (TopicDescription) -> Bool) async {
         guard view.read({ $0.state.servers.count > 1 }) else { return }
         let groups = catalog.topics.filter(isAsked).flatMap { topic in
-            (0..<topic.partitionCount).map { GroupID(topic: topic.topicID, partition: $0) }
+            (0..<topic.partitionCount).map { RaftGroupID(topic: topic.topicID, partition: $0) }
         }
         let leaders = view.read { view in
             Set(groups.compactMap { view.leader(of: $0)?.server }).intersection(view.reachable)
@@ -189,7 +189,7 @@ public struct PartitionQueries: Sendable {
         }
     }
 
-    private func ledPartition(of group: GroupID) throws(Fault) -> Partition {
+    private func ledPartition(of group: RaftGroupID) throws(Fault) -> Partition {
         try ledPartition(group.topic, Int(group.partition))
     }
 

@@ -191,7 +191,7 @@ final class ServerReporter: Sendable {
 
     /// The replicas here that are being repaired, and all others that have failed or are damaged.
     private func failures(besides repaired: [ServerReport.Failure]) -> [ServerReport.Failure] {
-        let known = Set(repaired.map { GroupID(topic: $0.topic, partition: Int($0.partition)) })
+        let known = Set(repaired.map { RaftGroupID(topic: $0.topic, partition: Int($0.partition)) })
         let unloaded = groups.loadFailure.map {
             [ServerReport.Failure(topic: GroupsTopic.id, partition: 0, reason: $0.message)]
         }

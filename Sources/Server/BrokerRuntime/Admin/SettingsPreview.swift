@@ -34,7 +34,7 @@ extension PartitionQueries {
                 topic: entry.topic.name, verdict: entry.verdict,
                 unknownCount: entry.topic.partitionCount)
             for number in 0..<entry.topic.partitionCount {
-                guard let found = forecasts[GroupID(topic: entry.topic.id, partition: number)]
+                guard let found = forecasts[RaftGroupID(topic: entry.topic.id, partition: number)]
                 else { continue }
                 removal.forecast.add(found)
                 removal.unknownCount -= 1
@@ -65,10 +65,10 @@ extension PartitionQueries {
         return questions
     }
 
-    private func ask(_ questions: [UInt32: [ForecastCall.Question]]) async -> [GroupID:
+    private func ask(_ questions: [UInt32: [ForecastCall.Question]]) async -> [RaftGroupID:
         RetentionForecast]
     {
-        await withTaskGroup(of: [(GroupID, RetentionForecast?)].self) { group in
+        await withTaskGroup(of: [(RaftGroupID, RetentionForecast?)].self) { group in
             for (server, questions) in questions {
                 group.addTask {
                     // The partitions of a server that does not answer count as unknown.

@@ -112,7 +112,7 @@ final class Catalog: Sendable {
         let entries = topics.map { applied in
             let known = self[applied.topic.id]?.partitions ?? []
             let partitions = applied.topic.placements.indices.map { number in
-                let group = GroupID(topic: applied.topic.id, partition: number)
+                let group = RaftGroupID(topic: applied.topic.id, partition: number)
                 if let partition = replicas.partition(of: group) { return partition }
                 guard number < known.count, !known[number].isHere else {
                     return replicas.makeRemotePartition(

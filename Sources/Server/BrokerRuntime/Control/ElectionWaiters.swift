@@ -10,7 +10,7 @@ struct ElectionWaiters {
 
     /// When a leader was last lost, in milliseconds of the monotonic clock.
     private(set) var lossTime = -Self.timeMax
-    private var waiters: [GroupID: [Waiter]] = [:]
+    private var waiters: [RaftGroupID: [Waiter]] = [:]
 
     /// Whether callers wait, or have done so in vain.
     var isAwaited: Bool { !waiters.isEmpty }
@@ -21,12 +21,12 @@ struct ElectionWaiters {
         waiters = waiters.filter { !$0.value.allSatisfy(\.isDone) }
     }
 
-    mutating func add(_ waiter: Waiter, for group: GroupID) {
+    mutating func add(_ waiter: Waiter, for group: RaftGroupID) {
         waiters[group, default: []].append(waiter)
     }
 
     /// Removes and returns the callers that wait for a group's leader.
-    mutating func take(_ group: GroupID) -> [Waiter] {
+    mutating func take(_ group: RaftGroupID) -> [Waiter] {
         waiters.isEmpty ? [] : waiters.removeValue(forKey: group) ?? []
     }
 }

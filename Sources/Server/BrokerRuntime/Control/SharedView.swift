@@ -68,7 +68,7 @@ final class SharedView: Sendable {
     /// Waits until a second after the loss at most.
     ///
     /// - Parameter lost: Servers that have ended although they still count as connected.
-    func awaitElections(of groups: [GroupID], lost: Set<UInt32> = []) async {
+    func awaitElections(of groups: [RaftGroupID], lost: Set<UInt32> = []) async {
         if !lost.isEmpty { state.withLock { $0.elections.noteLoss(at: now()) } }
         var groups = groups[...]
         var lost = lost
@@ -111,7 +111,7 @@ final class SharedView: Sendable {
 
 extension ViewChange {
     /// The group of which the change names a leader.
-    fileprivate var ledGroup: GroupID? {
+    fileprivate var ledGroup: RaftGroupID? {
         switch self {
         case .note(.leader(let note), _): note.group
         case .report(.leader(let group, .some, _)): group

@@ -47,7 +47,7 @@ package struct BrokerPort: Sendable {
     /// The cluster's state, as far as this server has applied it.
     package var state: ClusterState { view.read { $0.state } }
 
-    package func leader(of group: GroupID) -> ClusterView.Leader? {
+    package func leader(of group: RaftGroupID) -> ClusterView.Leader? {
         view.read { $0.leader(of: group) }
     }
 

@@ -11,7 +11,7 @@ internal import Replication
 /// evicted records are deleted or else 0.
 struct ForecastCall: PeerCall, Equatable {
     struct Question: Sendable, Equatable {
-        var group: GroupID
+        var group: RaftGroupID
         var limits: RetentionForecast.Limits
     }
 

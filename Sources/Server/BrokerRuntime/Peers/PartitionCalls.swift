@@ -26,7 +26,7 @@ struct DescribeCall: PeerCall {
     static let kind = PeerCallKind.describe
     static let timeout = Duration.seconds(2)
 
-    var groups: [GroupID]
+    var groups: [RaftGroupID]
 }
 
 extension DescribeCall {
@@ -131,7 +131,7 @@ struct FindCall: PeerCall, Equatable {
     static let kind = PeerCallKind.find
     static let timeout = Duration.seconds(2)
 
-    var group: GroupID
+    var group: RaftGroupID
     var query: OffsetQuery
 }
 
@@ -204,7 +204,7 @@ struct BacklogCall: PeerCall, Equatable {
     static let kind = PeerCallKind.backlog
     static let timeout = Duration.seconds(2)
 
-    var group: GroupID
+    var group: RaftGroupID
     var committed: Offset
     var now: Timestamp
 }
@@ -281,7 +281,7 @@ extension GroupPosition: ByteCodable {
     private static let finishedFlag: UInt32 = 1 << 31
 
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        var partition = try reader.read(GroupID.self)
+        var partition = try reader.read(RaftGroupID.self)
         let hasFinished = partition.partition & Self.finishedFlag != 0
         partition.partition &= ~Self.finishedFlag
         let offset = Offset(try reader.read(Int64.self))

@@ -7,7 +7,7 @@ package import Replication
 package struct GroupPosition: Sendable, Equatable {
     package var group: String
     /// The Raft group of the partition.
-    package var partition: GroupID
+    package var partition: RaftGroupID
     package var offset: Offset
     /// The number of later offsets that a share group has finished.
     package var finishedCount: Int64
@@ -17,7 +17,7 @@ package struct GroupPosition: Sendable, Equatable {
     /// It follows the group's positions in that topic. Earlier releases skip it as an unknown partition.
     static let uncommitted = UInt32(Int32.max)
 
-    package init(group: String, partition: GroupID, offset: Offset, finishedCount: Int64 = 0) {
+    package init(group: String, partition: RaftGroupID, offset: Offset, finishedCount: Int64 = 0) {
         self.group = group
         self.partition = partition
         self.offset = offset

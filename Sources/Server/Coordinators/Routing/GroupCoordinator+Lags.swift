@@ -65,11 +65,11 @@ extension GroupCoordinator {
             var found = current.map {
                 GroupPosition(
                     group: group,
-                    partition: GroupID(topic: id, partition: Int($0.partition.partition)),
+                    partition: RaftGroupID(topic: id, partition: Int($0.partition.partition)),
                     offset: $0.committed.offset, finishedCount: $0.share?.finishedCount ?? 0)
             }.filter { led.contains($0.partition) }
             if found.count < ledCount, isSubscribed || !current.isEmpty {
-                let others = GroupID(topic: id, partition: Int(GroupPosition.uncommitted))
+                let others = RaftGroupID(topic: id, partition: Int(GroupPosition.uncommitted))
                 found.append(GroupPosition(group: group, partition: others, offset: .zero))
             }
             size += found.reduce(0) { $0 + ($1.finishedCount > 0 ? 38 : 30) + group.utf8.count }

@@ -30,7 +30,7 @@ package struct TopicSource: Sendable {
     /// Offsets of topics that are missing afterwards are deleted.
     let catchUp: @Sendable () async throws(Fault) -> Void
     /// The Raft groups that a server leads.
-    let groupsLedBy: @Sendable (UInt32) -> Set<GroupID>
+    let groupsLedBy: @Sendable (UInt32) -> Set<RaftGroupID>
     /// Asks the other server that leads a partition of the groups topic for the committed offsets in
     /// the partitions that this server leads; `nil` if there is none, or it does not answer.
     let remotePositions: @Sendable (_ part: Int) async -> [GroupPosition]?
@@ -55,7 +55,7 @@ package struct TopicSource: Sendable {
         describe: @escaping @Sendable ([Partition]) async -> [PartitionDescription],
         hasLeader: @escaping @Sendable (Partition) -> Bool,
         catchUp: @escaping @Sendable () async throws(Fault) -> Void,
-        groupsLedBy: @escaping @Sendable (UInt32) -> Set<GroupID>,
+        groupsLedBy: @escaping @Sendable (UInt32) -> Set<RaftGroupID>,
         remotePositions: @escaping @Sendable (_ part: Int) async -> [GroupPosition]?
     ) {
         self.topics = topics

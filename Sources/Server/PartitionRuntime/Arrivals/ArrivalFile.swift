@@ -45,7 +45,7 @@ enum ArrivalFile {
     /// Encodes the times.
     ///
     /// - Parameter now: The present time by both clocks.
-    static func encode(_ times: [(GroupID, ArrivalTimes)], at now: NodeTime) -> [UInt8] {
+    static func encode(_ times: [(RaftGroupID, ArrivalTimes)], at now: NodeTime) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.appendBigEndian(magicValue)
         bytes.appendBigEndian(versionValue)
@@ -79,22 +79,22 @@ enum ArrivalFile {
     /// Decodes the times; `nil` if the bytes are damaged or of another version.
     ///
     /// - Parameter now: The present time by both clocks.
-    static func decode(_ bytes: [UInt8], at now: NodeTime) -> [GroupID: ArrivalTimes]? {
+    static func decode(_ bytes: [UInt8], at now: NodeTime) -> [RaftGroupID: ArrivalTimes]? {
         let size = bytes.count - 4
         guard size >= headSize,
             CRC32C.checksum(Array(bytes.prefix(size)))
                 == bytes.suffix(4).reduce(0, { $0 << 8 | UInt32($1) })
         else { return nil }
-        return bytes.withUnsafeBytes { all -> [GroupID: ArrivalTimes]? in
+        return bytes.withUnsafeBytes { all -> [RaftGroupID: ArrivalTimes]? in
             guard all.bigEndian(at: 0) as UInt32 == magicValue,
                 all.bigEndian(at: 4) as UInt32 == versionValue
             else { return nil }
             let bytes = UnsafeRawBufferPointer(rebasing: all[..<size])
-            var times: [GroupID: ArrivalTimes] = [:]
+            var times: [RaftGroupID: ArrivalTimes] = [:]
             var position = headSize
             while position < size {
                 guard size - position > partitionSize else { return nil }
-                let partition = GroupID(
+                let partition = RaftGroupID(
                     high: bytes.bigEndian(at: position), low: bytes.bigEndian(at: position + 8),
                     partition: bytes.bigEndian(at: position + 16))
                 position += partitionSize

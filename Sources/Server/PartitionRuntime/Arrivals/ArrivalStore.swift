@@ -17,7 +17,7 @@ final class ArrivalStore: Sendable {
     private let disk: DiskContext
     private let partitions: PartitionTable
     /// The times from before the start, until their partitions are opened.
-    private let saved: Mutex<[GroupID: ArrivalTimes]>
+    private let saved: Mutex<[RaftGroupID: ArrivalTimes]>
     /// The sum of the partitions' ends when they were saved last.
     private let savedEnds = Mutex<Int64>(0)
 
@@ -25,7 +25,7 @@ final class ArrivalStore: Sendable {
     init(_ disk: DiskContext, partitions: PartitionTable) {
         self.disk = disk
         self.partitions = partitions
-        var times: [GroupID: ArrivalTimes]?
+        var times: [RaftGroupID: ArrivalTimes]?
         do throws(FileError) {
             let bytes = try ArrivalFile.read(in: disk.directory)
             times = ArrivalFile.decode(bytes, at: disk.clock.time)

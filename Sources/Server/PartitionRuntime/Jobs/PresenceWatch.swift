@@ -45,7 +45,7 @@ struct PresenceWatch {
 /// Checks whether the data directory and some logs' files are in place.
 struct PresenceJob: BackgroundJob {
     /// The files to check; after the run, those that are lost.
-    var files: [(group: GroupID, file: any File)]
+    var files: [(group: RaftGroupID, file: any File)]
     var isDirectoryLost = false
     var kind: JobKind { .presence }
 

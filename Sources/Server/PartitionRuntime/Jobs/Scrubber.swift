@@ -12,7 +12,7 @@ internal import Replication
 struct Scrubber {
     /// The beginning of a stretch: a log, and a place in it unless that is its start.
     struct Location: Sendable {
-        var group: GroupID
+        var group: RaftGroupID
         var cursor: ScrubCursor?
     }
 

@@ -126,7 +126,7 @@ public final class LocalCluster: Sendable {
             ReplicaID(UInt32(($0 + number) % count + 1), of: store, assignment: 1)
         }
         var spec = ReplicaSpec(
-            group: GroupID(topic: folder.topic, partition: number), topic: "local",
+            group: RaftGroupID(topic: folder.topic, partition: number), topic: "local",
             content: .partition(folder, topic),
             place: ReplicaPlace(id: identity.replica, voters: voters),
             hasPeers: true)

@@ -7,9 +7,9 @@ internal import Synchronization
 ///
 /// Any thread may call.
 final class PartitionTable: Sendable {
-    private let entries = Mutex<[GroupID: (partition: Partition, isOfTopic: Bool)]>([:])
+    private let entries = Mutex<[RaftGroupID: (partition: Partition, isOfTopic: Bool)]>([:])
 
-    subscript(group: GroupID) -> Partition? { entries.withLock { $0[group]?.partition } }
+    subscript(group: RaftGroupID) -> Partition? { entries.withLock { $0[group]?.partition } }
 
     /// All partitions, in no order.
     var all: [Partition] { entries.withLock { $0.values.map(\.partition) } }
@@ -27,7 +27,7 @@ final class PartitionTable: Sendable {
         precondition(earlier == nil, "\(partition.name) is opened before its release")
     }
 
-    func remove(_ group: GroupID) -> Partition? {
+    func remove(_ group: RaftGroupID) -> Partition? {
         entries.withLock { $0.removeValue(forKey: group)?.partition }
     }
 }

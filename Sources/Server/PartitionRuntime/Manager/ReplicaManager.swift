@@ -112,16 +112,16 @@ package final class ReplicaManager: Sendable {
         for shard in shards { shard.endHold() }
     }
 
-    private func shard(of group: GroupID) -> LogShard { shards[router.shard(of: group)] }
+    private func shard(of group: RaftGroupID) -> LogShard { shards[router.shard(of: group)] }
 
     // MARK: Partitions
 
     /// The partition of a replica on this server, open or failed.
-    package func partition(of group: GroupID) -> Partition? { partitions[group] }
+    package func partition(of group: RaftGroupID) -> Partition? { partitions[group] }
 
     /// Makes a partition whose replicas are on other servers; calls to it fail with that.
     package func makeRemotePartition(
-        topic: String, group: GroupID, settings: TopicSettings
+        topic: String, group: RaftGroupID, settings: TopicSettings
     ) -> Partition {
         let partition = Partition(
             topic: topic, group: group, isHere: false, shard: shard(of: group),
@@ -248,7 +248,7 @@ package final class ReplicaManager: Sendable {
 
     /// Runs a closure on the thread of a group's shard, after all earlier commands; for tests only.
     package func inspect<Value: Sendable>(
-        hostOf group: GroupID = .metadata, _ body: @escaping @Sendable (ReplicaHost) -> Value
+        hostOf group: RaftGroupID = .metadata, _ body: @escaping @Sendable (ReplicaHost) -> Value
     ) async throws(Fault) -> Value {
         let result = await withUnsafeContinuation {
             (continuation: UnsafeContinuation<Result<Value, Fault>, Never>) in

@@ -21,7 +21,7 @@ struct EarlyBatches {
 
     private struct Key: Hashable {
         var round: AppendPipeline.Round?
-        var group: GroupID
+        var group: RaftGroupID
         var term: Term
         var producer: ProducerIdentity
     }
@@ -31,7 +31,7 @@ struct EarlyBatches {
 
     /// Whether a batch may follow one that its producer will send again; notes it if so.
     mutating func isEarly(
-        _ header: BatchHeader, of group: GroupID, term: Term, in round: AppendPipeline.Round?
+        _ header: BatchHeader, of group: RaftGroupID, term: Term, in round: AppendPipeline.Round?
     ) -> Bool {
         // A new producer needs no entry, unless its next batches find this one waiting for admission.
         if round == nil, header.baseSequence == 0, !header.attributes.isTransactional {

@@ -23,7 +23,7 @@ public final class Partition: Sendable {
     public let number: Int
 
     /// The partition's Raft group.
-    package let group: GroupID
+    package let group: RaftGroupID
     /// Whether this server has a replica of the partition.
     package let isHere: Bool
     let inbox: Mutex<Inbox>
@@ -107,7 +107,8 @@ public final class Partition: Sendable {
     /// it does not.
     private let onLeadership: (@Sendable (Partition, Term?) -> Void)?
 
-    init(topic: String, group: GroupID, isHere: Bool = true, shard: LogShard, batchSizeMax: Int) {
+    init(topic: String, group: RaftGroupID, isHere: Bool = true, shard: LogShard, batchSizeMax: Int)
+    {
         self.topic = topic
         number = Int(group.partition)
         self.group = group

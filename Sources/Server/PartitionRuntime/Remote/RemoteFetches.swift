@@ -19,7 +19,7 @@ internal import Threading
 /// A result keeps its room until it is delivered, so every reader advances however many there are.
 final class RemoteFetches: Sendable {
     struct Key: Hashable {
-        var group: GroupID
+        var group: RaftGroupID
         var offset: Offset
     }
 

@@ -32,9 +32,9 @@ final class LogShard: Sendable {
 
     private struct State {
         /// A copy of the journal of votes, which is current for groups that the thread does not have.
-        var records: [GroupID: HardStateRecord]
+        var records: [RaftGroupID: HardStateRecord]
         /// The number of releases of each group that the thread has not carried out.
-        var releaseCounts: [GroupID: Int] = [:]
+        var releaseCounts: [RaftGroupID: Int] = [:]
         var isHeld = true
         var thread: DedicatedThread?
     }
@@ -122,7 +122,7 @@ final class LogShard: Sendable {
     }
 
     /// Queues the release of groups.
-    func release(_ groups: [GroupID], because fault: Fault) {
+    func release(_ groups: [RaftGroupID], because fault: Fault) {
         state.withLock { state in
             for group in groups { state.releaseCounts[group, default: 0] += 1 }
         }
@@ -143,7 +143,7 @@ final class LogShard: Sendable {
     }
 
     /// Notes that the thread has let go of a group, and the record that the journal keeps of it.
-    func endRelease(of group: GroupID, record: HardStateRecord?) {
+    func endRelease(of group: RaftGroupID, record: HardStateRecord?) {
         state.withLock { state in
             state.records[group] = record
             state.releaseCounts[group] = state.releaseCounts[group].flatMap {
@@ -155,7 +155,7 @@ final class LogShard: Sendable {
     /// Waits until the thread has let go of a group's earlier replica, unless it is held or has ended.
     ///
     /// - Returns: Whether another replica of the group may be opened now.
-    func awaitRelease(of group: GroupID) -> Bool {
+    func awaitRelease(of group: RaftGroupID) -> Bool {
         func isReleased() -> Bool { state.withLock { $0.releaseCounts[group] == nil } }
         guard !isReleased(), !isHeld else { return isReleased() }
         let responses = BlockingQueue<Void>()
@@ -165,5 +165,5 @@ final class LogShard: Sendable {
     }
 
     /// The latest record in the journal of votes of a group that the thread does not have.
-    func record(of group: GroupID) -> HardStateRecord? { state.withLock { $0.records[group] } }
+    func record(of group: RaftGroupID) -> HardStateRecord? { state.withLock { $0.records[group] } }
 }

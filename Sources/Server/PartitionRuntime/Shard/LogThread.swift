@@ -192,7 +192,9 @@ struct LogThread {
         for case .log(let group, _) in round.parts { log(of: group)?.watch.beginSync() }
     }
 
-    func log(of group: GroupID) -> PartitionReplica? { node.replica(of: group)?.partitionReplica }
+    func log(of group: RaftGroupID) -> PartitionReplica? {
+        node.replica(of: group)?.partitionReplica
+    }
 
     /// The state of a partition's replica; not that of a later replica of the same group.
     func log(of partition: Partition) -> PartitionReplica? {

@@ -41,7 +41,7 @@ struct DiskImage {
             topic.placements.enumerated().contains { number, placement in
                 placement.replicas.contains { $0.server == process.number }
                     && (!placement.isSettled || placement.wanted.voters == [process.number])
-                    && shards.replica(of: GroupID(topic: topic.id, partition: number)) == nil
+                    && shards.replica(of: RaftGroupID(topic: topic.id, partition: number)) == nil
             }
         }
     }

@@ -32,8 +32,8 @@ final class MirrorLedger {
     private unowned let world: World
     /// The last state of each mirrored topic while its mirror existed.
     private var mirrored: [TopicID: MirroredTopic] = [:]
-    private var written: Set<GroupID> = []
-    private var acknowledged: [GroupID: [Entry]] = [:]
+    private var written: Set<RaftGroupID> = []
+    private var acknowledged: [RaftGroupID: [Entry]] = [:]
     private var localCommits: Set<TopicID> = []
     private var imports: [Location: (term: Term, round: UInt64)] = [:]
 
@@ -54,7 +54,7 @@ final class MirrorLedger {
         }
     }
 
-    private func replicas(of group: GroupID) -> [Replica] {
+    private func replicas(of group: RaftGroupID) -> [Replica] {
         world.running.compactMap { $0.shards.replica(of: group) }
     }
 
@@ -64,14 +64,14 @@ final class MirrorLedger {
         for topic in topics { mirrored[topic.id] = topic.mirror ?? mirrored[topic.id] }
     }
     func noteLocalCommit(in topic: TopicID) { localCommits.insert(topic) }
-    func hasWritten(to group: GroupID) -> Bool { written.contains(group) }
-    func hasAcknowledged(in group: GroupID) -> Bool { acknowledged[group] != nil }
+    func hasWritten(to group: RaftGroupID) -> Bool { written.contains(group) }
+    func hasAcknowledged(in group: RaftGroupID) -> Bool { acknowledged[group] != nil }
 
-    func noteWrite(to group: GroupID, isUnderWay: Bool) {
+    func noteWrite(to group: RaftGroupID, isUnderWay: Bool) {
         if isUnderWay { written.insert(group) } else { written.remove(group) }
     }
 
-    func note(_ appended: ReplicaCallers.Appended, serial: UInt32, in group: GroupID) {
+    func note(_ appended: ReplicaCallers.Appended, serial: UInt32, in group: RaftGroupID) {
         guard let topic = state.topic(id: group.topic) else { return }
         if appended.isDuplicate {
             world.timeline.fail("a new batch of \(topic.name) passes for a duplicate")
@@ -176,7 +176,7 @@ final class MirrorLedger {
                 }, "\(topic.name) lacks a setting")
             for (number, log) in original.logs.enumerated()
             where mirror.stop(of: number)?.holds != true {
-                for replica in replicas(of: GroupID(topic: topic.id, partition: number)) {
+                for replica in replicas(of: RaftGroupID(topic: topic.id, partition: number)) {
                     // Lost servers may have had the only record of a sealed log's promotion.
                     guard !mayHaveLost || replica.log.mirrorMark?.phase ?? .copying == .copying
                     else { continue }
@@ -210,7 +210,7 @@ final class MirrorLedger {
             do throws(Convergence.Difference) {
                 for number in 0..<topic.partitionCount {
                     try checkStop(mirror.stop(of: number), of: topic, original, number)
-                    for replica in replicas(of: GroupID(topic: topic.id, partition: number)) {
+                    for replica in replicas(of: RaftGroupID(topic: topic.id, partition: number)) {
                         try check(replica, mirror, original, original.logs[number])
                     }
                 }
@@ -352,13 +352,13 @@ final class MirrorLedger {
     }
 
     /// The partitions that have continued after a loss.
-    private var accepted: Set<GroupID> = []
+    private var accepted: Set<RaftGroupID> = []
 
     /// Takes a committed state.
     func note(_ state: ClusterState) {
         for topic in state.topics {
             for stop in topic.mirror?.stops ?? [] where !stop.holds {
-                accepted.insert(GroupID(topic: topic.id, partition: Int(stop.partition ?? 0)))
+                accepted.insert(RaftGroupID(topic: topic.id, partition: Int(stop.partition ?? 0)))
             }
         }
     }

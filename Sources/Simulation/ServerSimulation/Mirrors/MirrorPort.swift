@@ -77,13 +77,13 @@ final class MirrorPort: MirrorHost, SimulatedNodeHost {
 
     var state: ClusterState { process.control.node?.view.state ?? ClusterState() }
 
-    func leader(of group: GroupID) -> ClusterView.Leader? {
+    func leader(of group: RaftGroupID) -> ClusterView.Leader? {
         process.control.node?.view.leader(of: group)
     }
 
     func coordinator(ofPart part: Int) -> Coordinator? {
         let log =
-            process.hasPeers ? GroupID(topic: GroupsTopic.id, partition: part) : .consumerGroups
+            process.hasPeers ? RaftGroupID(topic: GroupsTopic.id, partition: part) : .consumerGroups
         guard let term = process.coordinators.term(serving: log) else { return nil }
         return { [self] request, completion in
             let finish = thread.returning(completion)
@@ -108,7 +108,7 @@ final class MirrorPort: MirrorHost, SimulatedNodeHost {
             .mirror(steps), then: thread.returning { completion($0.map(\.mirrored)) })
     }
 
-    func confirmLeadership(of group: GroupID, then completion: @escaping Completion<Void>) {
+    func confirmLeadership(of group: RaftGroupID, then completion: @escaping Completion<Void>) {
         process.shards.thread(of: group).confirmLeadership(
             of: group, then: thread.returning { completion($0.map { _ in }) })
     }

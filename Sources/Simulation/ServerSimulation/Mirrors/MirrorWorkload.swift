@@ -96,11 +96,11 @@ final class MirrorWorkload {
             }
         case 8, 9:
             end(
-                in: GroupID(
+                in: RaftGroupID(
                     topic: topic.id, partition: random.pick(Array(0..<topic.partitionCount))))
         default:
             write(
-                to: GroupID(
+                to: RaftGroupID(
                     topic: topic.id, partition: random.pick(Array(0..<topic.partitionCount))))
         }
     }
@@ -132,12 +132,12 @@ final class MirrorWorkload {
 
     // MARK: Clients
 
-    private func leader(of group: GroupID) -> ServerProcess? {
+    private func leader(of group: RaftGroupID) -> ServerProcess? {
         world.running.first { $0.shards.replica(of: group)?.isReady == true }
     }
 
     /// Writes as a producer with an id and a sequence number of the source, past the check of the topic's phase.
-    private func write(to group: GroupID) {
+    private func write(to group: RaftGroupID) {
         writeCount += 1
         let serial = MirrorLedger.firstLocalSerial + writeCount
         let isFirst = !ledger.hasWritten(to: group)
@@ -164,7 +164,7 @@ final class MirrorWorkload {
     }
 
     /// Ends the transaction of a local producer whose id the source uses too.
-    private func end(in group: GroupID) {
+    private func end(in group: RaftGroupID) {
         guard let process = leader(of: group) else { return }
         let producer = ProducerIdentity(id: random.pick([0, 1]), epoch: 0)
         let transaction = TransactionIdentity(
@@ -215,7 +215,7 @@ final class MirrorWorkload {
         }
         wait("after a promotion") { [self] () throws(Convergence.Difference) in
             let groups = topics.flatMap { topic in
-                (0..<topic.partitionCount).map { GroupID(topic: topic.id, partition: $0) }
+                (0..<topic.partitionCount).map { RaftGroupID(topic: topic.id, partition: $0) }
             }
             let unwritten = groups.filter { !ledger.hasAcknowledged(in: $0) }
             for group in unwritten { write(to: group) }

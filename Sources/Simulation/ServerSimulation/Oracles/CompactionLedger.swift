@@ -20,11 +20,11 @@ final class CompactionLedger {
     }
 
     private let timeline: Timeline
-    private var logs: [GroupID: [Offset: Entry]] = [:]
+    private var logs: [RaftGroupID: [Offset: Entry]] = [:]
     /// The records that were at or behind an open transaction, whatever their own outcome is.
     ///
     /// A deletion may take them before any reader of committed records sees them.
-    private var unstable: [GroupID: [Offset: Entry]] = [:]
+    private var unstable: [RaftGroupID: [Offset: Entry]] = [:]
     /// The time until which each topic was compacted.
     private var ends: [TopicID: Int64] = [:]
     /// The lowest `delete.retention.ms` that each topic has had.
@@ -75,10 +75,10 @@ final class CompactionLedger {
     }
 
     /// The records of a partition that a reader of committed records could see at some time.
-    func visibleRecords(of group: GroupID) -> [Offset: Entry] { logs[group] ?? [:] }
+    func visibleRecords(of group: RaftGroupID) -> [Offset: Entry] { logs[group] ?? [:] }
 
     /// All records that a partition has had below its high watermark, except some that were aborted.
-    func writtenRecords(of group: GroupID) -> [Offset: Entry] {
+    func writtenRecords(of group: RaftGroupID) -> [Offset: Entry] {
         visibleRecords(of: group).merging(unstable[group] ?? [:]) { _, earlier in earlier }
     }
 
@@ -86,7 +86,7 @@ final class CompactionLedger {
     func wasCompacted(_ topic: TopicID) -> Bool { ends[topic] != nil }
 
     /// Whether a record of a compacted topic is a tombstone or superseded.
-    func mayRemove(_ offset: Offset, of group: GroupID) -> Bool {
+    func mayRemove(_ offset: Offset, of group: RaftGroupID) -> Bool {
         guard wasCompacted(group.topic), let log = logs[group], let record = log[offset]?.record
         else {
             return false

@@ -33,15 +33,16 @@ struct Convergence {
         if !holds { throw Difference(text: text()) }
     }
 
-    private var partitions: [(group: GroupID, topic: ClusterState.Topic, placement: Placement)] {
+    private var partitions: [(group: RaftGroupID, topic: ClusterState.Topic, placement: Placement)]
+    {
         state.topics.flatMap { topic in
             topic.placements.enumerated().map {
-                (GroupID(topic: topic.id, partition: $0), topic, $1)
+                (RaftGroupID(topic: topic.id, partition: $0), topic, $1)
             }
         }
     }
 
-    private func replicas(of group: GroupID) -> [Replica] {
+    private func replicas(of group: RaftGroupID) -> [Replica] {
         processes.compactMap { $0.shards.replica(of: group) }
     }
 
@@ -102,10 +103,12 @@ struct Convergence {
         }
     }
 
-    private var groupLogs: [GroupID] {
+    private var groupLogs: [RaftGroupID] {
         state.clusterID == nil
             ? [.consumerGroups]
-            : (0..<GroupsTopic.partitionCount).map { GroupID(topic: GroupsTopic.id, partition: $0) }
+            : (0..<GroupsTopic.partitionCount).map {
+                RaftGroupID(topic: GroupsTopic.id, partition: $0)
+            }
     }
 
     private func checkServers() throws(Difference) {
@@ -143,7 +146,7 @@ struct Convergence {
     }
 
     /// Returns the leader of a group that all replicas follow and all servers name.
-    private func leader(of group: GroupID, _ name: String) throws(Difference) -> Replica {
+    private func leader(of group: RaftGroupID, _ name: String) throws(Difference) -> Replica {
         let replicas = replicas(of: group)
         guard let leader = replicas.filter(\.isReady).max(by: { $0.raft.term < $1.raft.term })
         else {

@@ -65,7 +65,7 @@ struct HealthProbe {
     }
 
     /// The groups that have three voters, or are to get them.
-    private func promisedGroups() -> [GroupID] {
+    private func promisedGroups() -> [RaftGroupID] {
         let state = world.history.state
         let growsToThree = state.servers.count { $0.mode == .open } >= 3
         return (growsToThree ? [.metadata] : [])
@@ -74,11 +74,11 @@ struct HealthProbe {
                     topic.placements[$0].wanted.voters.count >= 3
                         || (topic.replicaCount(of: topic.placements[$0]) == .auto && growsToThree)
                 }
-                .map { GroupID(topic: topic.id, partition: $0) }
+                .map { RaftGroupID(topic: topic.id, partition: $0) }
             }
     }
 
-    private func confirm(_ group: GroupID, then finish: @escaping () -> Void) {
+    private func confirm(_ group: RaftGroupID, then finish: @escaping () -> Void) {
         for process in world.running
         where process.shards.replica(of: group)?.isReady == true {
             process.shards.thread(of: group).confirmLeadership(of: group) {

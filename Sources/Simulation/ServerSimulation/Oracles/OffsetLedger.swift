@@ -14,7 +14,7 @@ final class OffsetLedger {
         var topic: TopicID
         var offset: Offset
         /// The log that has it, and its term there.
-        var log: GroupID
+        var log: RaftGroupID
         var term: Term
     }
 
@@ -25,8 +25,9 @@ final class OffsetLedger {
 
     init(_ timeline: Timeline) { self.timeline = timeline }
 
-    func noteCommit(_ offset: Offset, of group: String, in topic: TopicID, log: GroupID, term: Term)
-    {
+    func noteCommit(
+        _ offset: Offset, of group: String, in topic: TopicID, log: RaftGroupID, term: Term
+    ) {
         guard
             !entries.contains(where: {
                 $0.group == group && $0.topic == topic && $0.offset > offset
@@ -39,12 +40,12 @@ final class OffsetLedger {
     }
 
     /// Allows the loss of the commits in a log.
-    func noteLoss(of log: GroupID) {
+    func noteLoss(of log: RaftGroupID) {
         entries.removeAll { CoordinatorHost.log(of: $0.group, hasPeers: true) == log }
     }
 
     /// Checks that a coordinator has the commits from before its term, unless their topics are deleted.
-    func check(_ core: GroupCore, of log: GroupID, before term: Term, in state: ClusterState) {
+    func check(_ core: GroupCore, of log: RaftGroupID, before term: Term, in state: ClusterState) {
         for entry in entries where state.topic(id: entry.topic) != nil {
             guard CoordinatorHost.log(of: entry.group, hasPeers: log != .consumerGroups) == log,
                 entry.log != log || entry.term < term

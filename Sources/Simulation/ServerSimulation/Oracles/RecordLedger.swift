@@ -33,14 +33,14 @@ final class RecordLedger {
     private let timeline: Timeline
     private let compactions: CompactionLedger
     /// The records of each partition that should still be there, ascending.
-    private var entries: [GroupID: [Entry]] = [:]
+    private var entries: [RaftGroupID: [Entry]] = [:]
     private var periods: [TopicID: [Period]] = [:]
     /// The partitions that may have lost acknowledged records.
-    private var damaged: Set<GroupID> = []
+    private var damaged: Set<RaftGroupID> = []
     /// The highest offset before which an operator has asked to delete each partition's records.
-    private(set) var trims: [GroupID: Offset] = [:]
+    private(set) var trims: [RaftGroupID: Offset] = [:]
     /// The highest durable log start of each partition, and the term in which it was seen first.
-    private var starts: [GroupID: (offset: Offset, term: Term)] = [:]
+    private var starts: [RaftGroupID: (offset: Offset, term: Term)] = [:]
     private var producerIDs: Set<Int64> = []
     /// The records that were repeated after their first copy could be evicted.
     var lateSerials: Set<UInt64> = []
@@ -51,7 +51,7 @@ final class RecordLedger {
         self.skewMax = skewMax
     }
 
-    func mayHaveLostRecords(_ group: GroupID) -> Bool { damaged.contains(group) }
+    func mayHaveLostRecords(_ group: RaftGroupID) -> Bool { damaged.contains(group) }
 
     func noteProducerID(_ id: Int64) {
         if !producerIDs.insert(id).inserted { timeline.fail("producer id \(id) is issued twice") }
@@ -59,7 +59,7 @@ final class RecordLedger {
 
     func noteAcknowledgement(
         of serial: UInt64, sentAt time: Int64, _ appended: ReplicaCallers.Appended,
-        in group: GroupID,
+        in group: RaftGroupID,
         at machine: Machine
     ) {
         let entry = Entry(
@@ -95,7 +95,7 @@ final class RecordLedger {
         }
     }
 
-    func noteTrim(of group: GroupID, before offset: Offset) {
+    func noteTrim(of group: RaftGroupID, before offset: Offset) {
         trims[group] = max(offset, trims[group] ?? .zero)
     }
 
@@ -104,12 +104,12 @@ final class RecordLedger {
     }
 
     /// Allows the loss of a partition's records from an offset on.
-    func noteLoss(of group: GroupID, from offset: Offset) {
+    func noteLoss(of group: RaftGroupID, from offset: Offset) {
         damaged.insert(group)
         forgive(group) { $0.offset >= offset }
     }
 
-    private func forgive(_ group: GroupID, where isLost: (Entry) -> Bool) {
+    private func forgive(_ group: RaftGroupID, where isLost: (Entry) -> Bool) {
         guard entries[group]?.contains(where: isLost) == true else { return }
         timeline.mark(.recordsLost)
         damaged.insert(group)

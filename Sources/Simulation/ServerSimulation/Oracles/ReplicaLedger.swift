@@ -91,7 +91,7 @@ final class ReplicaLedger {
         timeline.mark(.folderRemoved)
         noteRelease(of: folder, at: process)
         let replicas = state.placement(
-            of: GroupID(topic: folder.topic, partition: folder.partition))?.replicas
+            of: RaftGroupID(topic: folder.topic, partition: folder.partition))?.replicas
         let isNeeded = replicas?.contains {
             $0.server == process.number && $0.assignment == folder.assignment
         }

@@ -15,7 +15,7 @@ final class TransactionLedger {
     /// One transaction of a producer.
     final class Entry {
         /// The acknowledged records, by their serial numbers.
-        var records: [(serial: UInt64, group: GroupID, offset: Offset)] = []
+        var records: [(serial: UInt64, group: RaftGroupID, offset: Offset)] = []
         /// The acknowledged offset of a consumer group.
         var offset: (group: String, topic: TopicID, value: Offset)?
         /// Whether the producer has asked for the commit, which it does only after all acknowledgements.
@@ -55,7 +55,7 @@ final class TransactionLedger {
     func has(_ serial: UInt64) -> Bool { owners[serial] != nil }
 
     /// The acknowledged records of the transaction that has committed an offset.
-    func records(besides serial: UInt64) -> [(serial: UInt64, group: GroupID, offset: Offset)] {
+    func records(besides serial: UInt64) -> [(serial: UInt64, group: RaftGroupID, offset: Offset)] {
         owners[serial]?.records ?? []
     }
 

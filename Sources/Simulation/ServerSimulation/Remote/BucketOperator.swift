@@ -61,7 +61,7 @@ final class BucketOperator {
             let offset = Int64(word(after: "--before").prefix(while: \.isNumber)).map({ Offset($0) }
             )
         else { return }
-        let group = GroupID(topic: topic.id, partition: partition)
+        let group = RaftGroupID(topic: topic.id, partition: partition)
         world.copies?.checkAdvice(toDelete: LogID(group), before: offset)
         for process in world.running where process.shards.replica(of: group)?.isReady == true {
             process.trace("is asked to give up \(topic.name)-\(partition) before \(offset)")

@@ -15,7 +15,7 @@ internal import SimulatedDisk
 final class LossWatch {
     /// A time in which the controller, all leaders and the identity have stayed, without faults.
     private struct Calm {
-        var terms: [GroupID: Term]
+        var terms: [RaftGroupID: Term]
         var token: UInt64?
         var start: Int64
     }
@@ -83,7 +83,7 @@ final class LossWatch {
     /// The leaders of the metadata log and of all partitions; `nil` while one is missing.
     private var leaders: [Replica]? {
         let groups = world.history.state.topics.flatMap { topic in
-            topic.placements.indices.map { GroupID(topic: topic.id, partition: $0) }
+            topic.placements.indices.map { RaftGroupID(topic: topic.id, partition: $0) }
         }
         let running = world.running
         let found = ([.metadata] + groups).compactMap { group in

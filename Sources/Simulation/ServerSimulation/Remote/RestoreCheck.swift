@@ -66,7 +66,7 @@ struct RestoreCheck {
         if restored.registry.entries != point.state.registry.entries {
             timeline.fail("the schemas are not restored")
         }
-        var logs: [GroupID: RestoredLog] = [:]
+        var logs: [RaftGroupID: RestoredLog] = [:]
         for row in point.partitions
         where !MirrorWorkload.owns(point.state.topic(id: row.log.topic)?.name ?? "") {
             for replica in heir.running.compactMap({ $0.shards.replica(of: row.log.group) }) {
@@ -145,11 +145,11 @@ struct RestoreCheck {
     // MARK: Offsets
 
     /// Checks that the promised commits are there, and that no restored input lacks its output.
-    private func checkOffsets(besides logs: [GroupID: RestoredLog]) {
+    private func checkOffsets(besides logs: [RaftGroupID: RestoredLog]) {
         // An offset is clamped to its partition's end, so the clients repeat it as metadata.
         var restored: [String: [UInt128: Int64]] = [:]
         for log in (0..<GroupsTopic.partitionCount).map({
-            GroupID(topic: GroupsTopic.id, partition: $0)
+            RaftGroupID(topic: GroupsTopic.id, partition: $0)
         }) {
             for core in heir.running.compactMap({ $0.coordinators.core(of: log) }) {
                 core.groups.walkOffsets { group, _, committed in
@@ -158,7 +158,8 @@ struct RestoreCheck {
                         Int64(committed.metadata) ?? -1
                     let end = heir.running.compactMap {
                         $0.shards.replica(
-                            of: GroupID(topic: TopicID(number: committed.topicID), partition: 0))
+                            of: RaftGroupID(topic: TopicID(number: committed.topicID), partition: 0)
+                        )
                     }.map(\.log.highWatermark).max()
                     if committed.offset > end ?? .zero {
                         timeline.fail("a restored offset of \(group) is beyond the end")

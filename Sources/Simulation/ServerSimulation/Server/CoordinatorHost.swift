@@ -19,7 +19,7 @@ internal import TransactionCore
 final class CoordinatorHost {
     /// A coordinator for one term of its log.
     private final class CoordinatorTerm {
-        let group: GroupID
+        let group: RaftGroupID
         let term: Term
         var node: JointNode
         var callers: [RequestID: (JointCore.Response?) -> Void] = [:]
@@ -27,7 +27,7 @@ final class CoordinatorHost {
         var topics: [GroupTopic]?
         let timer: Alarm
 
-        init(_ group: GroupID, term: Term, node: JointNode, timer: Alarm) {
+        init(_ group: RaftGroupID, term: Term, node: JointNode, timer: Alarm) {
             self.timer = timer
             self.group = group
             self.term = term
@@ -39,7 +39,7 @@ final class CoordinatorHost {
     private(set) var isMoving = false
 
     private unowned let process: ServerProcess
-    private var terms: [GroupID: Term] = [:]
+    private var terms: [RaftGroupID: Term] = [:]
     private var serving: [CoordinatorTerm] = []
     private var requestCount: UInt64 = 0
     private var hasEnded = false
@@ -50,9 +50,9 @@ final class CoordinatorHost {
     private var time: GroupTime { GroupTime(process.time) }
 
     /// The log with the offsets of a consumer group.
-    static func log(of group: String, hasPeers: Bool) -> GroupID {
+    static func log(of group: String, hasPeers: Bool) -> RaftGroupID {
         hasPeers
-            ? GroupID(topic: GroupsTopic.id, partition: GroupsTopic.partition(of: group))
+            ? RaftGroupID(topic: GroupsTopic.id, partition: GroupsTopic.partition(of: group))
             : .consumerGroups
     }
 
@@ -78,7 +78,7 @@ final class CoordinatorHost {
     // MARK: Serving
 
     /// The core that serves a log here; `nil` if none does.
-    func core(of group: GroupID) -> JointCore? {
+    func core(of group: RaftGroupID) -> JointCore? {
         guard let coordinator = serving.first(where: { $0.group == group }),
             case .serving = coordinator.node.phase
         else { return nil }
@@ -86,10 +86,10 @@ final class CoordinatorHost {
     }
 
     /// The term of the coordinator of a log here; `nil` if there is none.
-    func term(serving group: GroupID) -> Term? { serving.first { $0.group == group }?.term }
+    func term(serving group: RaftGroupID) -> Term? { serving.first { $0.group == group }?.term }
 
     /// Notes the term in which this server leads a log; `nil` if it does not.
-    func note(_ group: GroupID, leading term: Term?) {
+    func note(_ group: RaftGroupID, leading term: Term?) {
         guard process.hasPeers ? group.topic == GroupsTopic.id : group == .consumerGroups else {
             return
         }
@@ -97,7 +97,7 @@ final class CoordinatorHost {
         process.after(process.wakeTime()) { [self] in review(group) }
     }
 
-    private func review(_ group: GroupID) {
+    private func review(_ group: RaftGroupID) {
         if let index = serving.firstIndex(where: { $0.group == group }) {
             guard serving[index].term != terms[group] else { return }
             pass(.stop, to: serving.remove(at: index))
@@ -140,7 +140,7 @@ final class CoordinatorHost {
 
     /// Passes a request to the coordinator of a log; the reply has its term.
     func request(
-        _ request: GroupRequest, of group: GroupID,
+        _ request: GroupRequest, of group: RaftGroupID,
         then reply: @escaping (GroupResponse?, Term) -> Void
     ) {
         self.request(.group(request), of: group) { response, term in
@@ -151,7 +151,7 @@ final class CoordinatorHost {
 
     /// Passes a request about a transaction to the coordinator of a log.
     func request(
-        _ request: TransactionRequest, of group: GroupID,
+        _ request: TransactionRequest, of group: RaftGroupID,
         then reply: @escaping (TransactionReply) -> Void
     ) {
         self.request(JointCore.Request.transaction(request), of: group) { response, _ in
@@ -163,7 +163,7 @@ final class CoordinatorHost {
     }
 
     private func request(
-        _ request: JointCore.Request, of group: GroupID,
+        _ request: JointCore.Request, of group: RaftGroupID,
         then reply: @escaping (JointCore.Response?, Term) -> Void
     ) {
         guard let coordinator = serving.first(where: { $0.group == group }) else {
@@ -306,7 +306,7 @@ final class CoordinatorHost {
     private func copy(_ batches: FactDivision) {
         var batches = batches
         guard let (number, batch) = batches.next() else { return finishMove() }
-        let group = GroupID(topic: GroupsTopic.id, partition: number)
+        let group = RaftGroupID(topic: GroupsTopic.id, partition: number)
         process.shards.thread(of: group).append(batch, to: group) { [self] result in
             guard case .success = result else { return moveLater() }
             process.after(0) { [self] in copy(batches) }

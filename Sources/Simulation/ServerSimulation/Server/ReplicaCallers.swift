@@ -16,7 +16,7 @@ internal import SimulatedDisk
 final class ReplicaCallers: ShardReplica {
     /// The part of a partition that outlives a reopening of its log.
     final class Readers {
-        let (name, group): (String, GroupID)
+        let (name, group): (String, RaftGroupID)
         /// The high watermark that readers see.
         var end = Offset.zero
         /// The batches that the node has not taken yet.

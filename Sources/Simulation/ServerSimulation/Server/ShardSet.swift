@@ -53,10 +53,12 @@ final class ShardSet {
 
     // MARK: State
 
-    func thread(of group: GroupID) -> ShardThread { threads[router.shard(of: group)] }
+    func thread(of group: RaftGroupID) -> ShardThread { threads[router.shard(of: group)] }
     var hosts: [ReplicaHost] { threads.compactMap(\.host) }
 
-    func replica(of group: GroupID) -> Replica? { thread(of: group).host?.node.replica(of: group) }
+    func replica(of group: RaftGroupID) -> Replica? {
+        thread(of: group).host?.node.replica(of: group)
+    }
 
     /// The open replicas, sorted by group.
     var replicas: [Replica] { hosts.flatMap(\.node.sortedReplicas).sorted { $0.group < $1.group } }

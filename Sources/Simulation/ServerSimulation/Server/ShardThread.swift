@@ -27,9 +27,9 @@ final class ShardThread {
     private let probe: ShardProbe
     private var commands: [(Loop) -> Void] = []
     /// The groups whose release is commanded and not done.
-    private var releasing: [GroupID] = []
+    private var releasing: [RaftGroupID] = []
     /// The journal's records for replicas that are not open.
-    private var records: [GroupID: HardStateRecord] = [:]
+    private var records: [RaftGroupID: HardStateRecord] = [:]
     private var reported: (isFull: Bool?, capacity: ServerCapacity?)
     private var nextLook: Int64 = 0
     private var stalledUntil: Int64 = 0
@@ -155,7 +155,7 @@ final class ShardThread {
     }
 
     func append(
-        _ batch: BatchBuffer, to group: GroupID, inTerm term: Term? = nil,
+        _ batch: BatchBuffer, to group: RaftGroupID, inTerm term: Term? = nil,
         as part: TransactionPart? = nil, usesReserve: Bool = false,
         then completion: @escaping Completion<ReplicaCallers.Appended>
     ) {
@@ -186,7 +186,7 @@ final class ShardThread {
     }
 
     /// Continues with the high watermark, once a majority has confirmed this server's leadership.
-    func confirmLeadership(of group: GroupID, then completion: @escaping Completion<Offset>) {
+    func confirmLeadership(of group: RaftGroupID, then completion: @escaping Completion<Offset>) {
         submit { loop in
             guard let callers = loop.replica(of: group) else {
                 return completion(.failure(ReplicaCallers.notLeader))
@@ -195,7 +195,7 @@ final class ShardThread {
         }
     }
 
-    func deleteRecords(of group: GroupID, before offset: Offset) {
+    func deleteRecords(of group: RaftGroupID, before offset: Offset) {
         submit { loop in
             guard let replica = loop.node.replica(of: group) else { return }
             // The next snapshot, or the operator, tries again.

@@ -68,11 +68,11 @@ final class TransactionPort {
     }
 
     /// The log whose leader is a destination.
-    func log(of destination: TransactionCall.Destination) -> GroupID {
+    func log(of destination: TransactionCall.Destination) -> RaftGroupID {
         switch destination {
         case .coordinator(let subject): CoordinatorHost.log(of: subject, hasPeers: process.hasPeers)
         case .leader(let topic, let number):
-            GroupID(topic: TopicID(number: topic), partition: Int(number))
+            RaftGroupID(topic: TopicID(number: topic), partition: Int(number))
         }
     }
 
@@ -100,7 +100,7 @@ final class TransactionPort {
     /// Whether all the offsets that a transaction has in a log of groups are of deleted topics.
     ///
     /// These can return after a restart, when the transaction has ended; they are then aborted.
-    private func isVoid(_ transaction: TransactionIdentity, in log: GroupID) -> Bool {
+    private func isVoid(_ transaction: TransactionIdentity, in log: RaftGroupID) -> Bool {
         let records = process.coordinators.core(of: log)?.groups
             .snapshotRecords(from: nil, countMax: .max).records
         let topics = (records ?? []).compactMap { record -> UInt128? in

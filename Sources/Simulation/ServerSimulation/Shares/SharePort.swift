@@ -23,7 +23,7 @@ final class SharePort: ShareHost, SimulatedNodeHost {
     private let lanes: CallLanes
     private var hasEnded = false
     /// The partitions that this server leads, as their shards have published them.
-    private var led: [GroupID: (term: Term, log: WholeLog)] = [:]
+    private var led: [RaftGroupID: (term: Term, log: WholeLog)] = [:]
     private var watched: Set<GroupPartition> = []
     /// The state epoch of each partition's last write, which tells its share leaders apart.
     private var epochs: [GroupPartition: UInt64] = [:]
@@ -74,7 +74,7 @@ final class SharePort: ShareHost, SimulatedNodeHost {
     }
 
     /// The server that leads a log, as far as this server knows.
-    private func leader(of log: GroupID) -> UInt32? {
+    private func leader(of log: RaftGroupID) -> UInt32? {
         process.hasPeers ? process.control.node?.view.leader(of: log)?.server : process.number
     }
 
@@ -247,7 +247,7 @@ final class SharePort: ShareHost, SimulatedNodeHost {
 
     /// Calls the leader of a log.
     private func send<Call: PeerCall>(
-        _ call: Call, to log: GroupID, then completion: @escaping Completion<Call.Response>
+        _ call: Call, to log: RaftGroupID, then completion: @escaping Completion<Call.Response>
     ) {
         let deliver = { [self] (reply: @escaping Completion<[UInt8]>) in
             guard let leader = leader(of: log), leader != process.number else {
@@ -309,11 +309,11 @@ final class SharePort: ShareHost, SimulatedNodeHost {
 
 extension ServerProcess {
     /// The log with the members and states of the share group.
-    var shareLog: GroupID { CoordinatorHost.log(of: ShareWorkload.group, hasPeers: hasPeers) }
+    var shareLog: RaftGroupID { CoordinatorHost.log(of: ShareWorkload.group, hasPeers: hasPeers) }
 }
 
 extension GroupPartition {
-    var log: GroupID { GroupID(topic: TopicID(number: topicID), partition: Int(partition)) }
+    var log: RaftGroupID { RaftGroupID(topic: TopicID(number: topicID), partition: Int(partition)) }
     /// The beginning of the topic's id and the number, for messages.
     var name: String { "\(String(topicID, radix: 16).prefix(8))-\(partition)" }
 }

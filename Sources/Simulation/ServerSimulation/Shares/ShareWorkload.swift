@@ -51,7 +51,7 @@ final class ShareWorkload {
     private var state: ClusterState { world.history.state }
     private var partitions: [GroupPartition] { state.groupPartitions(of: TopicOperator.names) }
 
-    private func leader(of log: GroupID) -> ServerProcess? {
+    private func leader(of log: RaftGroupID) -> ServerProcess? {
         world.running.first { $0.shards.replica(of: log)?.isReady == true }
     }
 
@@ -133,7 +133,7 @@ final class ShareWorkload {
         return true
     }
 
-    private func produce(to log: GroupID) {
+    private func produce(to log: RaftGroupID) {
         var builder = BatchBuilder()
         for _ in 0..<random.pick(2...5) {
             serial += 1

@@ -119,7 +119,7 @@ final class ClusterOperator {
     }
 
     /// Whether a group may need servers for its majority.
-    private func needs(_ servers: Set<UInt32>, _ group: GroupID) -> Bool {
+    private func needs(_ servers: Set<UInt32>, _ group: RaftGroupID) -> Bool {
         var sets: [[UInt32]] = []
         for process in world.running {
             guard let members = process.shards.replica(of: group)?.raft.configuration
@@ -136,10 +136,10 @@ final class ClusterOperator {
         return sets.contains { !$0.isEmpty && 2 * $0.count(where: servers.contains) >= $0.count }
     }
 
-    private var groups: [GroupID] {
+    private var groups: [RaftGroupID] {
         [.metadata]
             + state.topics.flatMap { topic in
-                topic.placements.indices.map { GroupID(topic: topic.id, partition: $0) }
+                topic.placements.indices.map { RaftGroupID(topic: topic.id, partition: $0) }
             }
     }
 
@@ -207,7 +207,7 @@ final class ClusterOperator {
         for topic in world.history.deletedTopics {
             for (number, placement) in topic.placements.enumerated() {
                 let (group, voters) = (
-                    GroupID(topic: topic.id, partition: number), placement.wanted.voters
+                    RaftGroupID(topic: topic.id, partition: number), placement.wanted.voters
                 )
                 // As above, a replica that has been moved away does not count.
                 let keepers = survivors.filter { placement.wanted.servers.contains($0.number) }

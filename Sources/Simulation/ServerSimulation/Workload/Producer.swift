@@ -12,7 +12,7 @@ internal import SimulationCore
 /// An idempotent producer: sends one record at a time, and repeats it until it is acknowledged.
 final class Producer {
     private struct Batch {
-        var group: GroupID
+        var group: RaftGroupID
         var serial: UInt64
         var time: Int64
         var sequence: Int32
@@ -25,7 +25,7 @@ final class Producer {
     private let number: UInt8
     private var random: SplitMix64
     private var id: Int64?
-    private var sequences: [GroupID: Int32] = [:]
+    private var sequences: [RaftGroupID: Int32] = [:]
     private var pending: Batch?
     private var batchCount: UInt64 = 0
     /// Counts the attempts, so that a late reply does not begin a second loop.
@@ -87,7 +87,8 @@ final class Producer {
         let topics = state.topics.filter { TopicOperator.names.contains($0.name) }
         guard !topics.isEmpty else { return nil }
         let topic = random.pick(topics)
-        let group = GroupID(topic: topic.id, partition: random.pick(0...(topic.partitionCount - 1)))
+        let group = RaftGroupID(
+            topic: topic.id, partition: random.pick(0...(topic.partitionCount - 1)))
         batchCount += 1
         var batch = Batch(
             group: group, serial: UInt64(number) << 32 | batchCount, time: world.timeline.now,

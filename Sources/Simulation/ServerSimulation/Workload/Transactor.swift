@@ -17,7 +17,7 @@ internal import TransactionCore
 /// successor and goes on until it is fenced.
 final class Transactor {
     private enum Write {
-        case record(GroupID)
+        case record(RaftGroupID)
         case offset(ClusterState.Topic)
     }
 
@@ -29,7 +29,7 @@ final class Transactor {
     private let raisesEpochs: Bool
     private let timeout: Int32
     private var producer: ProducerIdentity?
-    private var sequences: [GroupID: Int32] = [:]
+    private var sequences: [RaftGroupID: Int32] = [:]
     private var hasSuccessor = false
     /// Whether a write may still arrive, which only a new epoch keeps out of the next transaction.
     private var hasStrayWrite = false
@@ -97,7 +97,8 @@ final class Transactor {
         var writes = (0..<random.pick(1...4)).map { _ in
             let topic = random.pick(topics)
             return Write.record(
-                GroupID(topic: topic.id, partition: random.pick(0...(topic.partitionCount - 1))))
+                RaftGroupID(topic: topic.id, partition: random.pick(0...(topic.partitionCount - 1)))
+            )
         }
         if random.happens(percent: 50) { writes.append(.offset(random.pick(topics))) }
         let entry = world.transactions.begin()
@@ -150,7 +151,7 @@ final class Transactor {
     }
 
     private func produce(
-        to group: GroupID, in entry: TransactionLedger.Entry, as producer: ProducerIdentity,
+        to group: RaftGroupID, in entry: TransactionLedger.Entry, as producer: ProducerIdentity,
         then finish: @escaping (Bool) -> Void
     ) {
         let (serial, sequence) = (world.transactions.nextSerial(in: entry), sequences[group] ?? 0)

@@ -14,7 +14,7 @@ final class Machine {
     /// Damage to files that has not been seen healed.
     struct Damage {
         /// The commit index of each replica before the damage.
-        var commits: [GroupID: LogIndex] = [:]
+        var commits: [RaftGroupID: LogIndex] = [:]
         /// Whether the server may refuse to start or be told to stop, so that it needs an empty disk.
         var mayBeRefused = false
     }

@@ -18,7 +18,7 @@ import Testing
 /// Servers of earlier releases send and read these bytes, so they never change.
 @Suite("The wire format of the control plane's calls and notifications")
 struct PeerBytesTests {
-    private let group = GroupID(high: 1, low: .max, partition: 7)
+    private let group = RaftGroupID(high: 1, low: .max, partition: 7)
     private let narrowGroup = "0000000000000001 ffffffffffffffff 00000007"
     private let wideGroup = "0000000000000001 ffffffffffffffff 0000000000000007"
     private let store = "0000000000000000 0000000000000009"

@@ -11,7 +11,7 @@ import Testing
 
 @Suite("A server's view of its cluster")
 struct ClusterViewTests {
-    private let group = GroupID(high: 1, low: 2, partition: 0)
+    private let group = RaftGroupID(high: 1, low: 2, partition: 0)
 
     /// Three servers.
     private var state: ClusterState {

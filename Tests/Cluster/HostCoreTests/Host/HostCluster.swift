@@ -13,7 +13,7 @@ import Testing
 
 /// The hosts of servers 1 to 3, each with a replica of one group, and a clock that the test moves.
 final class HostCluster {
-    static let group = GroupID(topic: TopicID(high: 1, low: 1), partition: 0)
+    static let group = RaftGroupID(topic: TopicID(high: 1, low: 1), partition: 0)
 
     private var hosts: [ReplicaHost] = []
     /// The directory and the replica of each server.
@@ -36,7 +36,7 @@ final class HostCluster {
     ///
     /// - Parameter voters: The first members; the other replicas wait to be added.
     init(
-        voters: [UInt32] = [1, 2, 3], group: GroupID = group,
+        voters: [UInt32] = [1, 2, 3], group: RaftGroupID = group,
         settings: TopicSettings = TopicSettings(), leaderPause: Int64 = 0, cluster: UInt64 = 0
     ) throws {
         for server in UInt32(1)...3 {

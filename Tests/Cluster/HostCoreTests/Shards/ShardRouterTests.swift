@@ -12,8 +12,8 @@ import Testing
 struct ShardRouterTests {
     private let router = ShardRouter(count: 3)
 
-    private func group(_ partition: Int) -> GroupID {
-        GroupID(topic: TopicID(high: 1, low: 1), partition: partition)
+    private func group(_ partition: Int) -> RaftGroupID {
+        RaftGroupID(topic: TopicID(high: 1, low: 1), partition: partition)
     }
 
     private func message(_ partitions: [Int], from node: UInt64 = 2) -> NodeMessage {

@@ -22,7 +22,7 @@ final class FakeServer: MirrorHost {
     var takesBatches = true
     private(set) var state = ClusterState()
     private(set) var time = NodeTime(wall: Timestamp(milliseconds: 1000), milliseconds: 0)
-    private(set) var logs: [GroupID: (end: Offset, mark: MirrorMark?)] = [:]
+    private(set) var logs: [RaftGroupID: (end: Offset, mark: MirrorMark?)] = [:]
     private(set) var importCount = 0
     private var pending: [() -> Void] = []
 
@@ -73,7 +73,7 @@ final class FakeServer: MirrorHost {
         pending.append { completion(value) }
     }
 
-    func leader(of group: GroupID) -> ClusterView.Leader? { .init(server: 1, term: Term(1)) }
+    func leader(of group: RaftGroupID) -> ClusterView.Leader? { .init(server: 1, term: Term(1)) }
     func log(_ notice: ControlNotice) {}
 
     func coordinator(ofPart part: Int) -> Coordinator? {
@@ -93,7 +93,7 @@ final class FakeServer: MirrorHost {
         later(source.respond(to: request), completion)
     }
 
-    func confirmLeadership(of group: GroupID, then completion: @escaping Completion<Void>) {
+    func confirmLeadership(of group: RaftGroupID, then completion: @escaping Completion<Void>) {
         later(.success(()), completion)
     }
 
@@ -125,7 +125,7 @@ final class FakeServer: MirrorHost {
         later(.success(positions), completion)
     }
 
-    private func append(_ append: MirrorStep.Append, to group: GroupID) -> Int {
+    private func append(_ append: MirrorStep.Append, to group: RaftGroupID) -> Int {
         var end = append.end
         var mark = logs[group]?.mark ?? MirrorMark(caughtUp: append.caughtUp)
         #expect(end == logs[group]?.end ?? .zero)

@@ -64,7 +64,8 @@ struct MirrorCallsTests {
             ImportCall.Response(groups: [GroupOffsets(group: "g", entries: [entry])]),
             "00000001 0001 67 00000001 \(idHex) 00000003 ffffffffffffffff 0000 0000")
         let row = MirrorReport.Row(
-            group: GroupID(topic: id, partition: 3), term: Term(4), start: 5, lastStableOffset: 6,
+            group: RaftGroupID(topic: id, partition: 3), term: Term(4), start: 5,
+            lastStableOffset: 6,
             end: 7, missed: 1..<2, sourceEnd: nil, lag: 9, isSealed: false, failure: "")
         check(
             MirrorReport(rows: [row]),
@@ -92,7 +93,8 @@ struct MirrorCallsTests {
     func report() {
         check(MirrorReportCall(topics: [id]), "00000001 \(idHex)")
         let row = MirrorReport.Row(
-            group: GroupID(topic: id, partition: 3), term: Term(4), start: 5, lastStableOffset: 6,
+            group: RaftGroupID(topic: id, partition: 3), term: Term(4), start: 5,
+            lastStableOffset: 6,
             end: 7, missed: 1..<5, sourceEnd: 8, lag: 9, isSealed: true, failure: "f")
         let note = MirrorReport.Note(mirror: "m", finding: .surplus(topic: "t", offsetCount: 10))
         check(

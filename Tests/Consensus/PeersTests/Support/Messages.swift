@@ -32,7 +32,7 @@ extension PeerMessage {
         entries: [LogEntry] = []
     ) {
         self.init(
-            group: GroupID(high: 1, low: 2, partition: group),
+            group: RaftGroupID(high: 1, low: 2, partition: group),
             message: Message(
                 from: ReplicaID(node: from, incarnation: 1),
                 to: ReplicaID(node: to, incarnation: 1),

@@ -10,7 +10,7 @@ import Testing
 
 @Suite("The hard-state journal")
 struct HardStateJournalTests {
-    private let group = GroupID(high: 1, low: 2, partition: 3)
+    private let group = RaftGroupID(high: 1, low: 2, partition: 3)
 
     private func disk() throws -> SimulatedFileSystem {
         let disk = SimulatedFileSystem(seed: 1)
@@ -20,7 +20,7 @@ struct HardStateJournalTests {
     }
 
     private func record(
-        _ term: UInt64, vote: UInt64? = nil, commit: UInt64 = 0, group: GroupID? = nil
+        _ term: UInt64, vote: UInt64? = nil, commit: UInt64 = 0, group: RaftGroupID? = nil
     ) -> HardStateRecord {
         HardStateRecord(
             group: group ?? self.group, incarnation: 5,
@@ -41,7 +41,7 @@ struct HardStateJournalTests {
     @Test("says after a restart what it was told before, all fields of it")
     func roundTrip() throws {
         let disk = try disk()
-        let other = GroupID(high: .max, low: .max, partition: .max)
+        let other = RaftGroupID(high: .max, low: .max, partition: .max)
         let journal = try HardStateJournal(directory: "/store", on: disk)
         #expect(journal.record(of: group, incarnation: 5) == nil)
         let records = [

@@ -26,8 +26,8 @@ struct JournalHarness {
             reserve: reserve)
     }
 
-    static func group(_ number: Int) -> GroupID {
-        GroupID(high: 7, low: UInt64(number), partition: UInt32(number))
+    static func group(_ number: Int) -> RaftGroupID {
+        RaftGroupID(high: 7, low: UInt64(number), partition: UInt32(number))
     }
 
     static func record(
@@ -56,7 +56,7 @@ struct JournalHarness {
 
 extension HardStateJournal {
     /// Removes a group's term and vote, as a node does when a replica is deleted.
-    func forget(_ group: GroupID, incarnation: UInt64) throws(FileError) {
+    func forget(_ group: RaftGroupID, incarnation: UInt64) throws(FileError) {
         try append([
             HardStateRecord(
                 group: group, incarnation: incarnation, state: HardState(), isForgotten: true)

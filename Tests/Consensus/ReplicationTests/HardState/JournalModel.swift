@@ -28,7 +28,7 @@ final class JournalModel {
     private var random: SplitMix64
     private var highestTerm: UInt64 = 0
 
-    static let groups = (0..<5).map { GroupID(high: 7, low: 9, partition: $0) }
+    static let groups = (0..<5).map { RaftGroupID(high: 7, low: 9, partition: $0) }
 
     init(seed: UInt64, sizeMax: UInt64 = 4096, reserve: Int = 0) throws {
         disk = SimulatedFileSystem(seed: seed)
@@ -117,7 +117,7 @@ final class JournalModel {
 
     /// The latest record of each group.
     static func words(_ records: some Sequence<HardStateRecord>) -> [HardStateRecord?] {
-        var words: [GroupID: HardStateRecord] = [:]
+        var words: [RaftGroupID: HardStateRecord] = [:]
         for record in records { words[record.group] = record.isForgotten ? nil : record }
         return groups.map { words[$0] }
     }

@@ -11,7 +11,7 @@ import Testing
 /// Encoding and decoding of messages, including malformed ones.
 @Suite("The bytes of messages between nodes")
 struct MessageBytesTests {
-    private static let group = GroupID(high: 0x0123_4567_89ab_cdef, low: 42, partition: 3)
+    private static let group = RaftGroupID(high: 0x0123_4567_89ab_cdef, low: 42, partition: 3)
     private static let from = ReplicaID(node: 1, incarnation: 0xfeed)
     private static let to = ReplicaID(node: 200, incarnation: 7)
 
@@ -165,7 +165,7 @@ struct MessageBytesTests {
                 commit: LogIndex(20_000_000), round: 1_000_000, quietIndex: LogIndex(20_000_000))
             all.messages.append(
                 PeerMessage(
-                    group: GroupID(
+                    group: RaftGroupID(
                         high: topic.high, low: topic.low,
                         partition: UInt32(number % partitions)),
                     message: Message(

@@ -30,7 +30,7 @@ struct CachedEntriesTests {
         fleet.elect()
         let groups = fleet.groups.filter { fleet.leaders(of: $0) == [0] }
         try #require(groups.count > 1)
-        func cached(_ group: GroupID) -> Int { fleet.replica(0, group)?.cache.bytes ?? 0 }
+        func cached(_ group: RaftGroupID) -> Int { fleet.replica(0, group)?.cache.bytes ?? 0 }
         while cached(groups[0]) < 700 {
             #expect(fleet.append("r", to: groups[0], at: 0) != nil)
             fleet.settle()

@@ -10,7 +10,7 @@ import SimulatedDisk
 final class Fleet {
     static let now = Timestamp(milliseconds: 1)
 
-    let groups: [GroupID]
+    let groups: [RaftGroupID]
     let ids: [ReplicaID]
     let disks: [SimulatedFileSystem]
     private(set) var nodes: [ReplicaNode?]
@@ -33,7 +33,7 @@ final class Fleet {
 
     init(nodes count: Int, groups groupCount: Int) {
         groups = (0..<groupCount).map {
-            GroupID(high: 8, low: UInt64($0 / 10), partition: UInt32($0))
+            RaftGroupID(high: 8, low: UInt64($0 / 10), partition: UInt32($0))
         }
         ids = (1...count).map { ReplicaID(node: UInt64($0), incarnation: 70 + UInt64($0)) }
         disks = (1...count).map { SimulatedFileSystem(seed: UInt64($0)) }
@@ -42,7 +42,8 @@ final class Fleet {
         journalFailures = Array(repeating: 0, count: count)
     }
 
-    func makeReplica(_ number: Int, _ group: GroupID, _ journal: HardStateJournal) throws -> Replica
+    func makeReplica(_ number: Int, _ group: RaftGroupID, _ journal: HardStateJournal) throws
+        -> Replica
     {
         let disk = disks[number]
         let directory = "/store/\(group.partition)"
@@ -84,12 +85,12 @@ final class Fleet {
         disks[number].crash()
     }
 
-    func replica(_ number: Int, _ group: GroupID) -> Replica? {
+    func replica(_ number: Int, _ group: RaftGroupID) -> Replica? {
         nodes[number]?.replica(of: group)
     }
 
     /// The nodes that lead a group and know its commit index.
-    func leaders(of group: GroupID) -> [Int] {
+    func leaders(of group: RaftGroupID) -> [Int] {
         ids.indices.filter { replica($0, group)?.isReady == true }
     }
 
@@ -167,7 +168,7 @@ final class Fleet {
     }
 
     @discardableResult
-    func append(_ text: String, to group: GroupID, at number: Int) -> Offset? {
+    func append(_ text: String, to group: RaftGroupID, at number: Int) -> Offset? {
         var offset: Offset?
         turn(number) { offset = $0.append(text, to: group) }
         return offset

@@ -118,7 +118,7 @@ struct ManyGroupsTests {
         }
     }
 
-    private static func voteRequest(_ fleet: Fleet, _ group: GroupID) -> NodeMessage {
+    private static func voteRequest(_ fleet: Fleet, _ group: RaftGroupID) -> NodeMessage {
         let request = VoteRequest(
             isPreVote: false, isTransfer: true, lastIndex: LogIndex(1000), lastTerm: Term(50))
         return NodeMessage(

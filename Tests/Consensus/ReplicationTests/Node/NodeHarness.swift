@@ -11,7 +11,7 @@ import SimulatedDisk
 ///
 /// Messages are delivered and syncs run only when the test requests it, in order.
 final class NodeHarness {
-    let group = GroupID(high: 1, low: 2, partition: 0)
+    let group = RaftGroupID(high: 1, low: 2, partition: 0)
     let ids: [ReplicaID]
     var disks: [SimulatedFileSystem]
     var nodes: [ReplicaNode?]

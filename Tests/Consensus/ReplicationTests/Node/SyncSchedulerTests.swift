@@ -8,7 +8,7 @@ import Testing
 @Suite("The scheduler of syncs")
 struct SyncSchedulerTests {
     private func log(_ number: Int) -> SyncScheduler.Target {
-        .log(GroupID(high: 0, low: 0, partition: UInt32(number)))
+        .log(RaftGroupID(high: 0, low: 0, partition: UInt32(number)))
     }
 
     private func begin(_ scheduler: inout SyncScheduler) -> [SyncScheduler.Target]? {

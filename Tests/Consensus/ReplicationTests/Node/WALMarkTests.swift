@@ -17,7 +17,7 @@ struct WALMarkTests {
         let folder: WALFolder
         let commons: NodeCommons
         let node: ReplicaNode
-        private let groups = (0..<3).map { GroupID(high: 1, low: 2, partition: $0) }
+        private let groups = (0..<3).map { RaftGroupID(high: 1, low: 2, partition: $0) }
         private var round: SyncRound?
         private var work: [WALWork] = []
         private(set) var batchCount = 0

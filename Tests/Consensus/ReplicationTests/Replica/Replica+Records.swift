@@ -6,7 +6,7 @@ import Replication
 
 extension ReplicaNode {
     /// Appends one record; returns its offset.
-    func append(_ text: String, to group: GroupID) -> Offset? {
+    func append(_ text: String, to group: RaftGroupID) -> Offset? {
         guard let replica = replica(of: group) else { return nil }
         var builder = BatchBuilder()
         builder.append(key: nil, value: Array(text.utf8), timestamp: Timestamp(milliseconds: 5))

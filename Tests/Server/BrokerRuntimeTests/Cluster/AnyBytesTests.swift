@@ -14,7 +14,7 @@ import Testing
 @Suite("Calls and messages of other servers with any bytes", .timeLimit(.minutes(10)))
 struct AnyBytesTests {
     /// Payloads that can be read, by their kinds of calls.
-    private static func readable(_ group: GroupID) -> [(PeerCallKind, [UInt8])] {
+    private static func readable(_ group: RaftGroupID) -> [(PeerCallKind, [UInt8])] {
         let queries: [OffsetQuery] = [
             .earliest, .latest, .offset(3), .timestamp(Timestamp(milliseconds: 5)), .last(7),
         ]
@@ -32,7 +32,7 @@ struct AnyBytesTests {
         let topic = try await broker.createTopic("logs", partitionCount: 1, settings: [:])
         let partition = try broker.partition("logs", 0)
         _ = try await partition.append(BrokerFixture.batch(0..<5))
-        let readable = Self.readable(GroupID(topic: topic.topicID, partition: 0))
+        let readable = Self.readable(RaftGroupID(topic: topic.topicID, partition: 0))
         var random = SplitMix64(seed: 1)
         for _ in 0..<500 {
             let count = Int.random(in: 0...80, using: &random)

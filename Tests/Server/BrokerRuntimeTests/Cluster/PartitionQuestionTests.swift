@@ -14,7 +14,7 @@ import Testing
 
 @Suite("Questions about partitions of other servers", .timeLimit(.minutes(10)))
 struct PartitionQuestionTests {
-    private static let group = GroupID(high: .max, low: 2, partition: 3)
+    private static let group = RaftGroupID(high: .max, low: 2, partition: 3)
     private static let description = PartitionDescription(
         number: 3, logStartOffset: Offset(1), highWatermark: Offset(9), sizeBytes: 100,
         segmentCount: 2, state: "read-only", damaged: [2..<4, 6..<7])

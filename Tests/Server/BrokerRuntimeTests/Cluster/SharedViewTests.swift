@@ -10,7 +10,7 @@ import Testing
 
 @Suite("Callers that wait for a leader", .timeLimit(.minutes(10)))
 struct SharedViewTests {
-    private static let group = GroupID(high: 1, low: 2, partition: 0)
+    private static let group = RaftGroupID(high: 1, low: 2, partition: 0)
 
     private func leader(_ server: UInt32?, _ term: UInt64) -> ViewChange {
         .report(.leader(Self.group, server: server, term: Term(term)))

@@ -88,7 +88,7 @@ struct GroupLagsTests {
     @Test("needs the offsets that a coordinator tells another server") func bytes() {
         let positions = ["", "readers", "größe"].enumerated().map { number, group in
             GroupPosition(
-                group: group, partition: GroupID(high: 1, low: .max, partition: UInt32(number)),
+                group: group, partition: RaftGroupID(high: 1, low: .max, partition: UInt32(number)),
                 offset: Offset(Int64(number) * 1000))
         }
         let bytes = PositionsCall.Response(positions: positions).encoded

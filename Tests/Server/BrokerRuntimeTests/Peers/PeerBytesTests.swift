@@ -16,7 +16,7 @@ import TransactionCore
 /// Servers of earlier releases send and read these bytes, so they never change.
 @Suite("The bytes of the broker's calls")
 struct PeerBytesTests {
-    private let group = GroupID(high: 1, low: .max, partition: 7)
+    private let group = RaftGroupID(high: 1, low: .max, partition: 7)
     private let wideGroup = "0000000000000001 ffffffffffffffff 0000000000000007"
 
     private func check<Payload: ByteCodable>(

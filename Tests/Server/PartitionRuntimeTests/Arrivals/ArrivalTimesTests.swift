@@ -99,9 +99,9 @@ struct ArrivalTimesTests {
         times.note(10, at: 5000, isLate: true)
         times.note(11, at: 6000)
         times.note(13, at: 6050)
-        let partition = GroupID(high: 1, low: 2, partition: 3)
+        let partition = RaftGroupID(high: 1, low: 2, partition: 3)
         let bytes = ArrivalFile.encode(
-            [(partition, times), (GroupID(high: 9, low: 9, partition: 0), ArrivalTimes())],
+            [(partition, times), (RaftGroupID(high: 9, low: 9, partition: 0), ArrivalTimes())],
             at: time(wall: 1_000_000, 10_000))
         // 100 s later, 1 s after a start of the machine.
         let read = try #require(ArrivalFile.decode(bytes, at: time(wall: 1_100_000, 1000)))

@@ -69,7 +69,7 @@ final class RemoteReadsTests: Sendable {
     )
         -> Result<FetchedBatches, Fault>?
     {
-        let group = GroupID(high: 1, low: 2, partition: UInt32(reader))
+        let group = RaftGroupID(high: 1, low: 2, partition: UInt32(reader))
         return fetches.take(.init(group: group, offset: offset), size: 1000, waking: waking) {
             Result { () throws(BucketError) in
                 try self.cache.block(self.part("\(reader)/\(offset)"))

@@ -25,7 +25,7 @@ struct FullNode: SimulatedNode {
         var operation: Int
     }
 
-    static let group = GroupID(high: 0x51, low: 0x4d, partition: 0)
+    static let group = RaftGroupID(high: 0x51, low: 0x4d, partition: 0)
     static let cluster: UInt64 = 0xc0
     static let store = "/store"
     static let directory = "/store/log"

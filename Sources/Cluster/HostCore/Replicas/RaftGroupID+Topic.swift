@@ -3,7 +3,7 @@
 package import ClusterCore
 package import Replication
 
-extension GroupID {
+extension RaftGroupID {
     /// The id of the Raft group that replicates a topic's partition.
     package init(topic: TopicID, partition: Int) {
         self.init(

@@ -8,8 +8,8 @@ package import Replication
 
 extension ByteReader {
     /// Reads the id of a Raft group: a topic id and a u64 partition.
-    package mutating func readWideGroup() throws(Malformed) -> GroupID {
-        GroupID(
+    package mutating func readWideGroup() throws(Malformed) -> RaftGroupID {
+        RaftGroupID(
             high: try read(), low: try read(),
             partition: try UInt32(exactly: read(UInt64.self)).orMalformed())
     }
@@ -17,7 +17,7 @@ extension ByteReader {
 
 extension [UInt8] {
     /// Writes the id of a Raft group: a topic id and a u64 partition.
-    package mutating func write(wideGroup group: GroupID) {
+    package mutating func write(wideGroup group: RaftGroupID) {
         write(group.high)
         write(group.low)
         write(UInt64(group.partition))
