@@ -29,7 +29,9 @@ def write_segments(site, topic, count=3):
     for number in range(count + 1):
         values += site.write(topic, [f"{number}-{each}" for each in range(10)])
         time.sleep(0.3)
-    eventually(lambda: len(objects(site, topic, ".segment")) >= count, SECONDS, "the uploads")
+        # The keys of segments that share an upload are in random order.
+        eventually(lambda closed=number: len(objects(site, topic, ".segment")) >= closed, SECONDS,
+                   "the upload")
     return values
 
 
