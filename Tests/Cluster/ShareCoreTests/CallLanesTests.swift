@@ -84,7 +84,7 @@ struct CallLanesTests {
         #expect(fixture.begun == ["a", "b", "d"])
     }
 
-    @Test("a call that only reminds a server of a share partition is dropped if the queue is long")
+    @Test("a reminder to load a share partition is dropped if too many calls wait for that server")
     func reminders() {
         fixture.run("a", "b", in: .server(1))
         fixture.lanes.remind(1, fixture.call("queued"))

@@ -69,7 +69,8 @@ struct ShareNodeTests {
         #expect(server.end(0...0, .accept).isConfirmed)
     }
 
-    @Test("an idle leader notices that the group's offset was reset when a new share session opens")
+    @Test(
+        "when a share session opens, an idle leader notices an earlier reset of the group's offset")
     func reset() throws {
         let server = try ShareServer(records: 2)
         server.fetch()
@@ -80,7 +81,7 @@ struct ShareNodeTests {
     }
 
     @Test(
-        "new records at truncated offsets are delivered, even if a leader crashed loading state",
+        "after a log truncation, new records that reuse acknowledged offsets are still delivered",
         arguments: 0...6)
     func shortened(steps: Int) throws {
         let old = try ShareServer(records: 5)
@@ -156,7 +157,7 @@ struct ShareNodeTests {
         #expect(reply.offsets == [0])
     }
 
-    @Test("a throttled fetch stores its acknowledgements at once, and locks no records as it waits")
+    @Test("a throttled share fetch stores its acknowledgements at once, but acquires records later")
     func delay() throws {
         let server = try ShareServer(records: 3)
         server.fetch(1)
@@ -190,7 +191,7 @@ struct ShareNodeTests {
         #expect(server.letters.count == 1)
     }
 
-    @Test("a share partition without consumers frees its memory and timers once its backoffs end")
+    @Test("a share partition without consumers is unloaded once its redelivery backoffs have ended")
     func idle() throws {
         let server = try ShareServer(records: 1, settings: [.backoff: "1000"])
         server.fetch()
@@ -268,8 +269,7 @@ struct ShareNodeTests {
         #expect(!server.fetch().offsets.isEmpty)
     }
 
-    @Test(
-        "only its own user can close a share session, and only its own connection can fetch in it")
+    @Test("another user cannot close a share session, and another connection cannot fetch from it")
     func ownership() throws {
         let server = try ShareServer(records: 1)
         server.fetch()

@@ -122,7 +122,7 @@ struct ArchiveInspectionTests {
     }
 
     @Test(
-        "an irreplaceable lost object stays in the manifest, so that an operator can put it back",
+        "a lost object that no replica can upload again stays listed, so it can be put back later",
         arguments: [false, true])
     func putBack(withoutManifest: Bool) throws {
         let harness = try ArchiveHarness.evicted()
@@ -137,7 +137,8 @@ struct ArchiveInspectionTests {
         #expect(try harness.records() == harness.retained)
     }
 
-    @Test("a server with a slow clock rebuilds a manifest without making its objects expire early")
+    @Test(
+        "archived objects do not expire early if a server with a slow clock rebuilds the manifest")
     func clockBehind() throws {
         let harness = try ArchiveHarness.evicted()
         remove(".manifest", ".page", from: harness)
@@ -218,7 +219,7 @@ struct ArchiveInspectionTests {
     }
 
     @Test(
-        "the check before a local segment is evicted fails if the bucket lacks a needed object",
+        "a local segment cannot be evicted if an object needed to read it from the bucket is lost",
         arguments: [".segment", ".page", ".manifest"])
     func confirmation(suffix: String) throws {
         let harness = try uploaded()
@@ -231,7 +232,7 @@ struct ArchiveInspectionTests {
     }
 
     @Test(
-        "an archive is not repaired with objects whose records a rollback has discarded",
+        "an archive repair does not reuse objects whose records a rollback has discarded",
         arguments: [".manifest", ".segment"])
     func rolledBack(suffix: String) throws {
         let left = try uploaded()
@@ -253,7 +254,8 @@ struct ArchiveInspectionTests {
         #expect(found.segmentGaps.allSatisfy { $0.offsets.upperBound > Offset(60) })
     }
 
-    @Test("a restored cluster repairs no archive with later uploads of the original cluster")
+    @Test(
+        "a restored cluster's archive repair ignores what the original cluster uploaded afterwards")
     func otherHistory() throws {
         let (source, bucket) = (try uploaded(), SimulatedBucket())
         for key in source.bucket.keys { bucket[key] = source.bucket[key] }

@@ -27,7 +27,7 @@ struct ClusterFolderTests {
         try RestorePoint(of: cluster, name: name, time: ArchiveHarness.now).write(to: bucket)
     }
 
-    @Test("a cluster's label and another cluster's claim to its bucket folder have fixed formats")
+    @Test("the objects that name a cluster and that claim its bucket folder have fixed formats")
     func bytes() throws {
         try folder.add(.init(owner: owner, lastNumber: 4))
         let claim = "\(cluster.text)/claims/\(owner.text)-00000000000000000004"
@@ -39,7 +39,7 @@ struct ClusterFolderTests {
         }
     }
 
-    @Test("a claim to a cluster's bucket folder holds until that cluster shows that it still runs")
+    @Test("a claim to another cluster's bucket folder lapses if that cluster is still running")
     func yielding() throws {
         #expect(try !folder.yields(to: owner))
         try folder.add(.init(owner: owner, lastNumber: 4))
@@ -52,7 +52,7 @@ struct ClusterFolderTests {
         #expect(try !folder.yields(to: owner))
     }
 
-    @Test("a bucket folder is removed only if no cluster needs it, and other programs' keys remain")
+    @Test("a cluster's bucket folder is deleted only if no other cluster needs its objects")
     func removal() throws {
         let foreign = ["notes", "identity-", "claims/notes", "logs/notes"].map {
             "\(cluster.text)/\($0)"

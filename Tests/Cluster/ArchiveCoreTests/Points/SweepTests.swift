@@ -66,7 +66,8 @@ struct SweepTests {
         return keys
     }
 
-    @Test("a bucket sweep skips a log while a retained restore point lacks some of its records")
+    @Test(
+        "a bucket sweep deletes no objects of a log that is incomplete in a retained restore point")
     mutating func hole() throws {
         try harness.fill(30)
         try harness.tier()
@@ -101,8 +102,7 @@ struct SweepTests {
         #expect(try harness.records() == harness.retained)
     }
 
-    @Test(
-        "a bucket sweep keeps the newest manifest's objects, even old ones that a recovery reused")
+    @Test("a bucket sweep keeps old objects if a recovery has listed them in the newest manifest")
     mutating func recovered() throws {
         var survivor = archives[0]
         let bytes = bucket[ObjectKeys.key(of: survivor.manifest, .manifest, in: id)]
@@ -128,7 +128,7 @@ struct SweepTests {
         }
     }
 
-    @Test("a bucket sweep skips a log if a segment object is missing or the manifest has a gap")
+    @Test("a bucket sweep deletes no objects of a log whose archive is missing a segment")
     mutating func lostSegment() throws {
         let key = try #require(keys(of: archives[3]).sorted().last { $0.hasSuffix(".segment") })
         for twin in bucket.keys
@@ -150,7 +150,7 @@ struct SweepTests {
     }
 
     @Test(
-        "a bucket sweep deletes nothing if any cluster, even this one, marks the folder as needed",
+        "a bucket sweep deletes nothing while any cluster has marked the folder as still needed",
         arguments: [7, 8] as [UInt128])
     func heirs(heir: UInt128) throws {
         try folder.add(heir: StoreID(rawValue: heir))

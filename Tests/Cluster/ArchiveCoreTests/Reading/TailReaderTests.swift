@@ -34,7 +34,7 @@ struct TailReaderTests {
         return copy
     }
 
-    @Test("an archive's tail has all records after the last segment, even across leader changes")
+    @Test("records newer than the last uploaded segment can be restored, even after leader changes")
     func continued() throws {
         let bucket = SimulatedBucket()
         var (leader, follower) = (

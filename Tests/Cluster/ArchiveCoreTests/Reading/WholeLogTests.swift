@@ -76,7 +76,7 @@ struct WholeLogTests {
         #expect(try harness.records(bytesMax: 2 << 20).elementsEqual(harness.retained))
     }
 
-    @Test("each offset is read once, even if leaders with different segment boundaries uploaded it")
+    @Test("no record is read twice if leaders with different segment boundaries uploaded the log")
     func boundaries() throws {
         let bucket = SimulatedBucket()
         var (leader, follower) = (
@@ -142,7 +142,7 @@ struct WholeLogTests {
     }
 
     @Test(
-        "reading a missing or damaged object fails with the lost offsets, and skips no records",
+        "a read of a missing or damaged object fails with an error that names the lost offsets",
         arguments: [ObjectKeys.Kind.segment, .page, .manifest], Harm.allCases)
     func damage(kind: ObjectKeys.Kind, harm: Harm) throws {
         let harness = try ArchiveHarness.evicted()

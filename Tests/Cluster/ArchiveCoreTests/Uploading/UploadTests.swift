@@ -44,7 +44,7 @@ struct UploadTests {
         #expect(try harness.records() == harness.retained)
     }
 
-    @Test("failed uploads, even if their writes arrive late, do not damage the archive")
+    @Test("a failed upload does not damage the archive, even if its writes reach the bucket later")
     func failures() throws {
         let harness = try ArchiveHarness.evicted()
         try harness.fill(20)

@@ -66,7 +66,7 @@ struct UnopenedLogSearchTests {
 
     private let aside = ["/meta.damaged", "/meta.damaged/log", "/meta.damaged/log/file"]
 
-    @Test("a majority recovery finds the files of a replica that its server has not opened")
+    @Test("a recovery from a lost majority finds log files that a server has not opened")
     func missing() throws {
         let open = [replica(1, term: 5)]
         #expect(try search(besides: open, paths: ["/meta", "/meta/file"]) == ["2 meta"])
@@ -74,7 +74,8 @@ struct UnopenedLogSearchTests {
         #expect(try search(besides: open, paths: ["/meta"]) == [])
     }
 
-    @Test("a recovery reports a rebuilding replica's old files only if they may have newer entries")
+    @Test(
+        "a recovery reports the files that a rebuild set aside only if they may hold newer entries")
     func rebuild() throws {
         let ahead = replica(2, term: 6, votes: false)
         let level = replica(2, term: 5, votes: false)

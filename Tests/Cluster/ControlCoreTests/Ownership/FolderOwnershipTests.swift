@@ -42,7 +42,8 @@ struct FolderOwnershipTests {
         #expect(server.permit.cluster == cluster)
     }
 
-    @Test("a cluster stops writing to the bucket if a copy of it has stored a restore point there")
+    @Test(
+        "a cluster stops uploading if a clone of the cluster stores a restore point in its bucket")
     func dispute() throws {
         try addForeignPoint()
         server.pass(seconds: 10)
@@ -51,14 +52,14 @@ struct FolderOwnershipTests {
         #expect(try server.storedPoints == [1, 9])
     }
 
-    @Test("a dry run of adopting a disputed bucket folder lists effects, but leaves it disputed")
+    @Test("a dry run of taking a bucket folder back from a cloned cluster only lists the effects")
     func preview() throws {
         try addForeignPoint()
         #expect(try !adopt(.preview).effects.isEmpty)
         #expect(server.remote.isDisputed)
     }
 
-    @Test("after a cluster takes its bucket folder back from a copy, it makes restore points again")
+    @Test("a cluster makes restore points again after it takes its bucket folder back from a clone")
     func adoption() throws {
         try addForeignPoint()
         _ = try adopt(.confirmed)
@@ -67,7 +68,7 @@ struct FolderOwnershipTests {
     }
 
     @Test(
-        "taking a bucket folder back is not undone by an ownership check that began earlier",
+        "a slow ownership check cannot undo a cluster's later takeover of its bucket folder",
         arguments: 0..<6)
     func overlappingInspection(tasksBeforeHold: Int) throws {
         try server.folder.add(.init(owner: StoreID(rawValue: 2), lastNumber: 1))
@@ -88,7 +89,7 @@ struct FolderOwnershipTests {
         try server.folder.checkIdentity(token: try #require(server.remote.token))
     }
 
-    @Test("a cluster refuses to abandon its bucket as lost while a server still uses the bucket")
+    @Test("a cluster's bucket cannot be declared lost while a server still uses that bucket")
     func abandon() throws {
         let result = try server.request { node, completion throws(Fault) in
             try node.buckets.abandon(.acceptingLoss, then: completion)
@@ -96,7 +97,7 @@ struct FolderOwnershipTests {
         #expect(result.failure?.message == "the cluster's bucket is not lost: server 1 uses it")
     }
 
-    @Test("the command that declares another cluster gone for good rejects the cluster's own id")
+    @Test("a cluster refuses the command to declare itself permanently gone")
     func releaseItself() throws {
         let result = try server.request { node, completion throws(Fault) in
             try node.folders.release(cluster, .acceptingLoss, then: completion)

@@ -66,7 +66,7 @@ struct PeerBytesTests {
         check(FilesCall(logs: logs), "\(narrowGroup) 00000002 00 \(narrowGroup) 00000002 01")
     }
 
-    @Test("the call that collects archive states for a restore point keeps its wire format")
+    @Test("the call that collects each log's archived offsets for a restore point keeps its format")
     func archive() {
         let log = LogID(topic: TopicID(high: 1, low: .max), partition: 7)
         check(ArchiveCall(round: 2, logs: [log]), "0000000000000002 \(narrowGroup)")
@@ -76,7 +76,8 @@ struct PeerBytesTests {
         )
     }
 
-    @Test("the call that asks for replicas' local offsets and archive states keeps its wire format")
+    @Test(
+        "the call that asks which offsets are on disk and which are archived keeps its wire format")
     func archiveStates() {
         let log = LogID(topic: TopicID(high: 1, low: .max), partition: 7)
         #expect(
@@ -91,7 +92,7 @@ struct PeerBytesTests {
         )
     }
 
-    @Test("responses that carry the state of an archive keep their wire format")
+    @Test("responses that name a log's manifest and archived offsets keep their wire format")
     func rowsAndHoldingsWithAnArchive() {
         var manifest = ObjectReference(
             serial: .init(term: Term(1), sequence: 2), cluster: 9, random: 3)
@@ -243,7 +244,9 @@ struct PeerBytesTests {
         #expect(RemainsCall.Response(decoding: bytes)?.replicas == archived)
     }
 
-    @Test("each property of a remaining replica has its own flag", arguments: [1, 2, 4])
+    @Test(
+        "each Boolean property of a surviving replica has its own bit on the wire",
+        arguments: [1, 2, 4])
     func remainsFlags(flag: Int) {
         var survivor = Survivor(
             id: ReplicaID(node: 3, incarnation: 5), lastIndex: LogIndex(9), lastTerm: Term(2),

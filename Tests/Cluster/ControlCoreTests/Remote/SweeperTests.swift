@@ -24,7 +24,7 @@ struct SweeperTests {
         server.bucket[orphan] = [1]
     }
 
-    @Test("expired restore points are not deleted until the server has made four since it started")
+    @Test("after a server starts, it deletes no expired restore points until it has made four more")
     func firstSweep() throws {
         try server.pass(untilPoint: 3)
         #expect(try server.storedPoints == [1, 2, 3])
@@ -32,7 +32,7 @@ struct SweeperTests {
         #expect(try server.storedPoints == [3, 4])
     }
 
-    @Test("an unknown topic's objects are deleted only when a second bucket sweep finds them too")
+    @Test("an unknown topic's objects are deleted only after two bucket sweeps have found them")
     func orphans() throws {
         try server.pass(untilPoint: 4)
         #expect(server.bucket[orphan] != nil)

@@ -100,7 +100,7 @@ struct RebuildGateTests {
         }
     }
 
-    @Test("a damaged replica stops as soon as the other servers report that theirs are healthy")
+    @Test("a damaged replica stops for repair as soon as the other replicas are reported healthy")
     func alone() throws {
         let first = try #require(try Server(2, unsound: [2]).firstOrder(in: 0..<20))
         #expect(first == (.stop, 1))
@@ -126,7 +126,7 @@ struct RebuildGateTests {
         #expect(try #require(server.firstOrder(in: 0..<20)) == (.stop, 8))
     }
 
-    @Test("if several replicas are damaged, each delays its stop according to its server number")
+    @Test("if several replicas are damaged, those on higher-numbered servers wait longer to stop")
     func turns() throws {
         let seconds = try (UInt32(1)...3).map {
             try Server($0, unsound: [1, 2, 3]).firstOrder(in: 0..<20)?.second
@@ -134,7 +134,7 @@ struct RebuildGateTests {
         #expect(seconds == [4, 8, 12])
     }
 
-    @Test("a damaged replica keeps running until the previously stopped replica is in sync again")
+    @Test("a damaged replica does not stop for repair while another replica is still being rebuilt")
     func waitsForRebuild() throws {
         var server = try Server(3, unsound: [2, 3])
         #expect(server.firstOrder(in: 0..<6) == nil)
@@ -170,8 +170,7 @@ struct RebuildGateTests {
         #expect(server.firstOrder(in: 5..<60) == nil)
     }
 
-    @Test(
-        "a damaged replica that has stopped is rebuilt only once its leader sees it as out of sync")
+    @Test("a stopped, damaged replica is rebuilt only after the leader reports it as out of sync")
     func rebuild() throws {
         var server = try Server(2, unsound: [2])
         server.isStopped = true

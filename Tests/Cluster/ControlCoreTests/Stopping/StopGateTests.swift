@@ -7,8 +7,7 @@ import Testing
 
 @Suite("Delaying a server's shutdown until it is safe")
 struct StopGateTests {
-    @Test(
-        "a server marks itself as about to shut down before it asks other servers for their state")
+    @Test("a server marks itself as about to shut down before it checks that shutting down is safe")
     func phases() throws {
         let server = try StoppingServer()
         #expect(server.phase == .serving)
@@ -47,7 +46,7 @@ struct StopGateTests {
         #expect(server.pass() == .safe)
     }
 
-    @Test("a shutdown also waits for lagging replicas on servers of an earlier release")
+    @Test("a shutdown waits for a lagging replica even if the other servers run an older release")
     func earlierRelease() throws {
         let server = try StoppingServer()
         for other in UInt32(2)...5 {
@@ -70,13 +69,13 @@ struct StopGateTests {
             ])
     }
 
-    @Test("a shutdown does not wait for a partition with only two voters, or with no local voter")
+    @Test("a shutdown ignores partitions that have only two voters, or no voter on this server")
     func otherGroups() throws {
         #expect(try StoppingServer(voters: [1, 2]).stop() == .safe)
         #expect(try StoppingServer(voters: [2, 3, 4], down: [3]).stop() == .safe)
     }
 
-    @Test("a shutdown waits until a partition that is assigned three voters has its third voter")
+    @Test("a shutdown waits while a partition has only two of its three assigned voters")
     func growingGroup() throws {
         let server = try StoppingServer()
         server.voters = [1, 2]
@@ -96,8 +95,7 @@ struct StopGateTests {
         #expect(server.pass() == .safe)
     }
 
-    @Test(
-        "a shutdown waits for another lagging replica, unless the server's own replica has failed")
+    @Test("a server whose own replica has failed shuts down without waiting for a lagging replica")
     func ownReplica() throws {
         let server = try StoppingServer()
         server.lagging = [1, 3]

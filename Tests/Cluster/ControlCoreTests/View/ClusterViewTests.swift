@@ -39,7 +39,7 @@ struct ClusterViewTests {
     }
 
     @Test(
-        "a server records the leader of a topic that is still unknown, but not of a deleted topic")
+        "a server records the leader of a partition of an unknown topic, but not of a deleted one")
     func deletedTopics() {
         #expect(view().leader(of: group)?.server == 2)
         var cluster = state
@@ -58,7 +58,8 @@ struct ClusterViewTests {
         #expect(view.inSync(of: group) == [3])
     }
 
-    @Test("a new local replica's leader is accepted, even if a removed replica saw a later term")
+    @Test(
+        "a server believes its new replica about the leader, even if its old one saw a later term")
     func returningReplica() {
         var cluster = state
         let replicas = [ReplicaSet(voters: [2, 1, 3])]
@@ -125,7 +126,7 @@ struct ClusterViewTests {
         #expect(view(after: capacity).leaderPolicy == view().leaderPolicy)
     }
 
-    @Test("a leader known only through another server is kept until it connects or is superseded")
+    @Test("a server learns from other servers which partitions an unreachable server leads")
     func relayed() {
         var view = view(after: .disconnected(3), .relayed([3: [note(2, inSync: [2, 3])]]))
         #expect(view.leader(of: group)?.server == 3 && view.inSync(of: group) == [2, 3])
@@ -137,7 +138,7 @@ struct ClusterViewTests {
         #expect(!view.isRelayed(3))
     }
 
-    @Test("a server that was refused entry is no longer listed as refused once it has joined")
+    @Test("a server that has joined the cluster is no longer listed among the refused servers")
     func admittedElsewhere() {
         let store = StoreID(rawValue: 7)
         let fault = Fault(.invalidArgument, "the name is taken")

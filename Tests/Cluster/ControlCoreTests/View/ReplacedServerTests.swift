@@ -31,7 +31,7 @@ struct ReplacedServerTests {
         #expect(replaced(in: makeView([.setMode(2, .open)])) == [])
     }
 
-    @Test("a replaced server that returns counts as replaced again only after 30 s without contact")
+    @Test("a replaced server that reconnects counts as replaced again after 30 s without contact")
     func returned() {
         var view = makeView()
         view.apply(.connected(2), at: 0)

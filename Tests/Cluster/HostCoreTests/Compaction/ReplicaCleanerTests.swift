@@ -84,7 +84,7 @@ struct ReplicaCleanerTests {
         #expect(cleanOffset == .zero)
     }
 
-    @Test("a compaction is planned anew, not run, if its settings are confirmed too late")
+    @Test("a compaction plan expires if the topic's settings are not confirmed as current in time")
     func lateConfirmation() throws {
         let planned = clean(seconds: 9)
         try #require(planned.count == 2)

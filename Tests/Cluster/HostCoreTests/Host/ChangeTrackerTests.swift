@@ -6,7 +6,8 @@ import Testing
 
 @Suite("A replica's change tracker")
 struct ChangeTrackerTests {
-    @Test("a replica is checked twice after each change, and then not until the next change")
+    @Test(
+        "an idle replica is checked against its assignment twice after a change, and then skipped")
     func changes() {
         var changeTracker = ChangeTracker()
         func looks(_ inputCount: UInt64, _ view: UInt64) -> [Bool] {
@@ -18,7 +19,7 @@ struct ChangeTrackerTests {
         #expect(looks(1, 1) == [false, false, false])
     }
 
-    @Test("an unchanged replica is still checked for as long as further checks are requested")
+    @Test("an unchanged replica is still checked against its assignment while checks are requested")
     func renewal() {
         var changeTracker = ChangeTracker()
         for _ in 0..<5 {

@@ -60,7 +60,7 @@ struct ReplicaAdmissionsTests {
         #expect(admissions.note(.granted(transaction.ticket), to: questions[0]).isEmpty)
     }
 
-    @Test("transactional batches wait for the coordinator's approval, and precede their end marker")
+    @Test("a transaction's first batches are appended only after the coordinator approves them")
     mutating func granted() throws {
         try grant(step(records(0), records(1)))
         #expect(leader.log.nextOffset == .zero)
@@ -71,7 +71,8 @@ struct ReplicaAdmissionsTests {
         }
     }
 
-    @Test("a retry without records waits behind its first attempt, but cannot begin a transaction")
+    @Test(
+        "a retried batch that was reduced to its header can be a duplicate, but is never appended")
     mutating func headerOnly() throws {
         func header(_ sequence: Int32) throws -> Queued {
             var batch = records(sequence)
@@ -98,7 +99,7 @@ struct ReplicaAdmissionsTests {
         #expect(leader.log.nextOffset == .zero && leader.log.openTransactions.isEmpty)
     }
 
-    @Test("a batch that arrives with its transaction's end marker cannot join the next transaction")
+    @Test("a batch still unapproved when its transaction ends cannot join the next transaction")
     mutating func besideMarker() throws {
         let question = try #require(try step(records(0), marker).first)
         #expect(admissions.note(.granted(TransactionTicket(2)), to: question).count == 1)
@@ -119,7 +120,8 @@ struct ReplicaAdmissionsTests {
         #expect(admissions.takeStale(at: leader).count == 1)
     }
 
-    @Test("a leader asks the coordinator about a long-open transaction until its marker arrives")
+    @Test(
+        "a leader keeps asking the coordinator about an open transaction until the marker arrives")
     mutating func inquiries() throws {
         try grant(step(records(0)))
         try step()

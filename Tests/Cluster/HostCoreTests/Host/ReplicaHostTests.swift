@@ -100,7 +100,7 @@ struct ReplicaHostTests {
     // MARK: Syncing
 
     @Test(
-        "a log that has or is about to get other replicas syncs every append, despite its settings")
+        "a log syncs every append, whatever its durability setting, once it gets a second replica")
     func forcedSyncing() throws {
         var settings = TopicSettings()
         settings.durability = .os
@@ -217,7 +217,7 @@ struct ReplicaHostTests {
         #expect(cluster.replica(1).raft.term == term)
     }
 
-    @Test("a Raft group is restored from a surviving replica only if its log ends where expected")
+    @Test("a recovery refuses a surviving replica whose log does not end at the expected index")
     func restores() throws {
         let cluster = try HostCluster()
         cluster[2].perform(.refuse([1, 3]))

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("The job limits of a shard")
 struct JobLimitsTests {
-    @Test("a disk job over the concurrency limit waits, and its replica is busy until all jobs end")
+    @Test("a disk job over the concurrency limit waits until a running job of the same kind ends")
     func limits() throws {
         let spec = try HostCluster().stores[0].spec
         let folder = try #require(spec.folder)

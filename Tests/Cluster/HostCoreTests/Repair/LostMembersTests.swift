@@ -71,7 +71,7 @@ struct LostMembersTests {
         #expect(replica.raft.hasFailed && host.repairs.groupsAwaitingRebuild == [replica.group])
     }
 
-    @Test("a failing replica that has lost its list of voters still notifies its idle leader")
+    @Test("a replica that has lost its list of voters still tells the leader when it fails")
     func stopping() {
         receive(.heartbeat(Heartbeat(commit: .zero, round: 1)))
         host.node.fail(replica, FileError(.read, "store", code: 0, reason: .inputOutput))

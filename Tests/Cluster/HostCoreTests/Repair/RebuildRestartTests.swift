@@ -32,15 +32,13 @@ struct RebuildRestartTests {
         return !replica.raft.hasLostEntries
     }
 
-    @Test("a replica restarted during a rebuild votes if it has an entry or a vote in its term")
+    @Test("a replica that restarts during its rebuild may vote if its log had already caught up")
     func caughtUp() throws {
         #expect(try votes { $0.state = HardState(term: Term(1), vote: nil) })
         #expect(try votes { $0.state = HardState(term: Term(2), vote: HostCluster.id(2)) })
     }
 
-    @Test(
-        "a replica restarted during a rebuild does not vote if its log is empty, stale or too short"
-    )
+    @Test("a replica that restarts during its rebuild does not vote if its log may be incomplete")
     func incomplete() throws {
         #expect(try !votes { $0.state = HardState(term: Term(2), vote: nil) })
         #expect(try !votes { $0.commit = LogIndex(100) })
@@ -54,7 +52,7 @@ struct RebuildRestartTests {
             })
     }
 
-    @Test("a rebuilt replica that loses data again does not vote, even if it saved no new term")
+    @Test("a rebuilt replica does not vote after it loses data a second time")
     func lostAgain() throws {
         #expect(try !votes(after: { try $0.markIncomplete(in: $1) }, journal: { _ in }))
         func loseParkedRecords(_ spec: ReplicaSpec, _ directory: DataDirectory) throws {

@@ -9,7 +9,7 @@ import Testing
 
 @Suite("The repairs of a host")
 struct ReplicaRepairsTests {
-    @Test("a damaged leader is not reported as stalled while one follower still lets it commit")
+    @Test("a damaged leader is not reported as stalled while it can still commit with one follower")
     func leaderThatCommits() throws {
         let cluster = try HostCluster()
         cluster[3].node.fail(

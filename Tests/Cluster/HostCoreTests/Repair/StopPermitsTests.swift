@@ -64,7 +64,7 @@ struct StopPermitsTests {
         #expect(try ask(2, for: 3, in: cluster).count == 1)
     }
 
-    @Test("a voter's unused permission to stop blocks other voters, and is resent if it asks again")
+    @Test("while one voter has an unused permission to stop for repair, no other voter gets one")
     func delayed() throws {
         let cluster = try cluster()
         let first = try ask(1, for: 2, in: cluster)
@@ -105,8 +105,7 @@ struct StopPermitsTests {
         #expect(stopped(in: cluster) == [3])
     }
 
-    @Test(
-        "a replica that is permitted to stop is reported as out of sync, so old releases wait too")
+    @Test("a leader reports a follower as out of sync once the follower may stop for repair")
     func report() throws {
         let cluster = try cluster()
         _ = try ask(1, for: 2, in: cluster)
@@ -115,7 +114,7 @@ struct StopPermitsTests {
         #expect(leadership.followers.filter(\.isInSync).map(\.server) == [3])
     }
 
-    @Test("a reassignment never leaves a majority that needs a replica which may stop for repair")
+    @Test("a reassignment keeps the partition available even if a voter then stops for repair")
     func move() throws {
         let cluster = try cluster(unsound: [2])
         let late = try ask(1, for: 2, in: cluster)
@@ -128,7 +127,7 @@ struct StopPermitsTests {
         #expect(cluster.leaders == [1])
     }
 
-    @Test("the leader permits two learners to stop for repair, but not the only voter")
+    @Test("a leader lets both learners stop for repair, but never the partition's only voter")
     func learner() throws {
         let cluster = try HostCluster(voters: [1])
         let members = Configuration(
@@ -142,7 +141,7 @@ struct StopPermitsTests {
         #expect(leadership.followers.map(\.isInSync) == [true, true], "unused permits end")
     }
 
-    @Test("a damaged leader that can still commit ignores the command to stop as a stalled leader")
+    @Test("the command that stops stalled leaders spares a damaged leader that can still commit")
     func noLongerStalled() throws {
         let cluster = try cluster(unsound: [1])
         cluster[1].perform(.stopStalled([group]))

@@ -52,8 +52,7 @@ struct ShardRouterTests {
         #expect(parts.allSatisfy { $0.message.incarnation == 7 && $0.message.from == 2 })
     }
 
-    @Test(
-        "all shards get each heartbeat of a peer, and at most one per tick for its other messages")
+    @Test("a peer's Raft messages also give all shards a heartbeat, at most once per 50 ms")
     func signs() {
         var splitter = MessageSplitter(router)
         #expect(splitter.split(message([0]), at: 0).count == 3)

@@ -29,7 +29,7 @@ struct DataDirectoryTests {
         disk.contents("/data/store.id").map { String(decoding: $0, as: UTF8.self) }
     }
 
-    @Test("store.id keeps its old format while earlier releases support the feature level")
+    @Test("the file store.id keeps its old format at feature levels that older releases support")
     func firstForm() throws {
         let first = "cordwood-store-1\n00000000000000000000000000000007\n"
         let directory = try open()
@@ -103,8 +103,7 @@ struct DataDirectoryTests {
         #expect(DamagedStore(other).explains(fault))
     }
 
-    @Test(
-        "a crash while a damaged data directory is replaced never lets it open without Raft votes")
+    @Test("a damaged data directory is still refused after a crash interrupts its replacement")
     func replacement() throws {
         for calls in 1... {
             let disk = SimulatedFileSystem(seed: UInt64(calls))
@@ -132,7 +131,7 @@ struct DataDirectoryTests {
         }
     }
 
-    @Test("a higher feature level is written durably in store.id's new format, with the same id")
+    @Test("raising the feature level to 4 durably rewrites the file store.id in its new format")
     func secondForm() throws {
         try write("cordwood-store-1\n\(Self.id)\n", to: "store.id")
         try open().write(featureLevel: 4)
@@ -169,7 +168,7 @@ struct DataDirectoryTests {
         #expect(mark == text)
     }
 
-    @Test("the files cluster.lost and cluster.promise survive a crash")
+    @Test("the files that name the lost servers and the cluster to be joined survive a crash")
     func clusterFiles() throws {
         let directory = try open()
         #expect(try directory.readLostServers() == [] && directory.readPromise() == nil)
@@ -180,7 +179,7 @@ struct DataDirectoryTests {
         #expect(try open().readPromise() == StoreID(rawValue: 9))
     }
 
-    @Test("a data directory tells replica folders from stray files, and removes a folder durably")
+    @Test("a data directory lists replica folders apart from stray files, and deletes them durably")
     func folders() throws {
         let directory = try open()
         let folders = [1, 4].map {
@@ -211,7 +210,7 @@ struct DataDirectoryTests {
         #expect(try disk.list("/own") == names)
     }
 
-    @Test("an incarnation number that damage has lowered is restored from the history of starts")
+    @Test("a server's startup history corrects an incarnation number that corruption has lowered")
     func lowerIncarnation() throws {
         let directory = try open()
         var membership = StoreMembership(cluster: StoreID(rawValue: 1), server: 2)

@@ -15,7 +15,7 @@ struct CatchUpClockTests {
         return clock.time.rawValue
     }
 
-    @Test("a mirror counts as caught up to a time once it has all that the source had at that time")
+    @Test("a mirror is caught up to time T once it has every record that the source had at time T")
     mutating func load() {
         #expect(time(sourceEnd: 10, end: 5, at: 100) == Timestamp.none.rawValue)
         #expect(time(sourceEnd: 20, end: 10, at: 200) == 100)
@@ -24,8 +24,7 @@ struct CatchUpClockTests {
         #expect(time(sourceEnd: 40, end: 40, at: 500) == 500)
     }
 
-    @Test(
-        "if the source is idle, a mirror's caught-up time advances with each fetch and never falls")
+    @Test("while the source is idle, each fetch shows that the mirror is caught up to the present")
     mutating func idle() {
         #expect(time(sourceEnd: 0, end: 0, at: 100) == 100)
         #expect(time(sourceEnd: 0, end: 0, at: 200) == 200)

@@ -35,7 +35,7 @@ struct FetchedRecordsTests {
         }
     }
 
-    @Test("a fetched batch is rejected if it begins before the local log's end and ends after it")
+    @Test("a fetched batch is rejected if the local log ends in the middle of that batch")
     func straddling() {
         #expect(read(TestBatch(base: 9).bytes).flaw == .straddles(Offset(9)..<Offset(11)))
     }
@@ -64,9 +64,7 @@ struct FetchedRecordsTests {
         }
     }
 
-    @Test(
-        "a fetched batch with an old format, bad checksum or bad header is rejected with its offset"
-    )
+    @Test("the error for a fetched batch with a bad format, checksum or header names the offset")
     func invalid() {
         let batches = [
             TestBatch(base: 12, magic: 0), TestBatch(base: 12, magic: 1), TestBatch(base: -1),

@@ -24,12 +24,12 @@ struct PartitionCopyTests {
 
     // MARK: States
 
-    @Test("when mirroring resumes, it first reads the local log's position")
+    @Test("when mirroring resumes, it first reads the local log's offsets")
     func resume() {
         #expect(after([.resume]).state == "readingPosition")
     }
 
-    @Test("once the local log's position is known, mirroring looks for the source's leader")
+    @Test("once the local log's offsets are known, mirroring looks for the source's leader")
     func position() {
         #expect(after(located).state == "findingLeader")
     }
@@ -44,7 +44,7 @@ struct PartitionCopyTests {
         #expect(after(fetchable).state == "fetchable at 10")
     }
 
-    @Test("if the local log differs from the source's history, mirroring stops at the log's end")
+    @Test("mirroring stops if the local log has diverged from the source's log")
     func diverged() {
         #expect(after(checking, .diverge).state == "stopping at 10, diverged")
     }
@@ -64,7 +64,7 @@ struct PartitionCopyTests {
         #expect(after(queued).state == "fetchable at 14")
     }
 
-    @Test("an invalid fetched batch restarts mirroring from the local log's position")
+    @Test("after an invalid fetched batch, mirroring restarts from the local log's end")
     func invalid() {
         #expect(
             after(fetchable, .fetch([TestBatch(base: 10, magic: 1)])).state == "readingPosition")
@@ -82,28 +82,29 @@ struct PartitionCopyTests {
                 == "stopping at 10, overtaken")
     }
 
-    @Test("mirroring passes a compaction gap if it lags by no more than the tombstone retention")
+    @Test("a mirror continues past compacted offsets if its lag is within delete.retention.ms")
     func freshGap() {
         #expect(
             after(fetchable, .wait(milliseconds: 60_000), .fetch([TestBatch(base: 12)])).state
                 == "fetchable at 14")
     }
 
-    @Test("mirroring stops at a compaction gap if it lags by more than the tombstone retention")
+    @Test("a mirror stops at compacted offsets if its lag exceeds delete.retention.ms")
     func staleGap() {
         #expect(
             after(fetchable, .wait(milliseconds: 60_001), .fetch([TestBatch(base: 12)])).state
                 == "stopping at 10, stale")
     }
 
-    @Test("without leader epochs to compare, an out-of-range fetch stops mirroring as diverged")
+    @Test(
+        "an out-of-range fetch counts as divergence if the mirror has no leader epochs to compare")
     func outOfRange() {
         #expect(
             after(fetchable, .outOfRange, .step(end: 10), .beginCheck, .endCheck(sourceStart: 0))
                 .state == "stopping at 10, diverged")
     }
 
-    @Test("if the local log drops an append, mirroring restarts from the log's position")
+    @Test("if the local log drops an outdated append, mirroring restarts from the log's end")
     func dropped() {
         #expect(after(queued, .step(end: 10, taken: nil)).state == "readingPosition")
     }
@@ -132,7 +133,7 @@ struct PartitionCopyTests {
 
     // MARK: Writes
 
-    @Test("a partition that is not being mirrored reads its local log's position only once")
+    @Test("while a partition's mirroring is inactive, the local log's offsets are read only once")
     func inactiveRead() {
         #expect(after([]).nextWrite() == "read position")
         #expect(after([.step(end: 10)]).nextWrite() == "none")
@@ -153,7 +154,8 @@ struct PartitionCopyTests {
         #expect(after(queued, .step(end: 14, taken: 2)).nextWrite() == "none")
     }
 
-    @Test("an empty local log is padded up to the source's log start offset before its first batch")
+    @Test(
+        "an empty local log skips to the source's log start offset before the first mirrored batch")
     func padding() {
         #expect(
             after(
@@ -162,7 +164,7 @@ struct PartitionCopyTests {
             ).nextWrite() == "append padding to 20 20..<22")
     }
 
-    @Test("a rise of the source's log start offset causes a local write even without new batches")
+    @Test("a higher log start offset at the source is passed to the local log even with no batches")
     func newStart() {
         #expect(after(fetchable, .fetch([], sourceStart: 4)).nextWrite() == "append")
     }
@@ -187,7 +189,7 @@ struct PartitionCopyTests {
                 == "propose diverged at 10")
     }
 
-    @Test("after a failure, mirroring rereads the log's position even if a late append succeeds")
+    @Test("mirroring restarts after a failure, even if an append that was in flight then succeeds")
     func lateAppend() {
         let fixture = after(queued)
         _ = fixture.nextWrite()

@@ -34,7 +34,7 @@ final class RoundsTests {
         #expect([4999, 5000].map(begins) == [false, true])
     }
 
-    @Test("a periodic task that is triggered while it runs starts again only after it has finished")
+    @Test("a periodic task never runs twice at the same time, even if it is triggered early")
     func due() {
         #expect(begins(at: 0))
         rounds.makeDue()

@@ -56,7 +56,7 @@ struct SourceFuzzTests {
         _ = run(FakeServer(FuzzedSource(random: TestSeed.generator(number), oddPercent: percent)))
     }
 
-    @Test("a fetched batch below the source's log start offset does not pad the local log twice")
+    @Test("a fetched batch below the source's log start offset is never appended out of order")
     func batchBeforeStart() {
         let server = FakeServer(FuzzedSource(random: TestSeed.generator(), oddPercent: 0))
         server.source.nextBatches = [TestBatch(base: 1, lastDelta: 0, count: 1)]

@@ -76,7 +76,7 @@ struct MirrorCallsTests {
     }
 
     @Test(
-        "a report keeps each kind of note",
+        "every kind of finding in a mirror's status report is decoded and re-encoded unchanged",
         arguments: [
             "00 0001 6d 0000 0001 78 0000000000000000",
             "01 0001 6d 0001 74 0001 78 0000000000000000",
@@ -107,7 +107,7 @@ struct MirrorCallsTests {
     }
 
     @Test(
-        "every kind of finding in a mirror report is encoded with a topic, a reason and a number",
+        "every kind of finding in a mirror's status report has the same fields on the wire",
         arguments: [
             (MirrorReport.Finding.failure(reason: "r"), "00 0001 6d 0000 0001 72 0000000000000000"),
             (.skipped(topic: "t", reason: "r"), "01 0001 6d 0001 74 0001 72 0000000000000000"),

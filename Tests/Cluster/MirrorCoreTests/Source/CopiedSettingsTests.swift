@@ -20,8 +20,7 @@ struct CopiedSettingsTests {
         return CopiedSettings(configs, messageBytesLimit: 1 << 20)
     }
 
-    @Test(
-        "a mirror copies a source topic's default settings only if they have an effect in Cordwood")
+    @Test("a mirror copies a setting that the source left at its default only if Cordwood uses it")
     func inherited() {
         let copied = copy(
             [
