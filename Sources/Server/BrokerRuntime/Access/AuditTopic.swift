@@ -23,7 +23,7 @@ final class AuditTopic: Sendable {
     /// The most bytes of the lines in a batch, which then stays below 1 MiB.
     private static let batchSizeMax = 256 << 10
     /// Attempts before the log says that the topic cannot be written.
-    private static let timeout = 10
+    private static let attemptsMax = 10
 
     private struct State {
         var lines: [[UInt8]] = []
@@ -96,7 +96,7 @@ final class AuditTopic: Sendable {
                 failureCount = 0
             } catch {
                 failureCount += 1
-                if failureCount == Self.timeout {
+                if failureCount == Self.attemptsMax {
                     logger.warning(
                         "cannot write to the audit topic; retrying",
                         metadata: ["error": "\(error)"])
