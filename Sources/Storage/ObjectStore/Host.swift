@@ -13,6 +13,6 @@ struct Host: Sendable {
     var variable: @Sendable (String) -> String? = { getenv($0).map { String(cString: $0) } }
     /// The bounds of the pause between attempts.
     var backoffRange = Duration.milliseconds(100)...Duration.seconds(30)
-    /// The bounds of the time without progress that ends an attempt; the patience chooses.
+    /// The bounds of the time without progress that ends an attempt; the call's timeout chooses.
     var stallRange = Duration.seconds(10)...Duration.seconds(30)
 }

@@ -56,7 +56,7 @@ package final class S3Client: Sendable {
     /// A bucket whose calls start no new attempt after `timeout`, and then throw the last error.
     ///
     /// An attempt ends after `timeout` without progress, but after 10 s at least and 30 s at most.
-    /// Each page of a listing has the whole patience.
+    /// Each page of a listing has the whole timeout.
     package func bucket(timeout: Duration) -> any Bucket {
         S3Bucket(client: self, timeout: timeout)
     }

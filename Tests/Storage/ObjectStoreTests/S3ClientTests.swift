@@ -36,7 +36,7 @@ struct S3ClientTests {
         #expect(client.stats.failedAttempts == 5)
     }
 
-    @Test("no attempt starts after the patience")
+    @Test("no attempt starts after the timeout")
     func timeout() throws {
         let store = try MockStore(.error(503, "SlowDown"), .reply(204))
         #expect(failure { try store.client().hasty.delete("k") }?.reason == .unavailable)
