@@ -9,8 +9,9 @@ internal import Replication
 
 /// The combined ``MirrorReport`` of all servers that respond.
 struct ClusterReport {
-    /// For each partition, the responding leader with the highest term, and its report on the
-    /// partition.
+    /// Each partition's progress, and the server that reported it as the leader.
+    ///
+    /// If several servers report as the leader of a partition, the highest term wins.
     private(set) var rows: [RaftGroupID: (server: UInt32, row: MirrorReport.Row)] = [:]
     /// The problems and statistics that the controller has reported.
     private(set) var notes: [MirrorReport.Note] = []
@@ -39,8 +40,9 @@ struct ClusterReport {
         }
     }
 
-    /// Returns the leader's report on each partition of a topic; `nil` if no leader of the
-    /// partition responded.
+    /// Returns the progress of each partition of a topic.
+    ///
+    /// An element is `nil` if no leader of that partition has responded.
     func rows(of topic: ClusterState.Topic) -> [MirrorReport.Row?] {
         (0..<topic.partitionCount).map { rows[RaftGroupID(topic: topic.id, partition: $0)]?.row }
     }

@@ -11,15 +11,18 @@ internal import Records
 
 /// The operators' commands for mirrors; any server can run them.
 package final class MirrorCommands {
-    /// The result of `mirror sync`.
+    /// The result of `mirror sync`, which imports committed offsets from the source.
     package struct Synced: Sendable {
+        /// A consumer group's committed offset in one partition, and the outcome of its import.
         package struct Offset: Sendable {
             package var group: String
             package var topic: String
             package var partition: Int
             package var offset: Int64
-            /// Whether the offset was stored; `false` if the local consumer group has a member or
-            /// has committed an offset itself.
+            /// Whether the offset was stored in this cluster.
+            ///
+            /// An offset is not stored if the local consumer group has a member, or has committed
+            /// its own offset.
             package var isImported: Bool
         }
 
@@ -28,7 +31,7 @@ package final class MirrorCommands {
         package var activeGroups: [String]
     }
 
-    /// The access rules of a source.
+    /// The ACLs of a source cluster, converted to this cluster's access rules.
     package struct Rules: Sendable {
         package var rules: [AccessRule] = []
         /// The rules that this cluster does not support, each with the reason.
@@ -39,14 +42,17 @@ package final class MirrorCommands {
 
     init(_ context: MirrorContext) { self.context = context }
 
-    /// The first step of most commands, which waits until this server has applied all metadata
-    /// changes that were acknowledged before the request.
+    /// A step that waits until this server's metadata is up to date; most commands begin with it.
+    ///
+    /// Afterwards the server has applied all metadata changes that were acknowledged before the
+    /// request.
     private var caughtUp: Steps<Void> { Steps(context.catchUp) }
 
     // MARK: Adding
 
-    /// Adds a mirror, or replaces its topic and group patterns, once every server has connected to
-    /// its source.
+    /// Adds a mirror, or replaces the topic and group patterns of an existing mirror.
+    ///
+    /// The command fails unless every server can connect to the source cluster.
     package func add(
         _ name: String, topics: [String], groups: [String], isDryRun: Bool,
         then completion: @escaping Completion<MirrorPlan>
@@ -82,6 +88,7 @@ package final class MirrorCommands {
         }
     }
 
+    /// Asks one server to connect to a source, and passes the source's cluster id to `completion`.
     private func probe(
         _ name: String, from server: UInt32, then completion: @escaping Completion<String>
     ) {
@@ -119,8 +126,9 @@ package final class MirrorCommands {
         MirrorPlanner.plan(mirror, in: context, then: completion)
     }
 
-    /// Commits a new mirror, makes the controller create its topics, and passes the plan to
-    /// `completion`.
+    /// Commits a new mirror to the metadata log, and asks the controller to create its topics.
+    ///
+    /// `completion` gets `plan` unchanged.
     private func create(
         _ mirror: Mirror, _ plan: MirrorPlan, then completion: @escaping Completion<MirrorPlan>
     ) {
@@ -130,7 +138,8 @@ package final class MirrorCommands {
         let refresh = RefreshCall(mirror: mirror.name, readsTopics: true)
         context.host.control(add) { [context] result in
             if let fault = result.failure { return completion(.failure(fault)) }
-            // The mirror exists now, so ignore later failures: its status lists missing topics.
+            // The mirror exists now, so ignore later failures. `mirror status` lists the topics
+            // that could not be created.
             context.callController(refresh) { _ in
                 context.catchUp { _ in completion(.success(plan)) }
             }
@@ -160,11 +169,11 @@ package final class MirrorCommands {
             .run(then: completion)
     }
 
-    /// Resumes a mirror.
+    /// Resumes a paused mirror.
     ///
-    /// - Parameter accepts: Whether to accept the loss of records, and so also resume the
-    ///   partitions that stopped because the source had deleted or compacted records before they
-    ///   were copied.
+    /// - Parameter accepts: Whether the operator accepts the loss of records that the source
+    ///   deleted or compacted before they were copied. If so, partitions that stopped for such a
+    ///   loss resume too.
     package func resume(_ name: String, accepts: Bool, then completion: @escaping Completion<Void>)
     {
         caughtUp
@@ -173,8 +182,9 @@ package final class MirrorCommands {
             .run(then: completion)
     }
 
-    /// Resumes as many partitions as possible, and then fails if an open transaction keeps any
-    /// partition from resuming.
+    /// Resumes as many of a mirror's partitions as possible.
+    ///
+    /// Afterwards the call fails if an open transaction has kept a partition from resuming.
     private func resume(
         _ mirror: Mirror, accepts: Bool, then completion: @escaping Completion<Void>
     ) {
@@ -232,7 +242,8 @@ package final class MirrorCommands {
             .run(then: completion)
     }
 
-    /// Commits changes, and waits until the servers have applied them.
+    /// Commits changes of mirrors to the metadata log, and waits until the servers have applied
+    /// them.
     private func commit(
         _ actions: [MirrorChange.Action], then completion: @escaping Completion<Void>
     ) {
@@ -294,8 +305,9 @@ package final class MirrorCommands {
 
     // MARK: Promoting
 
-    /// Promotes the mirrored topics that match the patterns, and passes their status from before
-    /// the promotion to `completion`.
+    /// Promotes the mirrored topics that match the patterns, which opens them to producers.
+    ///
+    /// `completion` gets the status that the topics had before the promotion.
     ///
     /// - Parameters:
     ///   - isForced: Whether to promote without comparing the topics with the source.
@@ -334,7 +346,9 @@ package final class MirrorCommands {
 
     // MARK: Access rules
 
-    /// Reads the ACLs of a source cluster, for which no mirror needs to exist.
+    /// Reads the ACLs of a source cluster.
+    ///
+    /// The source must be defined in the settings, but needs no mirror.
     package func rules(of name: String, then completion: @escaping Completion<Rules>) {
         let anyCode: Int8 = 1
         var describe = DescribeAclsRequest()

@@ -4,13 +4,17 @@ internal import Faults
 
 /// The topics and consumer groups that a mirror would copy, and the obstacles to copying them.
 package struct MirrorPlan: Sendable {
+    /// A topic of the source that the mirror covers, with its size.
     package struct Topic: Sendable {
         package var name: String
         package var partitionCount: Int
-        /// The number of offsets in all partitions; `nil` if the source does not report all of them.
+        /// The number of offsets in all of the topic's partitions at the source.
+        ///
+        /// It is `nil` if the source did not report the offsets of some partition.
         package var offsetCount: Int64?
-        /// The size of one replica of the topic; `nil` without the Describe permission on the
-        /// source cluster.
+        /// The size of one replica of the topic; `nil` if the source does not report it.
+        ///
+        /// The source reports sizes only to a client with the Describe permission on the cluster.
         package var bytes: Int64?
         /// The reason why the topic is left out; `nil` if it is copied.
         package var obstacle: String?
@@ -18,15 +22,17 @@ package struct MirrorPlan: Sendable {
         package var refusedSettings: [String]
     }
 
+    /// A consumer group whose committed offsets the mirror would import.
     package struct Group: Sendable {
         package var id: String
         /// The number of copied partitions in which the group has committed an offset.
         package var partitionCount: Int
     }
 
-    /// The most messages that `missingRights` and `warnings` hold together.
+    /// The limit on the combined number of messages in `missingRights` and `warnings`.
     private static let messagesMax = 200
 
+    /// The id of the source cluster.
     package var clusterID: String
     package var topics: [Topic]
     package var groups: [Group] = []

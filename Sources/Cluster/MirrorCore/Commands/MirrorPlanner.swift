@@ -71,6 +71,7 @@ final class MirrorPlanner {
 
     private var copiedNames: [String] { copiedIndices.map { plan.topics[$0].name } }
 
+    /// Adds a warning to the plan for each pattern that matches none of the names.
     private func warnOfUnmatched(_ patterns: [String], among names: [String], kind: String) {
         for pattern in patterns
         where !names.contains(where: { Mirror.matches($0, anyOf: [pattern]) }) {
@@ -80,6 +81,7 @@ final class MirrorPlanner {
         }
     }
 
+    /// Reads the source's start and end offsets, and sets each topic's offset count in the plan.
     private func countOffsets(then completion: @escaping Completion<Void>) {
         let partitions = copiedNames.compactMap { metadata[$0] }.flatMap(metadata.partitions)
         source.offsets(at: .earliest, of: partitions) { [self] starts in
@@ -147,6 +149,7 @@ final class MirrorPlanner {
         }
     }
 
+    /// Adds to the plan the matching consumer groups that have committed offsets in its topics.
     private func findGroups(then completion: @escaping Completion<Void>) {
         let reader = SourceGroups(source: source, metadata: metadata)
         let names = Set(copiedNames)

@@ -9,7 +9,7 @@ package struct MirrorStatus: Sendable {
     package struct Partition: Sendable {
         package enum State: String, Sendable {
             case copying, paused
-            /// The leader keeps trying; ``Partition/reason`` says what fails.
+            /// Copying has failed, and the leader keeps trying; ``Partition/reason`` has the error.
             case retrying
             /// Copying has stopped, for a reason that ``ClusterCore/MirrorStop/Kind`` explains.
             case diverged, stale, overtaken
@@ -18,9 +18,11 @@ package struct MirrorStatus: Sendable {
             case unknown
         }
 
+        /// The partition's index in its topic.
         package var number: Int
         package var leader: UInt32?
         package var state: State
+        /// The reason why copying fails or has stopped; empty otherwise.
         package var reason = ""
         /// The log start offset of the local log.
         package var start: Int64 = 0
@@ -52,10 +54,11 @@ package struct MirrorStatus: Sendable {
     package var skipped: [(topic: String, reason: String)]
     /// The reasons why the controller cannot read the source's topics or committed offsets.
     package var failures: [String]
-    /// The milliseconds since the last complete import of committed offsets began; `nil` if the
-    /// mirror imports no consumer groups.
+    /// The age of the last successful import of committed offsets, in milliseconds since it began.
+    ///
+    /// It is `nil` if the mirror imports no consumer groups.
     package var importAge: Int64?
-    /// The number of consumer groups with offsets in the last complete import.
+    /// The number of consumer groups in the last successful import of committed offsets.
     package var groupCount: Int
 
     init(of mirror: Mirror, topics: [ClusterState.Topic], _ report: ClusterReport) {

@@ -5,11 +5,12 @@ internal import Completions
 internal import Faults
 internal import Records
 
-/// An operator's request to promote mirrored topics, which ends their copying and opens them to
+/// An operator's request to promote mirrored topics: to stop copying them, and open them to
 /// producers.
 ///
-/// Unless the promotion is forced, it first runs a ``PromotionCheck`` for each mirror. It then
-/// commits the promotion, and waits while the controller's ``PromotionDriver`` completes it.
+/// Unless it is forced, the request first runs a ``PromotionCheck`` for each mirror. It then
+/// commits the start of the promotion, and waits until the controller's ``PromotionDriver`` has
+/// completed the promotion.
 final class Promotion {
     /// The milliseconds for which the request waits for the controller to complete the promotion.
     private static let timeout: Int64 = 30_000
@@ -47,7 +48,7 @@ final class Promotion {
         topics.filter { $0.mirror?.phase == .copying }
     }
 
-    /// Promotes the topics, and passes their status from before the promotion to `completion`.
+    /// Promotes the topics, and passes the status that they had beforehand to `completion`.
     func run(isDryRun: Bool, then completion: @escaping Completion<[MirrorStatus.Topic]>) {
         Steps(readReport)
             .map { [requested] report in
@@ -73,7 +74,9 @@ final class Promotion {
         ClusterReport.read(of: ids, in: context, then: completion)
     }
 
-    /// Runs a ``PromotionCheck`` for each mirror concerned, unless the promotion is forced.
+    /// Runs a ``PromotionCheck`` for each mirror that copies a requested topic.
+    ///
+    /// A forced promotion skips these checks.
     private func checkMirrors(then completion: @escaping Completion<Void>) {
         guard !isForced else { return completion(.success(())) }
         let mirrors = context.state.mirrors.filter { mirror in
@@ -89,6 +92,7 @@ final class Promotion {
             .run(then: completion)
     }
 
+    /// Commits the start of each topic's promotion, together with the source's end offsets.
     private func commit(with report: ClusterReport, then completion: @escaping Completion<Void>) {
         let actions = copyingTopics.map { topic -> MirrorChange.Action in
             // A forced promotion does not ask the source, so it uses the end offsets that the local

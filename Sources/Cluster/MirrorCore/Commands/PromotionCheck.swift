@@ -8,8 +8,10 @@ internal import Records
 
 /// Checks that topics of one mirror can be promoted without losing records or committed offsets.
 ///
-/// The source's end offsets must not change during the check, the local logs must have reached
-/// them, and no mirrored consumer group may consume the topics at the source.
+/// The check has three conditions:
+/// - the source's end offsets do not change during the check;
+/// - the local logs have reached those end offsets;
+/// - no mirrored consumer group still consumes the topics at the source.
 struct PromotionCheck {
     /// The source's end offset of each partition, by topic.
     typealias Ends = [TopicID: [Int64]]
@@ -35,16 +37,20 @@ struct PromotionCheck {
         source = context.source(mirror.name)
     }
 
-    /// Runs the check, imports the committed offsets a last time, and passes the source's end
-    /// offsets to `completion`.
+    /// Runs the check, and passes the source's end offsets to `completion`.
+    ///
+    /// The check includes a final import of the committed offsets.
     func run(then completion: @escaping Completion<Ends>) {
         Steps { next in readSource(expecting: [:], then: next) }
             .then { first, next in confirm(first, then: next) }
             .run(then: completion)
     }
 
-    /// Waits for the quiet time, checks the local logs and the source's consumers, imports the
-    /// committed offsets, and checks that the source's end offsets have not changed.
+    /// Confirms that the topics have been idle at the source since the reading `first`.
+    ///
+    /// After waiting for ``MirrorSettings/quietTime``, it checks the local logs and the source's
+    /// consumers. It then imports the committed offsets, and checks that the source's end offsets
+    /// have not changed.
     private func confirm(_ first: Reading, then completion: @escaping Completion<Ends>) {
         let lastImport = RefreshCall(
             mirror: mirror.name, readsTopics: true, groups: mirror.groups, topics: topics.map(\.id))
@@ -95,6 +101,7 @@ struct PromotionCheck {
         }
     }
 
+    /// Throws if the source has a different number of partitions, or unexpected end offsets.
     private static func checkEnds(
         _ found: [Int64], of topic: ClusterState.Topic, expecting expected: [Int64]?
     ) throws(Fault) {
@@ -113,6 +120,7 @@ struct PromotionCheck {
             hint: hint)
     }
 
+    /// Fails if a mirrored consumer group still consumes one of the topics at the source.
     private func checkNoConsumers(
         in metadata: SourceMetadata, then completion: @escaping Completion<Void>
     ) {
@@ -130,6 +138,7 @@ struct PromotionCheck {
 
     // MARK: The local logs
 
+    /// Fails unless every local log has caught up with the source and can be promoted.
     private func checkLogs(reach ends: Ends, then completion: @escaping Completion<Void>) {
         Steps { next in ClusterReport.read(of: topics.map(\.id), in: context, then: next) }
             .map { report throws(Fault) -> Void in
@@ -143,6 +152,8 @@ struct PromotionCheck {
             .run(then: completion)
     }
 
+    /// Throws unless a local partition ends at `sourceEnd`, is not stopped, and has no open
+    /// transaction.
     private func checkLog(
         _ partition: Int, of topic: ClusterState.Topic, _ row: MirrorReport.Row?, sourceEnd: Int64
     ) throws(Fault) {

@@ -8,15 +8,16 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// Passes committed offsets from a source to this server's group coordinators, until the topic's
-/// promotion begins.
+/// Passes a source's committed offsets to this server's group coordinators.
+///
+/// A topic's offsets are imported only until the promotion of that topic begins.
 ///
 /// Invariant: once a coordinator has answered an ``EndImportsCall``, no import of the topic's
-/// offsets takes effect in the coordinator's log. This holds because an import chooses its
-/// coordinator before it catches up with the cluster's state:
-/// - an import that goes to a later coordinator sees the promotion, and leaves the topic out;
-/// - an earlier coordinator can no longer commit;
-/// - the ``EndImportsCall`` waits for the imports in flight to the same coordinator.
+/// offsets takes effect in that coordinator's log. Each import first chooses its coordinator, and
+/// only then catches up with the cluster's state. That leaves three cases:
+/// - The import chose a later coordinator. It sees the promotion, and leaves the topic out.
+/// - The import chose an earlier coordinator. That coordinator can no longer commit.
+/// - The import chose the same coordinator. The ``EndImportsCall`` waits for the import.
 final class ImportGate {
     private static let noCoordinator = Fault(
         .notLeader, "some groups currently have no coordinator")
@@ -24,7 +25,9 @@ final class ImportGate {
     private static let pollInterval: Int64 = 10
 
     private let context: MirrorContext
-    /// The number of offsets whose import is in flight, for each topic that has any.
+    /// For each topic, the number of committed offsets that are being imported right now.
+    ///
+    /// A topic without such offsets has no entry.
     private var inFlightCounts: [TopicID: Int] = [:]
 
     init(_ context: MirrorContext) { self.context = context }
@@ -38,6 +41,7 @@ final class ImportGate {
         }
     }
 
+    /// Returns this server's coordinator for a partition of the internal topic for consumer groups.
     private func coordinator(ofPart part: Int) throws(Fault) -> MirrorHost.Coordinator {
         guard let coordinator = context.host.coordinator(ofPart: part) else {
             throw Self.noCoordinator
@@ -93,6 +97,7 @@ final class ImportGate {
         }
     }
 
+    /// Builds the OffsetCommit request that imports one consumer group's offsets.
     private static func commit(
         of group: GroupOffsets, in topics: [TopicID: ClusterState.Topic], round: UInt64
     ) -> OffsetCommit {
@@ -109,6 +114,7 @@ final class ImportGate {
         return commit
     }
 
+    /// Adds `change` to a topic's count in `inFlightCounts`, once for each of the group's offsets.
     private func countInFlight(_ group: GroupOffsets, change: Int) {
         for entry in group.entries {
             let count = inFlightCounts[entry.topic, default: 0] + change
@@ -131,6 +137,7 @@ final class ImportGate {
             .run(then: completion)
     }
 
+    /// Confirms that this server still leads a partition of the internal topic for consumer groups.
     private func confirmLeadership(ofPart part: Int, then completion: @escaping Completion<Void>) {
         guard context.hasPeers else { return completion(.success(())) }
         let log = RaftGroupID(topic: GroupsTopic.id, partition: part)
@@ -184,8 +191,9 @@ final class ImportGate {
             guard case .offsetFetch(let answer) = response, answer.error == nil else {
                 return completion(.failure(noCoordinator))
             }
-            // In a forced promotion, count all committed offsets: a consumer that moved to this
-            // cluster while the mirror was behind may have committed an imported offset itself.
+            // In a forced promotion, include the offsets that local consumers have committed. A
+            // consumer that moved here while the mirror was behind may have committed an offset
+            // that it got from an import.
             let isForced = topic.mirror?.promotion?.isForced == true
             var offsets: [(partition: Int, offset: Int64)] = []
             for row in answer.topics.flatMap(\.rows) {
@@ -201,8 +209,9 @@ final class ImportGate {
 }
 
 extension ClusterState.Topic {
-    /// Whether a partition exists and has not diverged, so that the source's committed offsets
-    /// apply to it.
+    /// Whether the source's committed offsets are imported for a partition.
+    ///
+    /// They are imported if the partition exists locally and has not diverged from the source.
     func importsOffsets(of partition: Int) -> Bool {
         (0..<partitionCount).contains(partition) && mirror?.stop(of: partition)?.kind != .diverged
     }

@@ -5,9 +5,11 @@ internal import Completions
 internal import Faults
 internal import Records
 
-/// The controller's work on all mirrors during one term: topics, committed offsets and promotions.
+/// Does the controller's work for all mirrors, during one term of the controller.
+///
+/// It creates and updates mirrored topics, imports committed offsets, and completes promotions.
 final class MirrorController {
-    /// The periodic work for one mirror.
+    /// The topic watcher and the offset importer of one mirror.
     private struct Workers {
         /// The mirror's definition at the last tick.
         var mirror: Mirror
@@ -20,8 +22,9 @@ final class MirrorController {
     let term: Term
     private let context: MirrorContext
     private let promotions: PromotionDriver
+    /// The time at which this server began to work as the controller of mirrors.
     private let startTime: Int64
-    /// The periodic work of each mirror, by the mirror's name.
+    /// The topic watcher and the offset importer of each mirror, by the mirror's name.
     private var workers: [String: Workers] = [:]
 
     init(in term: Term, _ context: MirrorContext) {
@@ -45,7 +48,7 @@ final class MirrorController {
         return created
     }
 
-    /// Begins the periodic work that is due.
+    /// Advances the promotions, and starts the topic reads and offset imports that are due.
     func tick(_ mirrors: [(mirror: Mirror, topics: [ClusterState.Topic])]) {
         workers = workers.filter { name, _ in mirrors.contains { $0.mirror.name == name } }
         promotions.tick(mirrors.flatMap(\.topics))
@@ -104,6 +107,7 @@ final class MirrorController {
         }
     }
 
+    /// Returns the problems and statistics of one mirror, for status reports.
     private func findings(about mirror: Mirror) -> [MirrorReport.Finding] {
         guard let known = workers[mirror.name] else { return [] }
         var findings: [MirrorReport.Finding] = []

@@ -6,9 +6,9 @@ internal import Faults
 internal import GroupCore
 internal import Records
 
-/// Reads the committed offsets of a source's consumer groups, and passes them to the local coordinators.
+/// Imports the committed offsets of a source's consumer groups into this cluster.
 ///
-/// It runs on the controller.
+/// It runs on the controller, and sends the offsets to this cluster's group coordinators.
 final class OffsetImporter {
     /// Identifies a committed offset by consumer group, topic and partition.
     private struct Key: Hashable {
@@ -25,13 +25,15 @@ final class OffsetImporter {
 
     /// The state of one import of committed offsets.
     private final class Round {
-        /// The import's sequence number; a coordinator rejects the offsets once it has applied an
-        /// import with a higher number.
+        /// The import's sequence number.
+        ///
+        /// A coordinator rejects this import once it has applied an import with a higher number.
         let number: UInt64
         /// The patterns for the ids of the consumer groups to import.
         let patterns: [String]
-        /// Whether unchanged offsets are imported too, and an offset that an open transaction is
-        /// changing counts as a failure.
+        /// Whether the import covers all committed offsets, rather than only the changed offsets.
+        ///
+        /// A full import also fails if an open transaction keeps an offset from being read.
         let isFull: Bool
         /// The topics whose offsets are imported, by name.
         var topics: [String: ClusterState.Topic] = [:]
@@ -47,6 +49,7 @@ final class OffsetImporter {
             self.isFull = isFull
         }
 
+        /// Remembers a fault as the import's failure, unless the import has failed already.
         func record(_ fault: Fault?) { failure = failure ?? fault }
 
         func recordFailure<Value>(in results: [Result<Value, Fault>]) {
@@ -56,24 +59,26 @@ final class OffsetImporter {
 
     /// The milliseconds after which unchanged offsets are imported again, so that they do not expire.
     private static let resendInterval: Int64 = 3_600_000
-    /// The size from which no further consumer group is added to an ``ImportCall``, in bytes.
+    /// The size in bytes at which an ``ImportCall`` is full and takes no more consumer groups.
     private static let callSize = 256 << 10
-    /// The approximate size of one committed offset in an ``ImportCall``, without its metadata
-    /// string, in bytes.
+    /// The approximate bytes that one committed offset adds to an ``ImportCall``.
+    ///
+    /// The offset's metadata string is counted separately.
     private static let entrySize = 32
 
     /// Schedules the imports, so that only one runs at a time.
     let rounds = Rounds()
-    /// The start time and the number of consumer groups of the last periodic import that had no
-    /// failure.
+    /// The last periodic import that succeeded: when it began, and how many consumer groups it
+    /// found.
     private(set) var lastSuccess: (startTime: Int64, groupCount: Int)?
 
+    /// The name of the mirror.
     private let name: String
     private let term: Term
     private let context: MirrorContext
-    /// The offsets that local coordinators have acknowledged since `storedSince`, and that need not
-    /// be sent again.
+    /// The offsets that this cluster's coordinators have stored, which need not be sent again.
     private var stored: [Key: GroupOffsets.Entry] = [:]
+    /// The time at which the cache `stored` was last emptied.
     private var storedSince: Int64
 
     /// Creates the importer of a mirror.
@@ -130,7 +135,7 @@ final class OffsetImporter {
             .run(then: completion)
     }
 
-    /// Adds the topics that the source still has to the import.
+    /// Adds to the import each of the topics that still exists at the source.
     private func select(
         _ topics: [ClusterState.Topic], in metadata: SourceMetadata, for round: Round,
         areRequired: Bool
@@ -147,7 +152,9 @@ final class OffsetImporter {
         }
     }
 
-    /// Reads the committed offsets, clamps them, and passes them to the local coordinators.
+    /// Reads the source's committed offsets, and sends them to this cluster's coordinators.
+    ///
+    /// An offset beyond the end of its partition at the source is lowered to that end.
     private func transfer(
         _ round: Round, from source: SourceGroups,
         then completion: @escaping Completion<[GroupOffsets]>
@@ -201,8 +208,8 @@ final class OffsetImporter {
                 )
                 if round.isFull || stored[Key(entry, of: group)] != entry { entries.append(entry) }
             case .failure(let fault):
-                // An open transaction often keeps a transactional application's offsets from being
-                // read; a later periodic import reads them.
+                // A transactional application often has an open transaction, which makes its
+                // offsets unreadable. A later periodic import reads them.
                 if round.isFull || fault.code != .unreachable { round.record(fault) }
             }
         }
@@ -239,11 +246,13 @@ final class OffsetImporter {
 
     // MARK: Delivering
 
+    /// Sends committed offsets to their group coordinators, and remembers which were stored.
     private func deliver(
         _ groups: [GroupOffsets], in round: Round,
         then completion: @escaping Completion<[GroupOffsets]>
     ) {
-        // If a call gets no response, the coordinator may have the old or the new offset.
+        // Forget the cached offsets first: after a call without a response, the coordinator may
+        // have either the old or the new offset.
         for group in groups {
             for entry in group.entries { stored[Key(entry, of: group.group)] = nil }
         }
@@ -257,8 +266,7 @@ final class OffsetImporter {
         }
     }
 
-    /// Batches consumer groups into calls, by the partition of the internal topic that stores each
-    /// group.
+    /// Batches the offsets of consumer groups into calls, each for a single group coordinator.
     private func calls(for groups: [GroupOffsets], in round: Round) -> [ImportCall] {
         var calls: [ImportCall] = []
         var unfilled: [Int: (index: Int, size: Int)] = [:]

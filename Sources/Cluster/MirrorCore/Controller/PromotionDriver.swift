@@ -4,14 +4,12 @@ internal import ClusterCore
 internal import Completions
 internal import Faults
 
-/// Completes the topic promotions that the cluster's state shows as begun; it runs on the
-/// controller.
+/// Completes the topic promotions that operators have begun.
 ///
-/// Each step relies only on results that cannot change afterwards, so a new controller can repeat
-/// the step.
+/// It runs on the controller. Each step relies only on results that cannot change afterwards, so a
+/// new controller can safely repeat the step.
 final class PromotionDriver {
-    /// The number of topics with a step in flight at which the driver stops taking up new
-    /// promotions.
+    /// The driver takes up no further promotion while this many topics have a step in flight.
     private static let busyMax = 16
 
     private let context: MirrorContext
@@ -20,8 +18,9 @@ final class PromotionDriver {
 
     init(_ context: MirrorContext) { self.context = context }
 
-    /// Begins the next step of each topic's promotion; a step that has failed is repeated at the
-    /// next tick.
+    /// Begins the next step of each topic's promotion.
+    ///
+    /// A step that has failed is repeated at the next tick.
     func tick(_ topics: [ClusterState.Topic]) {
         let idle = topics.filter { !busy.contains($0.id) }
         let promoting = idle.filter { $0.mirror?.phase == .promoting }
@@ -30,8 +29,9 @@ final class PromotionDriver {
         if !sealing.isEmpty { finishIfSealed(sealing) }
     }
 
-    /// Ends the imports of a topic's committed offsets, and commits for each partition the offset
-    /// below which it accepts no new records.
+    /// Ends the import of a topic's committed offsets, and commits where new records may begin.
+    ///
+    /// For each partition, the metadata log gets a lower bound for the offsets of new records.
     private func beginSealing(_ topic: ClusterState.Topic) {
         busy.insert(topic.id)
         Steps { [self] next in endImports(of: topic.id, then: next) }
@@ -42,6 +42,7 @@ final class PromotionDriver {
             .run { [self] _ in busy.remove(topic.id) }
     }
 
+    /// Asks every group coordinator to confirm that it imports no more offsets of a topic.
     private func endImports(
         of topic: TopicID, then completion: @escaping Completion<[EndImportsCall.Response]>
     ) {
@@ -54,7 +55,9 @@ final class PromotionDriver {
         }
     }
 
-    /// Returns, for each partition, the maximum of the source's end offset and all imported offsets.
+    /// Returns, for each partition, a lower bound for the offsets of records that producers append.
+    ///
+    /// The bound is the source's end offset or the highest imported offset, whichever is higher.
     private static func floors(of topic: ClusterState.Topic, _ responses: [EndImportsCall.Response])
         -> [Int64]
     {
@@ -63,8 +66,7 @@ final class PromotionDriver {
         return floors
     }
 
-    /// Commits the end of the promotion for each topic whose logs have all ended their mirroring
-    /// and accept producers.
+    /// Marks a topic as promoted in the metadata log once all of its partitions accept producers.
     private func finishIfSealed(_ topics: [ClusterState.Topic]) {
         let ids = topics.map(\.id)
         busy.formUnion(ids)

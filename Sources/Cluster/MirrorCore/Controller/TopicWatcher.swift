@@ -7,7 +7,9 @@ internal import Faults
 internal import GroupCore
 internal import Records
 
-/// Copies a source's new topics, new partitions and changed settings; it runs on the controller.
+/// Copies a source's new topics, new partitions and changed topic settings to this cluster.
+///
+/// It runs on the controller.
 final class TopicWatcher {
     /// The most problems that are kept for status reports.
     private static let findingsMax = 2000
@@ -17,6 +19,7 @@ final class TopicWatcher {
     /// The problems that the last read of the source's topics has found.
     private(set) var findings: [MirrorReport.Finding] = []
 
+    /// The name of the mirror.
     private let name: String
     private let context: MirrorContext
 
@@ -25,10 +28,10 @@ final class TopicWatcher {
         self.context = context
     }
 
-    /// Reads the source's topics, and commits the differences to the metadata log.
+    /// Reads the source's topics, and creates or updates the local topics to match.
     ///
-    /// - Parameter required: The topics whose failure fails the whole call. Failures of other
-    ///   topics are only listed in ``findings``.
+    /// - Parameter required: The call fails if one of these topics cannot be updated. Failures of
+    ///   other topics are only listed in ``findings``.
     func run(requiring required: [TopicID] = [], then completion: @escaping Completion<Void>) {
         guard let mirror = context.mirror(name) else { return completion(.success(())) }
         Steps { [context] next in TopicSurvey.read(for: mirror, in: context, then: next) }
@@ -40,8 +43,9 @@ final class TopicWatcher {
             .run(then: completion)
     }
 
-    /// Updates all local topics and ``findings``, and passes the topics that have failed to
-    /// `completion`.
+    /// Updates the local topics to match the source's topics, and refreshes ``findings``.
+    ///
+    /// `completion` gets the topics that could not be created or updated.
     private func apply(
         _ survey: TopicSurvey, isPaused: Bool,
         then completion: @escaping Completion<[(topic: String, fault: Fault)]>
@@ -69,8 +73,9 @@ final class TopicWatcher {
         return reasons.map { .refusedSetting(topic: entry.sourceTopic.name, reason: $0) }
     }
 
-    /// Creates or updates the local topic for one topic of the source, or stops copying it if the
-    /// source has recreated it.
+    /// Creates or updates the local copy of one source topic.
+    ///
+    /// If the source has deleted and recreated the topic, copying of the topic stops instead.
     private func update(
         _ entry: TopicSurvey.Entry, in metadata: SourceMetadata, isPaused: Bool,
         then completion: @escaping Completion<Void>
@@ -115,6 +120,7 @@ final class TopicWatcher {
             }, then: completion)
     }
 
+    /// Applies the source's topic settings to the local topic, if they have changed.
     private func copy(
         _ settings: [TopicOverride], to topic: ClusterState.Topic,
         then completion: @escaping Completion<Void>
@@ -123,6 +129,7 @@ final class TopicWatcher {
         context.commit([.copy(topic.id, settings: settings)], then: completion)
     }
 
+    /// Adds partitions to the local topic until it has `count` partitions.
     private func grow(
         _ topic: ClusterState.Topic, to count: Int, then completion: @escaping Completion<Void>
     ) {

@@ -15,26 +15,32 @@ struct AppendQueue {
     }
 
     private(set) var batches: [SourceBatch] = []
-    /// The time since which the log has refused appends, in milliseconds; `nil` while it accepts them.
+    /// The time since which the log has refused appends, in milliseconds.
+    ///
+    /// It is `nil` while the log accepts appends.
     private(set) var blockedSince: Int64?
     /// The memory reservations of the fetch responses from which the queued batches come.
     private var claims: [any Sendable] = []
-    /// The offset up to which the log must be filled with gaps, because the source has deleted the
+    /// The offset to which the local log must skip, because the source has deleted the earlier
     /// records.
     private var padEnd = Offset.zero
     /// The highest log start offset that the source has reported.
     private var sourceStart = Offset.zero
-    /// Whether an append is needed even without batches: to write the log's first mirror state
-    /// entry or gaps, or to pass on the source's log start offset.
+    /// Whether an append is needed even if no batches are queued.
+    ///
+    /// An append without batches can skip deleted offsets, or pass on the source's log start
+    /// offset. It can also write the first entry that marks the log as a mirror.
     private var needsEmptyAppend = false
 
     /// Whether the log needs no further append.
     var isDrained: Bool { batches.isEmpty && !needsEmptyAppend }
 
-    /// Whether the partition may be fetched again; waiting for an empty queue bounds the queue's
-    /// memory.
+    /// Whether the partition may be fetched again.
+    ///
+    /// A fetch waits until the queue is empty, which bounds the queue's memory.
     var hasRoom: Bool { batches.isEmpty && blockedSince == nil }
 
+    /// Queues fetched batches, and keeps `claim`, the memory reservation of their fetch response.
     mutating func add(_ fetched: [SourceBatch], claim: (any Sendable)?) {
         guard !fetched.isEmpty else { return }
         batches += fetched
@@ -48,14 +54,15 @@ struct AppendQueue {
         needsEmptyAppend = true
     }
 
+    /// Records a higher log start offset of the source, which the next append passes on to the log.
     mutating func raiseSourceStart(to offset: Offset) {
         guard offset > sourceStart else { return }
         sourceStart = offset
         needsEmptyAppend = true
     }
 
-    /// Requests an append that writes the log's first mirror state entry, even if no batches are
-    /// queued.
+    /// Requests an append even without batches, so that the log gets the entry that marks it as a
+    /// mirror.
     mutating func requestMark() { needsEmptyAppend = true }
 
     /// Moves all queued batches into one append.
@@ -75,8 +82,8 @@ struct AppendQueue {
 
     /// Ends an append, and puts the batches that the log has not accepted back into the queue.
     ///
-    /// - Returns: Whether the log now has all batches of the append, and a mirror state entry that
-    ///   covers the requested gaps.
+    /// - Returns: Whether the append is complete: the log has accepted all batches, and has
+    ///   recorded any request to skip deleted offsets.
     mutating func endAppend(
         _ inFlight: InFlight, takenCount: Int, position: MirrorPosition, at now: Int64
     ) -> Bool {

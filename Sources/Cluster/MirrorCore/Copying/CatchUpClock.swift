@@ -2,7 +2,7 @@
 
 internal import Records
 
-/// Tracks the time up to which a log has all records of its source.
+/// Tracks when a mirrored log was last caught up with its source, to measure the lag in time.
 ///
 /// Under load a log never reaches the source's current end offset. So the clock keeps an earlier
 /// high watermark of the source as a target. When the log reaches the target, the clock advances to
@@ -14,11 +14,13 @@ struct CatchUpClock {
         var time: Timestamp
     }
 
-    /// The latest time at which the source had no record that the log lacks;
-    /// ``Records/Timestamp/none`` at first.
+    /// The local log has every record that the source had at this time.
+    ///
+    /// It is ``Records/Timestamp/none`` until such a time is known.
     private(set) var time = Timestamp.none
     /// The source's high watermark that the log must reach before `time` advances.
     private var target: Sample?
+    /// The source's high watermark in the last fetch response, and the time of that fetch.
     private var latest: Sample?
 
     /// The source's high watermark in the last fetch response.
@@ -28,13 +30,16 @@ struct CatchUpClock {
     /// records.
     mutating func raise(to known: Timestamp) { time = max(time, known) }
 
+    /// Records the source's high watermark from a fetch response.
     mutating func observe(sourceEnd: Offset, at now: Timestamp) {
         latest = Sample(end: sourceEnd, time: now)
-        // A high watermark can fall after an election at the source.
+        // Keep the target, unless the source's high watermark has fallen below it. That can happen
+        // after an election at the source.
         if let target, target.end <= sourceEnd { return }
         target = latest
     }
 
+    /// Advances the clock if the local log's end offset has reached the target.
     mutating func observe(logEnd: Offset) {
         guard let reached = target, logEnd >= reached.end, let latest else { return }
         if logEnd >= latest.end {

@@ -4,11 +4,11 @@ internal import Records
 
 /// The leader at the source from which a partition is fetched, and the offset to fetch next.
 struct FetchCursor: Equatable {
-    /// The source's leader, which has passed the ``HistoryCheck``.
+    /// The partition's leader at the source; the ``HistoryCheck`` found no divergence from its log.
     let leader: SourceMetadata.Leader
-    /// The leader's log start offset, as read during the ``HistoryCheck``.
+    /// The source's log start offset, as read during the ``HistoryCheck``.
     ///
-    /// Once copying has skipped the deleted records, it is no longer above `nextOffset`.
+    /// A value above `nextOffset` means that deleted records still have to be skipped.
     var sourceStart: Offset
     /// The offset after the last fetched batch.
     var nextOffset: Offset

@@ -11,8 +11,10 @@ struct FetchedRecords {
         /// A batch begins before the local log's end and ends after it, so the source has diverged
         /// from the local log.
         case straddles(Range<Offset>)
-        /// The source's compaction has removed records from this offset on, and the mirror has
-        /// lagged too long to accept that.
+        /// Compaction at the source has removed records from this offset on.
+        ///
+        /// The mirror has lagged for so long that it may have missed tombstones or transaction
+        /// markers.
         case compacted(Offset)
         /// A batch is corrupt, too large or in an unsupported format.
         case invalid(String)
@@ -22,18 +24,20 @@ struct FetchedRecords {
     private static let magicPosition = 16
 
     private(set) var batches: [SourceBatch] = []
+    /// The reason why a batch was rejected; `nil` if no batch was rejected.
     private(set) var flaw: Flaw?
     /// The offset after the last batch.
     private(set) var end: Offset
 
-    /// The first offset of the first batch; `nil` unless the bytes have its whole header.
+    /// Returns the base offset of the first batch; `nil` if that batch's header is incomplete.
     static func firstOffset(in bytes: UnsafeRawBufferPointer) -> Offset? {
         bytes.count < BatchHeader.size ? nil : unsafe BatchHeader(reading: bytes).baseOffset
     }
 
     /// Validates and copies the batches; a partial batch at the end is left for the next fetch.
     ///
-    /// - Parameter allowsCompaction: Whether to accept batches and gaps from which compaction has removed records.
+    /// - Parameter allowsCompaction: Whether to accept missing offsets, within a batch or between
+    ///   batches. Compaction at the source leaves such gaps.
     init(
         _ bytes: UnsafeRawBufferPointer, after start: Offset, allowsCompaction: Bool,
         countMax: Int = .max
@@ -60,6 +64,7 @@ struct FetchedRecords {
         }
     }
 
+    /// Describes what is wrong with a batch header; `nil` if the header is valid.
     private static func defect(in header: BatchHeader) -> String? {
         guard header.totalSize <= SourceRequest.batchSizeMax else {
             return "exceeds \(SourceRequest.batchSizeMax) bytes"
@@ -84,8 +89,8 @@ struct FetchedRecords {
         guard offsets.upperBound > end else { return nil }
         let isMarker =
             unsafe header.attributes.isTransactional && TransactionOutcome(marker: bytes) != nil
-        // An empty batch becomes a gap in the log: if it were copied, it could open a transaction
-        // whose commit or abort marker the source has removed.
+        // Skip the offsets of an empty batch instead of copying it. A copy could open a transaction
+        // whose commit or abort marker the source has already removed.
         let isGap = header.recordCount == 0 || header.attributes.isControl && !isMarker
         guard offsets.lowerBound >= end || isGap else { return .straddles(offsets) }
         guard offsets.lowerBound.distance(from: end) <= MirroredTopic.gapMax else {

@@ -23,7 +23,9 @@ final class Fetcher {
         case fetching
     }
 
-    /// Identifies a partition in a fetch response: by topic id from version 13 on, else by topic name.
+    /// Identifies a partition in a fetch response.
+    ///
+    /// Responses name the topic by its id from version 13 on, and by its name before.
     private enum PartitionKey: Hashable {
         case name(String, partition: Int32)
         case id(UInt128, partition: Int32)
@@ -31,19 +33,23 @@ final class Fetcher {
 
     /// The longest time for which a fetch waits for records, in milliseconds.
     static let waitMax: Int32 = 500
-    /// The milliseconds between two fetches whose responses are small, so that records accumulate
-    /// at the source.
+    /// The minimum milliseconds between two fetches from a broker, after a small response.
+    ///
+    /// The delay lets records accumulate at the source.
     private static let lingerTime: Int64 = 10
-    /// The response size from which the next fetch begins without delay, in bytes.
+    /// After a response of at least this many bytes, the next fetch begins without delay.
     private static let largeResponseSize = 256 << 10
-    /// The most batches that are queued from one response; each needs memory beyond its bytes.
+    /// The maximum number of batches that are queued from one fetch response.
+    ///
+    /// The limit exists because each batch costs memory in addition to its bytes.
     private static let batchesMax = 32_768
     /// The minimum milliseconds between two Metadata requests.
     private static let metadataPause: Int64 = 100
     /// The longest throttle time in a source's response that the fetcher obeys, in milliseconds.
     private static let throttleTimeMax: Int32 = 60_000
-    /// The milliseconds of unused bandwidth that the rate limit lets later fetches use, to make up
-    /// for late timers.
+    /// The rate limit saves up unused bandwidth for at most this many milliseconds.
+    ///
+    /// Later fetches use the saved bandwidth, which makes up for timers that fire late.
     private static let rateCredit: Int64 = 200
 
     /// The state machines of the partitions that this server leads, ordered by topic and partition.
@@ -56,6 +62,7 @@ final class Fetcher {
     private let settings: MirrorSettings.Source
     private let clusterID: String
     private var isReadingMetadata = false
+    /// The earliest time of the next Metadata request; `nil` before the first request.
     private var nextMetadataTime: Int64?
     private var brokers: [SourceAddress: BrokerState] = [:]
     /// The time from which the rate limit allows the next fetch, in milliseconds.
@@ -70,8 +77,9 @@ final class Fetcher {
         clusterID = mirror.clusterID
     }
 
-    /// Keeps one ``PartitionCopy`` for each partition that this server leads, and passes the
-    /// topic's current state to it.
+    /// Keeps one ``PartitionCopy`` for each partition that this server leads.
+    ///
+    /// Each ``PartitionCopy`` also gets the current state of its topic.
     func updatePartitions(of mirror: Mirror, topics: [ClusterState.Topic]) {
         let earlier = copies
         let known = Dictionary(earlier.map { ($0.group, $0) }) { first, _ in first }
@@ -125,7 +133,7 @@ final class Fetcher {
         }
     }
 
-    /// Returns whether a time has come; otherwise schedules a wake-up for that time.
+    /// Returns `true` if `time` has come or is `nil`; otherwise schedules a wake-up for `time`.
     private func isDueOrWake(at time: Int64?) -> Bool {
         guard let time, time > context.now else { return true }
         wakeTime = min(wakeTime ?? time, time)
@@ -134,6 +142,7 @@ final class Fetcher {
 
     // MARK: Writes
 
+    /// Sends appends and state reads to the local logs, and passes each result to its partition.
     private func perform(_ steps: [(copy: PartitionCopy, step: MirrorStep)]) {
         guard !steps.isEmpty else { return }
         context.host.perform(steps.map(\.step)) { [context] result in
@@ -145,7 +154,8 @@ final class Fetcher {
 
     /// Records in the metadata log that a partition's copying has stopped.
     ///
-    /// It confirms the leadership first, since a new leader may have copied further.
+    /// This server first confirms that it still leads the partition: a new leader may have copied
+    /// more records.
     private func propose(_ stop: MirrorStop, of copy: PartitionCopy) {
         Steps { [context] next in context.host.confirmLeadership(of: copy.group, then: next) }
             .map { [context] _ throws(Fault) -> Void in
@@ -159,8 +169,9 @@ final class Fetcher {
 
     // MARK: Finding leaders
 
-    /// Sends a Metadata request for the partitions that need their leader at the source, unless
-    /// another request is in flight or was sent too recently.
+    /// Sends a Metadata request to find the source's leaders of the given partitions.
+    ///
+    /// Does nothing if a Metadata request is in flight, or was sent too recently.
     private func maybeFindLeaders(for runs: [PartitionCopy.Run]) {
         guard !runs.isEmpty, !isReadingMetadata, isDueOrWake(at: nextMetadataTime) else { return }
         isReadingMetadata = true
@@ -172,6 +183,7 @@ final class Fetcher {
         }
     }
 
+    /// Starts a ``HistoryCheck`` for each partition, to detect divergence from the source's log.
     private func checkHistories(
         of runs: [PartitionCopy.Run], in metadata: Result<SourceMetadata, Fault>
     ) {
@@ -297,7 +309,7 @@ final class Fetcher {
                     data, of: raw, for: copy, sendTime: sendTime, batchesLeft: &batchesLeft)
             }
         }
-        // Missing partitions are no error in a throttled response, which lists none.
+        // A throttled response lists no partitions, so a missing partition is not an error then.
         guard response.throttleTimeMs <= 0 else { return }
         for (key, copy) in zip(keys, copies) where unanswered[key] === copy {
             copy.fail("the source's response leaves the partition out", at: context.now)

@@ -7,10 +7,10 @@ internal import GroupCore
 internal import HostCore
 internal import Records
 
-/// Checks that the local log has not diverged from the log of the partition's leader at the source
-/// (KIP-320).
+/// Checks that a local log has not diverged from the source's log, using leader epochs (KIP-320).
 ///
-/// Later fetches name the checked leader's epoch, so any other leader rejects them.
+/// The result holds only for the source's current leader. Later fetches carry that leader's epoch,
+/// so any other leader rejects them.
 struct HistoryCheck {
     let leader: SourceMetadata.Leader
     /// The copy attempt for which the check is made.
@@ -58,7 +58,9 @@ struct HistoryCheck {
             leader: leader, run: run, logEnd: position.end, lastEpoch: position.lastSourceEpoch)
     }
 
-    /// Asks one broker of the source where each partition's last copied leader epoch ends, and then
+    /// Runs the checks of partitions that have the same leader at the source.
+    ///
+    /// It first asks the leader where each partition's last copied leader epoch ends. It then asks
     /// for the log start offsets.
     static func perform(_ checks: [Self], at source: SourceCluster, in context: MirrorContext) {
         let asked = checks.compactMap { check in check.lastEpoch.map { (check: check, epoch: $0) } }
@@ -74,8 +76,10 @@ struct HistoryCheck {
         }
     }
 
-    /// Stops copying the partition if the last copied leader epoch is unknown to the source, or
-    /// ends there before the local log's end.
+    /// Stops copying the partition if the source's end of a leader epoch shows a divergence.
+    ///
+    /// The logs have diverged if the source lacks `epoch`, the last epoch that was copied. They
+    /// have also diverged if that epoch ends at the source before the local log's end.
     private func compare(_ epoch: Int32, with found: SourceCluster.EpochEnd) throws(Fault) {
         guard found.epoch >= 0, found.end >= 0 else {
             throw Fault(.unreachable, "the source does not know where its epoch \(epoch) ends")
@@ -86,6 +90,7 @@ struct HistoryCheck {
                 + "copied up to \(logEnd)")
     }
 
+    /// Reads the source's log start offsets, and lets the partitions that passed the check fetch.
     private static func finish(
         _ checks: [Self], at source: SourceCluster, in context: MirrorContext
     ) {

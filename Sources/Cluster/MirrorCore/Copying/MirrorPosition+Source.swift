@@ -5,10 +5,10 @@ internal import HostCore
 internal import Records
 
 extension MirrorPosition {
-    /// The first offset that the log needs from the source.
+    /// The first offset that the local log needs from the source.
     ///
-    /// It is beyond the log's end while the log is still being filled with gaps for deleted
-    /// records.
+    /// This offset is beyond the log's end while the log is still skipping offsets that the source
+    /// has deleted.
     var nextSourceOffset: Offset { max(end, mark?.padEnd ?? .zero) }
 
     /// The source's leader epoch of the log's last offset; `nil` if it is not known.
@@ -17,8 +17,7 @@ extension MirrorPosition {
         return epoch == MirrorMark.noEpoch ? nil : epoch
     }
 
-    /// Whether the log is empty, or is still being filled with gaps up to the source's first
-    /// offset.
+    /// Whether the local log is new, or is still skipping ahead to the source's first offset.
     var hasCopiedNothing: Bool {
         guard let mark else { return end == .zero }
         return end < mark.padEnd && mark.missed.isEmpty

@@ -31,8 +31,8 @@ final class PartitionCopy {
     enum State: Equatable {
         /// No records are to be copied.
         case inactive
-        /// The next copy attempt waits to learn the end offset and the mirror state of the local
-        /// log.
+        /// The partition waits to learn the local log's position: its end offset and mirroring
+        /// state.
         case readingPosition
         /// The copy attempt waits for a Metadata response that names the leader at the source.
         case findingLeader
@@ -42,8 +42,10 @@ final class PartitionCopy {
         case fetchable(FetchCursor)
         /// A fetch is in flight; earlier batches may be appended meanwhile.
         case fetching(FetchCursor)
-        /// Copying cannot continue: once the fetched batches are committed, the partition is
-        /// recorded as stopped in the metadata log.
+        /// Copying cannot continue.
+        ///
+        /// Once the fetched batches are committed, the partition is recorded as stopped in the
+        /// metadata log.
         case stopping(PendingStop)
     }
 
@@ -53,7 +55,8 @@ final class PartitionCopy {
         var reason: String
         /// The offset after the last fetched batch.
         var offset: Offset
-        /// Whether a fetch response has shown the reason to stop, rather than the ``HistoryCheck``.
+        /// Whether the reason to stop was found in a fetch response, rather than by the
+        /// ``HistoryCheck``.
         var isFromFetch: Bool
     }
 
@@ -68,23 +71,24 @@ final class PartitionCopy {
         var isCurrent: Bool { copy.runNumber == number }
     }
 
-    /// A request to the local cluster, which the fetcher has to perform.
+    /// A request to the local log or to the metadata log, which the fetcher has to perform.
     enum Write {
-        /// Append to the local log, or only read its position.
+        /// Append to the local log, or only read the log's offsets and mirroring state.
         case step(MirrorStep)
         /// Record in the metadata log that copying has stopped.
         case proposal(MirrorStop)
     }
 
+    /// The kind of ``Write`` that the fetcher has begun and not yet completed.
     private enum WriteInFlight {
         case positionRead
         case append(AppendQueue.InFlight)
         case proposal(MirrorStop)
     }
 
-    /// The milliseconds between two reads of the log's position.
+    /// The milliseconds to wait before the local log's offsets are read again.
     private static let positionPause: Int64 = 50
-    /// The milliseconds between two attempts of an append.
+    /// The milliseconds to wait before retrying an append that the log has refused.
     private static let appendPause: Int64 = 3
     /// The milliseconds for which the log may refuse appends before the copy attempt fails.
     private static let appendTimeout: Int64 = 1000
@@ -95,14 +99,17 @@ final class PartitionCopy {
     private let creationTime: Timestamp
 
     private(set) var topic: ClusterState.Topic
-    /// See ``ClusterCore/MirroredTopic/tombstoneRetention``.
+    /// The milliseconds for which the source keeps tombstones and transaction markers.
+    ///
+    /// It is `nil` if the source does not compact the topic.
     private var tombstoneRetention: Int64?
 
     private(set) var state = State.inactive
     /// The number of the current copy attempt.
     private var runNumber = 0
-    /// The state of the local log after the last read or append; `nil` until it was read in this
-    /// term.
+    /// The offsets and the mirroring state of the local log, after the last read or append.
+    ///
+    /// It is `nil` until the log has been read in this term.
     private(set) var position: MirrorPosition?
     private(set) var queue = AppendQueue()
     private var writeInFlight: WriteInFlight?
@@ -111,12 +118,13 @@ final class PartitionCopy {
 
     /// The reason of the last failure, and the time of the first failure since the last success.
     private(set) var failure: (reason: String, since: Int64)?
-    /// The earliest time of the next write; `nil` if no write was delayed yet.
+    /// The earliest time of the next request to the local cluster; `nil` if none was delayed yet.
     private(set) var nextWriteTime: Int64?
     private var backoff = Backoff<Int64>(first: 50, limit: 5000)
 
-    /// The partition's order in a fetch request; a partition that has received records moves to the
-    /// end.
+    /// The sort key of the partition in a fetch request.
+    ///
+    /// A partition that has received records gets the highest rank, and so is listed last.
     private(set) var fetchRank = 0
     /// Whether the partition is fetched alone, because a response that included it was too large.
     private(set) var needsOwnFetch = false
@@ -138,23 +146,25 @@ final class PartitionCopy {
     /// Whether a request to the local log, or a proposal to stop the partition, is in flight.
     var isWriting: Bool { writeInFlight != nil }
 
-    /// The metadata log's latest record that copying of this partition has stopped; an operator may
-    /// since have accepted the loss and resumed.
+    /// The latest reason why copying of this partition stopped, as the metadata log records it.
+    ///
+    /// Copying may have resumed since, if an operator has accepted the loss of records.
     var lastStop: MirrorStop? { topic.mirror?.stop(of: Int(key.partition)) }
 
     /// Returns an upper bound of the milliseconds by which the partition is behind its source.
     ///
-    /// - Parameter mark: The log's mirror state entry, which is needed if the log's position was
-    ///   not read yet.
+    /// - Parameter mark: The mirroring state that the log stores, which says when the log last
+    ///   caught up. Pass it if `position` may not have been read yet.
     func lag(at now: Timestamp, mark: MirrorMark? = nil) -> Int64 {
         let caughtUp = max(clock.time, mark?.caughtUp ?? .none)
         let lag = max(0, now.milliseconds(since: caughtUp > .none ? caughtUp : creationTime))
-        // If the log has reached the source's end, a long poll would have returned any new record,
-        // so a short lag counts as none.
+        // Report a short lag as zero if the log has reached the source's end: the long poll would
+        // have returned any new record.
         let isAtEnd = failure == nil && hasCheckedHistory && position?.end == clock.sourceEnd
         return isAtEnd && lag <= 3 * Int64(Fetcher.waitMax) ? 0 : lag
     }
 
+    /// Whether the current copy attempt has passed its ``HistoryCheck`` for divergence.
     private var hasCheckedHistory: Bool {
         switch state {
         case .inactive, .readingPosition, .findingLeader, .checkingHistory: false
@@ -163,7 +173,7 @@ final class PartitionCopy {
         }
     }
 
-    /// The position of the local log, which is always known during a copy attempt.
+    /// The offsets and the mirroring state of the local log; call only during a copy attempt.
     var runPosition: MirrorPosition {
         guard let position else { preconditionFailure("\(key) has no position in \(state)") }
         return position
@@ -181,6 +191,7 @@ final class PartitionCopy {
         if state == .inactive { transition(to: .readingPosition) }
     }
 
+    /// Ends the copying of the partition, and forgets any failure.
     func deactivate() {
         transition(to: .inactive)
         failure = nil
@@ -239,6 +250,7 @@ final class PartitionCopy {
         }
     }
 
+    /// Begins a request that reads the local log's offsets and mirroring state.
     private func beginPositionRead() -> Write {
         writeInFlight = .positionRead
         return .step(MirrorStep(group))
@@ -250,6 +262,7 @@ final class PartitionCopy {
         return .step(MirrorStep(group, inFlight.append))
     }
 
+    /// Begins the request that records the partition as stopped in the metadata log.
     private func beginProposal(of pending: PendingStop) -> Write {
         let stop = MirrorStop(
             pending.kind, of: group.partition, at: pending.offset.rawValue,
@@ -258,9 +271,9 @@ final class PartitionCopy {
         return .proposal(stop)
     }
 
-    /// Handles the result of an append to the local log, or of a read of its position.
+    /// Handles the result of an append to the local log, or of a read of the log's offsets.
     ///
-    /// - Parameter found: The log's position afterwards; `nil` if the local replica does not lead.
+    /// - Parameter found: The log's state afterwards; `nil` if the local replica is not the leader.
     func endStep(with found: MirrorPosition?, at now: Int64) {
         let step = writeInFlight.take()
         guard let found, found.term == term else {
@@ -330,7 +343,8 @@ final class PartitionCopy {
     func endHistoryCheck(leader: SourceMetadata.Leader, sourceStart: Offset) {
         precondition(state == .checkingHistory, "\(key) checks no history in \(state)")
         let nextOffset = runPosition.nextSourceOffset
-        // Without leader epochs, only a rejected fetch shows that the source ends before the log.
+        // Without leader epochs, a source log that is shorter than the local log shows only as an
+        // out-of-range error of the last fetch.
         if runPosition.lastSourceEpoch == nil, let outOfRange, outOfRange.epoch == leader.epoch,
             outOfRange.offset == nextOffset, sourceStart <= nextOffset
         {
@@ -358,7 +372,9 @@ final class PartitionCopy {
         return cursor
     }
 
-    /// Ends a fetch; the caller then passes on the partition's result, if the response has one.
+    /// Marks the fetch as no longer in flight.
+    ///
+    /// The caller then reports the partition's records or error in a separate call.
     func endFetch() {
         guard case .fetching(let cursor) = state else {
             preconditionFailure("\(key) has no fetch in flight in \(state)")
@@ -372,14 +388,17 @@ final class PartitionCopy {
         fail(fault.message, at: now)
     }
 
-    /// Fails the copy attempt; the next ``HistoryCheck`` finds out why the offset is out of range.
+    /// Fails the copy attempt, because the source has rejected the fetch offset as out of range.
+    ///
+    /// The next attempt's ``HistoryCheck`` finds the cause.
     func handleOffsetOutOfRange(at now: Int64) {
         outOfRange = (cursor.fetchOffset, cursor.leader.epoch)
         fail("offset \(cursor.nextOffset) is out of range at the source", at: now)
     }
 
-    /// Moves the partition to the end of later fetch requests, so that a response's size limit
-    /// starves no partition.
+    /// Lists the partition last in later fetch requests.
+    ///
+    /// This rotation keeps the size limit of responses from starving the other partitions.
     func moveToEndOfFetch(rank: Int) {
         precondition(rank > fetchRank, "rank \(rank) is not after \(fetchRank)")
         fetchRank = rank
@@ -422,13 +441,15 @@ final class PartitionCopy {
         transition(to: .fetchable(cursor))
         clock.observe(sourceEnd: bounds.upperBound, at: sendTime)
         clock.observe(logEnd: runPosition.end)
-        // If batches are pending, only their append shows that the failure is over.
+        // While batches are waiting, keep the failure: only a successful append clears it.
         if queue.batches.isEmpty, !isWriting { clearFailure() }
         return fetched.batches.count
     }
 
-    /// Skips the offsets that the source has deleted, or stops copying the partition if the local
-    /// log must not miss them.
+    /// Skips the offsets that the source deleted before they were copied.
+    ///
+    /// Skipping is allowed if the log is new, if an operator has accepted the loss, or if the log
+    /// start offset follows the source's. Otherwise copying of the partition stops.
     private func skipDeletedOffsets(to offset: Offset, at now: Int64) {
         var cursor = cursor
         let next = cursor.nextOffset
@@ -447,7 +468,8 @@ final class PartitionCopy {
             queue.pad(to: offset)
             cursor.nextOffset = offset
         }
-        // Skip only once per copy attempt: further gaps would cover the batches of this response.
+        // Skip only once per copy attempt: a second skip would pass over the batches of this
+        // response.
         cursor.sourceStart = cursor.nextOffset
         transition(to: .fetchable(cursor))
     }
@@ -460,8 +482,10 @@ final class PartitionCopy {
         return now.milliseconds(since: max(clock.time, accepted)) > tombstoneRetention
     }
 
-    /// Handles a rejected batch: fails the copy attempt if the batch is invalid, and otherwise
-    /// stops copying the partition.
+    /// Handles a fetched batch that was rejected.
+    ///
+    /// An invalid batch fails the copy attempt, which is retried. Any other flaw stops the copying
+    /// of the partition.
     private func stopOrFail(for flaw: FetchedRecords.Flaw, at now: Int64) {
         switch flaw {
         case .invalid(let reason): fail(reason, at: now)
@@ -478,6 +502,7 @@ final class PartitionCopy {
         }
     }
 
+    /// Decides to stop copying the partition, for a reason that a fetch response has shown.
     private func stopFetching(_ kind: MirrorStop.Kind, _ reason: String) {
         let stop = PendingStop(
             kind: kind, reason: reason, offset: cursor.nextOffset, isFromFetch: true)

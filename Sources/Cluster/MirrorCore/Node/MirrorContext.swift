@@ -21,6 +21,7 @@ final class MirrorContext {
     /// The number of offset imports that this server has begun.
     private var importCount: UInt32 = 0
     private var timers: [(time: Int64, action: () -> Void)] = []
+    /// The client of each configured source cluster that has been used, by the source's name.
     private var sources: [String: SourceCluster] = [:]
 
     init(_ host: any MirrorHost, _ settings: MirrorSettings, own: UInt32, hasPeers: Bool) {
@@ -32,12 +33,14 @@ final class MirrorContext {
 
     /// The monotonic time, in milliseconds.
     var now: Int64 { host.time.milliseconds }
+    /// The wall-clock time.
     var wall: Timestamp { host.time.wall }
     var state: ClusterState { host.state }
 
     /// The numbers of all servers, ascending.
     var servers: [UInt32] { Set(state.servers.map(\.number) + [own]).sorted() }
 
+    /// Returns the client that sends requests to the source cluster with the given name.
     func source(_ name: String) -> SourceCluster {
         let source = sources[name] ?? SourceCluster(name, self)
         // Cache only configured sources: requests can name any number of other sources.
@@ -57,25 +60,28 @@ final class MirrorContext {
         state.topics.filter { $0.mirror?.source == mirror }
     }
 
-    /// The term in which this server leads a Raft group; `nil` if its view shows another leader or none.
+    /// Returns the term in which this server leads a Raft group.
+    ///
+    /// The result is `nil` if another server leads the group, or no leader is known.
     func term(leading group: RaftGroupID) -> Term? {
         host.leader(of: group).flatMap { $0.server == own ? $0.term : nil }
     }
 
     // MARK: Consumer groups
 
-    /// The number of partitions of the internal topic for consumer groups; each partition has its
-    /// own coordinator.
+    /// The number of partitions of the internal topic that stores consumer groups.
+    ///
+    /// Each partition has its own group coordinator.
     var partCount: Int { hasPeers ? GroupsTopic.partitionCount : 1 }
 
-    /// The partition of the internal topic for consumer groups that stores the given consumer
-    /// group.
+    /// Returns the partition of the internal groups topic that stores a consumer group.
     func part(of group: String) -> Int { hasPeers ? GroupsTopic.partition(of: group) : 0 }
 
-    /// The server that leads a partition of the internal topic for consumer groups, and so is its
-    /// coordinator.
+    /// Returns the server that is the group coordinator for a partition of the internal groups
+    /// topic.
     ///
-    /// If no leader is known, the result is this server, which then rejects the call.
+    /// The coordinator is the partition's leader. If no leader is known, the result is this server,
+    /// which then rejects the call.
     func coordinator(ofPart part: Int) -> UInt32 {
         host.leader(of: RaftGroupID(topic: GroupsTopic.id, partition: part))?.server ?? own
     }
@@ -91,6 +97,7 @@ final class MirrorContext {
 
     // MARK: Timers
 
+    /// Schedules an action to run after a delay.
     func after(_ milliseconds: Int64, _ action: @escaping () -> Void) {
         timers.append((now + milliseconds, action))
     }
@@ -138,6 +145,7 @@ final class MirrorContext {
         host.control({ $0.proposals.awaitEffect(then: $1) }, then: completion)
     }
 
+    /// Commits changes of mirrors and mirrored topics to the metadata log.
     func commit(_ actions: [MirrorChange.Action], then completion: @escaping Completion<Void>) {
         host.control(
             { node, done throws(Fault) in try node.mirrors.commit(actions, then: done) },

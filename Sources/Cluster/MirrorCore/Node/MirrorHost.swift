@@ -11,7 +11,9 @@ package import Replication
 ///
 /// The host runs each completion once, on the node's thread, and never before the method has returned.
 package protocol MirrorHost: AnyObject {
-    /// Sends a request to a group coordinator, which rejects all requests after its term has ended.
+    /// A function that sends a request to one group coordinator.
+    ///
+    /// Once that coordinator's term has ended, it rejects all requests.
     typealias Coordinator = (GroupRequest, @escaping (GroupResponse) -> Void) -> Void
 
     /// The time at which the current iteration of the event loop began.
@@ -20,16 +22,18 @@ package protocol MirrorHost: AnyObject {
     var state: ClusterState { get }
 
     func leader(of group: RaftGroupID) -> ClusterView.Leader?
-    /// The group coordinator for a partition of the internal topic for consumer groups; `nil`
-    /// unless it runs on this server.
+    /// Returns the group coordinator for a partition of the internal topic that stores groups.
+    ///
+    /// The result is `nil` unless that coordinator runs on this server.
     func coordinator(ofPart part: Int) -> Coordinator?
 
     /// Sends a request to a source cluster that is defined in the settings.
     func send(
         _ request: SourceRequest, to source: String,
         then completion: @escaping Completion<SourceResponse>)
-    /// Passes appends and position reads to this server's replicas, which perform them in the order
-    /// of the calls.
+    /// Asks this server's replicas to append batches, or to report their offsets.
+    ///
+    /// The replicas perform the requests in the order of the calls.
     func perform(_ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>)
     func confirmLeadership(of group: RaftGroupID, then completion: @escaping Completion<Void>)
     /// Runs an operation of the control plane.

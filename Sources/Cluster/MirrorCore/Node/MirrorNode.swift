@@ -41,8 +41,9 @@ package final class MirrorNode {
     private var handlers = PeerHandlers()
     /// The fetcher of each mirror, in the order of the mirrors in the cluster's state.
     private var fetchers: [(mirror: Mirror, fetcher: Fetcher)] = []
+    /// The controller's work on mirrors; `nil` unless this server is the controller.
     private var controller: MirrorController?
-    /// The time and the revision of the cluster's state at the last ``review()``.
+    /// When ``review()`` last ran, and which revision of the cluster's state it saw.
     private var lastReview: (time: Int64, revision: UInt64)?
 
     /// Creates the node of a server.
@@ -114,13 +115,16 @@ package final class MirrorNode {
 
     // MARK: Following the cluster's state
 
+    /// Whether ``review()`` is due, because the cluster's state has changed or its interval has
+    /// passed.
     private var needsReview: Bool {
         guard let lastReview else { return true }
         return lastReview.revision != context.state.revision
             || lastReview.time + Self.reviewInterval <= context.now
     }
 
-    /// Adapts the fetchers and the controller to the cluster's state and the present leaders.
+    /// Updates the fetchers and the controller to match the cluster's state and the current
+    /// leaders.
     private func review() {
         let state = context.state
         lastReview = (context.now, state.revision)
@@ -145,7 +149,8 @@ package final class MirrorNode {
     private func refresh(
         _ call: RefreshCall, then completion: @escaping Completion<RefreshCall.Response>
     ) {
-        // Confirming leadership shows that no later controller had begun an import before the request.
+        // Confirm leadership first. That proves that no newer controller had begun an offset import
+        // before this request arrived.
         Steps(context.catchUp)
             .then { [context] _, next in context.host.confirmLeadership(of: .metadata, then: next) }
             .map { [self] _ throws(Fault) -> MirrorController in
@@ -196,8 +201,9 @@ package final class MirrorNode {
         stats = next
     }
 
-    /// Describes the mirrored partitions of these topics that this server leads; an empty list
-    /// stands for all topics.
+    /// Reports the progress of the mirrored partitions that this server leads.
+    ///
+    /// - Parameter topics: The topics to report on; all topics if empty.
     private func report(on topics: [TopicID], then completion: @escaping Completion<MirrorReport>) {
         review()
         let wanted = Set(topics)
@@ -213,6 +219,7 @@ package final class MirrorNode {
             .run(then: completion)
     }
 
+    /// Builds the progress report of each partition whose log has returned its offsets.
     private func rows(for copies: [PartitionCopy], at positions: [MirrorPosition])
         -> [MirrorReport.Row]
     {

@@ -2,7 +2,7 @@
 
 /// The settings of a ``MirrorNode``.
 package struct MirrorSettings: Sendable, Equatable {
-    /// The settings `mirror.sources.NAME.*` that do not concern connections.
+    /// The settings of one source, `mirror.sources.NAME.*`, except for its connection settings.
     package struct Source: Sendable, Equatable {
         /// The rate limit for this server's fetches from the source.
         package var bytesPerSecond = 100 << 20
@@ -17,7 +17,7 @@ package struct MirrorSettings: Sendable, Equatable {
     }
 
     package var sources: [String: Source] = [:]
-    /// The highest `max.message.bytes` that a mirrored topic takes over from the source.
+    /// The highest `max.message.bytes` that a mirrored topic copies from the source.
     package var messageBytesLimit = 64 << 20
     /// The milliseconds for which the source's end offsets must not change before a promotion.
     package var quietTime: Int64 = 5000

@@ -16,14 +16,19 @@ package struct MirrorStats: Sendable {
         /// The highest lag of a partition in milliseconds; it also grows while the source is
         /// unreachable.
         package var lagMilliseconds: Int64 = 0
-        /// The number of partitions that wait for an operator, or have been failing for some seconds.
+        /// The number of partitions that are not being copied because of a problem.
+        ///
+        /// Such a partition has stopped until an operator acts, or has been failing for some
+        /// seconds.
         package var stoppedCount = 0
     }
 
     package internal(set) var topics: [Topic] = []
-    /// For each mirror, the milliseconds since its last complete import of committed offsets began;
-    /// set only on the controller.
+    /// For each mirror, the age of its last successful import of committed offsets.
+    ///
+    /// The age counts from the start of that import. Only the controller fills this list.
     package internal(set) var importAges: [(mirror: String, milliseconds: Int64)] = []
+    /// One message for each current problem of a mirror, for the health report.
     package internal(set) var failures: [String] = []
 
     package init() {}

@@ -4,16 +4,16 @@ internal import Completions
 internal import DequeModule
 internal import Faults
 
-/// Runs a task that reads a source, periodically and on request, and never twice at the same time.
+/// Schedules a task that reads from a source cluster, so that its executions never overlap.
 ///
-/// Each execution of the task is called a round.
+/// The task runs periodically and on request. Each execution is called a round.
 final class Rounds {
-    /// One execution of the task, which calls its argument when it has ended.
+    /// A function that executes the task once, and calls the given completion at the end.
     typealias Round<Value> = (@escaping Completion<Value>) -> Void
 
     /// The most executions of the task that may be running or waiting.
     private static let queuedMax = 64
-    /// The most milliseconds from the start of a failed periodic execution to the next execution.
+    /// A failed periodic execution is retried at most this many milliseconds after it began.
     private static let retryInterval: Int64 = 5000
 
     /// The fault of the task's last periodic execution; `nil` if it succeeded.

@@ -22,6 +22,7 @@ struct EncodedNote: ByteCodable {
     private var mirror: String
     private var topic = ""
     private var reason = ""
+    /// A count or a duration, depending on the kind of finding.
     private var number: Int64 = 0
 
     init(_ note: MirrorReport.Note) {

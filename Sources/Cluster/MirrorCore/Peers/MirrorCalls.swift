@@ -42,7 +42,9 @@ extension ProbeCall.Response {
 /// - the patterns of the consumer groups whose offsets are imported (list of strings)
 /// - the topics whose offsets are imported (list of topic ids; empty for all topics)
 struct RefreshCall: PeerCall {
-    /// The committed offsets that were read from the source; empty if the request names topics.
+    /// The committed offsets that were read from the source.
+    ///
+    /// The list is empty if the request was limited to certain topics.
     struct Response: ByteCodable { var groups: [GroupOffsets] }
 
     static let kind = PeerCallKind.mirrorRefresh
@@ -50,7 +52,9 @@ struct RefreshCall: PeerCall {
 
     var mirror: String
     var readsTopics: Bool
+    /// The patterns of the consumer groups whose offsets are imported.
     var groups: [String] = []
+    /// The topics whose offsets are imported; all topics if empty.
     var topics: [TopicID] = []
 }
 
@@ -145,7 +149,7 @@ struct ImportCall: PeerCall {
     static let kind = PeerCallKind.importOffsets
     static let timeout = Duration.seconds(10)
 
-    /// The coordinator's partition of the internal topic for consumer groups.
+    /// The partition of the internal groups topic whose coordinator gets the call.
     var part: Int
     /// The import's sequence number, by which a coordinator rejects an outdated import.
     var round: UInt64
@@ -173,14 +177,16 @@ extension ImportCall {
 /// - the coordinator's partition of the internal topic for consumer groups (u8)
 /// - the topic id
 struct EndImportsCall: PeerCall {
-    /// For each partition, the highest imported offset of the coordinator's consumer groups (list
-    /// of i64).
+    /// For each partition, the highest offset that was imported for any of the coordinator's
+    /// groups.
+    ///
+    /// It is encoded as a list of i64.
     struct Response: ByteCodable { var offsets: [Int64] }
 
     static let kind = PeerCallKind.endImports
     static let timeout = Duration.seconds(10)
 
-    /// The coordinator's partition of the internal topic for consumer groups.
+    /// The partition of the internal groups topic whose coordinator gets the call.
     var part: Int
     var topic: TopicID
 }

@@ -27,8 +27,9 @@ extension MirrorReportCall {
     func append(to bytes: inout [UInt8]) { bytes.write(topics) }
 }
 
-/// The progress of the mirrored partitions that a server leads, and the controller's problems and
-/// statistics.
+/// One server's report on the progress of the mirrored partitions that it leads.
+///
+/// The controller's report also has the problems and statistics of each mirror.
 ///
 /// It is encoded as a list of ``Row`` and then a list of ``EncodedNote``.
 struct MirrorReport: ByteCodable {
@@ -54,7 +55,8 @@ struct MirrorReport: ByteCodable {
         var sourceEnd: Int64?
         /// An upper bound of the milliseconds by which the partition is behind its source.
         var lag: Int64
-        /// Whether the log has ended its mirroring and accepts records from producers.
+        /// Whether the partition's promotion is complete, so that it accepts records from
+        /// producers.
         var isSealed: Bool
         /// The reason why copying fails; empty if it does not fail.
         var failure: String
@@ -66,6 +68,7 @@ struct MirrorReport: ByteCodable {
         var finding: Finding
     }
 
+    /// A problem or a statistic of a mirror, as the controller has found it.
     enum Finding: Sendable, Equatable {
         /// The controller cannot read the source's topics or committed offsets.
         case failure(reason: String)
@@ -75,13 +78,15 @@ struct MirrorReport: ByteCodable {
         case refusedSetting(topic: String, reason: String)
         /// A topic has grown at the source since its promotion.
         case surplus(topic: String, offsetCount: Int64)
-        /// The time since the last complete import of committed offsets began.
+        /// The time since the start of the last successful import of committed offsets.
         case importAge(milliseconds: Int64)
-        /// The number of consumer groups in the last complete import of committed offsets.
+        /// The number of consumer groups in the last successful import of committed offsets.
         case groupCount(Int)
     }
 
+    /// The progress of each mirrored partition that the server leads.
     var rows: [Row] = []
+    /// The problems and statistics of the mirrors; empty unless the server is the controller.
     var notes: [Note] = []
 }
 

@@ -9,12 +9,14 @@ internal import KafkaProtocol
 struct CopiedSettings {
     typealias Config = DescribeConfigsResponse.DescribeConfigsResourceResult
 
-    /// The name prefixes of settings that each cluster chooses itself: replication, durability and tiering.
+    /// The name prefixes of the settings that are never copied.
+    ///
+    /// Each cluster chooses its own replication, durability and tiering.
     private static let localPrefixes = [
         "replicas", "min.insync.replicas", "unclean.leader.election.", "durability", "flush.",
         "remote.", "local.retention.", "leader.replication.", "follower.replication.",
     ]
-    /// The most settings that are listed as not copied.
+    /// The maximum number of entries in `refused`.
     private static let refusedMax = 32
     /// The most topics in one DescribeConfigs request.
     private static let topicsPerRequest = 100
@@ -65,7 +67,8 @@ struct CopiedSettings {
         }
         guard let definition, definition.hasEffect, let normalized = parsed.value(of: config.name)
         else { return nil }
-        // A built-in default needs an override only if this cluster can configure another default.
+        // Override the setting if the value differs from the built-in default, or if this cluster
+        // may be configured with another default.
         let needsOverride =
             definition.role == .configurable || normalized != definition.defaultValue
         return needsOverride ? normalized : nil

@@ -7,8 +7,9 @@ internal import GroupCore
 internal import KafkaProtocol
 internal import Records
 
-/// Sends Kafka requests about a source cluster's topics; every request has a version that Kafka 2.1
-/// supports.
+/// The client that sends Kafka requests to a source cluster.
+///
+/// Every request has a version that Kafka 2.1 supports.
 final class SourceCluster {
     /// The timestamps with which ListOffsets asks for a partition's earliest and latest offsets.
     enum End: Int64 {
@@ -16,7 +17,9 @@ final class SourceCluster {
         case latest = -1
     }
 
-    /// A leader epoch and the offset after its last record; both are negative if the leader knows neither.
+    /// A leader epoch and the offset after its last record.
+    ///
+    /// Both are negative if the source's leader does not know where the requested epoch ends.
     struct EpochEnd {
         var epoch: Int32
         var end: Int64
@@ -36,8 +39,9 @@ final class SourceCluster {
     private unowned let context: MirrorContext
     /// The brokers in the last Metadata response.
     private var brokers: [SourceAddress] = []
-    /// A counter that rotates Metadata requests over the brokers, since an isolated broker has
-    /// stale metadata.
+    /// A counter that sends each Metadata request to a different broker.
+    ///
+    /// Always asking the same broker is unsafe: an isolated broker has stale metadata.
     private var rotation = 0
 
     init(_ name: String, _ context: MirrorContext) {
@@ -113,7 +117,7 @@ final class SourceCluster {
         send(request, toFirstOf: candidates, clusterID: clusterID, then: completion)
     }
 
-    /// Sends a Metadata request to one candidate after another, until a response is valid.
+    /// Sends a Metadata request to one broker after another, until a response is valid.
     private func send(
         _ request: MetadataRequest, toFirstOf candidates: [SourceAddress?], clusterID: String?,
         then completion: @escaping Completion<SourceMetadata>
@@ -138,6 +142,7 @@ final class SourceCluster {
         }
     }
 
+    /// Throws if a Metadata response comes from a different cluster, or names no broker.
     private static func check(_ metadata: SourceMetadata, clusterID: String?) throws(Fault) {
         if let clusterID, metadata.clusterID != clusterID {
             throw Fault(
@@ -189,8 +194,9 @@ final class SourceCluster {
         }
     }
 
-    /// Reads, for each partition, the highest leader epoch that does not exceed the given epoch,
-    /// and the end offset of that epoch (KIP-320).
+    /// Asks each partition's leader where a leader epoch ends (KIP-320).
+    ///
+    /// A leader that lacks the given epoch answers for the highest epoch below it.
     func ends(
         ofEpochs epochs: [Int32], in partitions: [SourcePartition],
         then resume: @escaping ([Result<EpochEnd, Fault>]) -> Void
@@ -267,7 +273,8 @@ final class SourceCluster {
         }
     }
 
-    /// Groups consecutive items of the same topic, as Kafka's requests list their partitions.
+    /// Groups consecutive items by topic, because Kafka's requests list partitions under their
+    /// topic.
     static func groupByTopic<Item>(_ items: [Item], topic: (Item) -> String)
         -> [(topic: String, items: [Item])]
     {

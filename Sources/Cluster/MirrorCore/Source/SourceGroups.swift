@@ -7,8 +7,9 @@ internal import GroupCore
 internal import KafkaProtocol
 internal import Records
 
-/// Sends the requests about a source's consumer groups.
+/// Reads the consumer groups of a source cluster, with their committed offsets and members.
 struct SourceGroups {
+    /// A consumer group at the source, and the broker that coordinates it.
     struct Group {
         var id: String
         var coordinator: SourceAddress
@@ -73,7 +74,7 @@ struct SourceGroups {
 
     /// Reads a consumer group's committed offsets in the given topics.
     ///
-    /// An offset that an open transaction is changing is returned as a fault.
+    /// If an open transaction is changing a partition's offset, that partition's result is a fault.
     func offsets(
         of group: Group, in topics: Set<String>, then completion: @escaping Completion<[Commit]>
     ) {
@@ -94,6 +95,7 @@ struct SourceGroups {
             .run(then: completion)
     }
 
+    /// Converts one partition of an OffsetFetch response; `nil` if it has no committed offset.
     private static func commit(
         _ row: OffsetFetchResponse.OffsetFetchResponsePartition, in topic: String, of group: Group
     ) -> Commit? {
@@ -113,8 +115,9 @@ struct SourceGroups {
 
     // MARK: Members
 
-    /// Finds the consumer groups that match the patterns and have a member that consumes any of the
-    /// topics.
+    /// Finds the consumer groups that still consume any of the given topics at the source.
+    ///
+    /// Only groups whose ids match the patterns are examined.
     func consumers(
         of topics: Set<String>, matching patterns: [String],
         then completion: @escaping Completion<[(group: Group, topic: String)]>

@@ -8,6 +8,7 @@ internal import KafkaProtocol
 
 /// The brokers and topics of a source, from a Metadata response.
 struct SourceMetadata {
+    /// A partition's leader at the source, with its leader epoch.
     struct Leader: Equatable {
         var address: SourceAddress
         var epoch: Int32
@@ -20,11 +21,12 @@ struct SourceMetadata {
         var error: KafkaErrorCode
         /// The leader of each partition; `nil` if the partition has no leader.
         var leaders: [Leader?]
-        /// Whether the topic's authorized operations show that the mirror's principal may not read it.
+        /// Whether the source reports that the mirror's principal lacks the Read permission on the
+        /// topic.
         var isUnreadable: Bool
     }
 
-    /// The most brokers of a source that are used; this limits the number of connections.
+    /// The maximum number of a source's brokers that are used, which limits the connections.
     private static let brokersMax = 1024
 
     let clusterID: String
@@ -91,8 +93,9 @@ struct SourceMetadata {
 
     static let recreatedReason = "the topic was deleted and created again at the source"
 
-    /// Whether the source has deleted and recreated a topic, so that its id differs from the id of
-    /// the topic that was copied.
+    /// Whether the source has deleted and recreated a topic.
+    ///
+    /// A recreated topic has a different topic id than the topic that was copied.
     func hasRecreated(_ topic: ClusterState.Topic) -> Bool {
         guard let id = self[topic.name]?.id, let known = topic.mirror?.sourceID else {
             return false

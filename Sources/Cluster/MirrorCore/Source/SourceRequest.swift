@@ -25,7 +25,9 @@ package struct SourceRequest: Sendable {
     /// The broker to send the request to; `nil` for any of the bootstrap servers.
     package var address: SourceAddress?
     package var key: ApiKey
-    /// The acceptable versions of the request; it is sent in the highest that the broker supports.
+    /// The acceptable versions of the request.
+    ///
+    /// The request is sent in the highest of these versions that the broker supports.
     package var versions: ClosedRange<Int16>
     package var message: any KafkaMessage
 
@@ -51,8 +53,9 @@ package struct SourceResponse: Sendable {
     package var version: Int16
     /// The message, without its header.
     package var bytes: [UInt8]
-    /// A reservation in the server's memory budget, of twice the response's size, since batches are
-    /// copied out of the response.
+    /// The response's reservation in the server's memory budget.
+    ///
+    /// It is twice the response's size, because batches are copied out of the response.
     package var claim: (any Sendable)?
 
     package init(version: Int16, bytes: [UInt8], claim: (any Sendable)? = nil) {

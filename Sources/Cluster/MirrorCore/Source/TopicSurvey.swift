@@ -5,8 +5,11 @@ internal import Completions
 internal import Faults
 internal import KafkaProtocol
 
-/// The source's topics that a mirror covers, each with its settings or the reason why it is not copied.
+/// The result of reading a mirror's topics at the source.
+///
+/// Each topic comes with the settings to copy, or with the reason why it cannot be copied.
 struct TopicSurvey {
+    /// One topic of the source that the mirror covers.
     struct Entry {
         var sourceTopic: SourceMetadata.Topic
         /// The settings to copy, or the reason why the topic is left out.
@@ -14,7 +17,9 @@ struct TopicSurvey {
     }
 
     var metadata: SourceMetadata
-    /// The covered topics, sorted by name, without the topics whose promotion has begun.
+    /// The source's topics that the mirror covers, sorted by name.
+    ///
+    /// A topic is left out once its promotion has begun.
     var entries: [Entry]
 
     /// Reads the topics that match the mirror's patterns or are already being copied.
@@ -55,6 +60,7 @@ struct TopicSurvey {
         .run(then: completion)
     }
 
+    /// Returns the reason why a source topic cannot be copied; `nil` if it can be copied.
     private static func obstacle(
         to sourceTopic: SourceMetadata.Topic, of mirror: Mirror, in state: ClusterState,
         _ metadata: SourceMetadata

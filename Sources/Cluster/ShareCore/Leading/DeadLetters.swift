@@ -7,8 +7,7 @@ package import Records
 
 /// The records of one share partition that wait to be written to the dead-letter topic (KIP-1191).
 package struct DeadLetters: Sendable {
-    /// The maximum size of a dead-letter batch that includes a copy of the original record, in
-    /// bytes.
+    /// The maximum bytes of a dead-letter batch when the original records are copied into it.
     private static let copySizeMax = 8 << 20
     /// The size in bytes at which a batch of dead letters is full.
     private static let batchSize = 256 << 10
@@ -23,14 +22,16 @@ package struct DeadLetters: Sendable {
     /// The offset ranges of the records that need dead letters; ascending, and not empty.
     let spans: [ShareState.Span]
 
-    /// A batch of dead letters, and the offset after the last source record that it covers.
+    /// A batch for the dead-letter topic, ready to be sent.
     package struct Batch: Sendable {
         package var call: DeadLettersCall
+        /// The offset after the last original record that has a dead letter in this batch.
         package var end: Int64
     }
 
-    /// The bytes of memory needed to build a batch of dead letters: for the log read, the copied
-    /// records, the batch itself and the request that carries it.
+    /// Returns the bytes of memory that building and sending one batch of dead letters needs.
+    ///
+    /// The estimate covers the log read, the copied records, the batch and its request.
     package func footprint(sizeMax: Int) -> Int {
         guard !copiesRecords else { return 4 * min(sizeMax, Self.copySizeMax) }
         return 3 * min(Self.batchSize, spans.reduce(0) { $0 + $1.offsets.count } * letterOverhead)
@@ -39,7 +40,9 @@ package struct DeadLetters: Sendable {
     /// An upper bound of a dead letter's size in bytes, without key and value.
     private var letterOverhead: Int { 400 + source.utf8.count + key.group.utf8.count }
 
-    /// Builds one batch for the dead-letter topic; blocks if it copies records.
+    /// Builds one batch for the dead-letter topic.
+    ///
+    /// If the original records are copied, the call blocks while it reads them from the log.
     ///
     /// - Parameter sizeMax: The dead-letter topic's limit for a batch, in bytes.
     package func batch(
@@ -97,15 +100,17 @@ package struct DeadLetters: Sendable {
 
     /// The original records to copy into dead letters.
     ///
-    /// An offset before `end` that is neither in `records` nor oversized was deleted or compacted
-    /// away.
+    /// If an offset before `end` is in neither `records` nor `oversizedOffsets`, retention or
+    /// compaction has removed its record.
     private struct SourceRecords {
         /// The offset after the range that was read; `nil` if the records are not copied.
         var end: Int64?
         var records: [Int64: Record] = [:]
+        /// The offsets of the records that are too large to copy.
         var oversizedOffsets: Set<Int64> = []
     }
 
+    /// Reads from the log the original records that need dead letters, beginning at `first`.
     private func read(
         from first: Offset, of log: WholeLog, sizeMax: Int, _ inflatedSizeMax: Int
     ) throws(WholeLogError) -> SourceRecords {

@@ -7,8 +7,9 @@ internal import Faults
 internal import GroupCore
 internal import Records
 
-/// The leader of one share partition for one state epoch: it loads and stores the
-/// ``SharePartition``, and writes its dead letters.
+/// Leads one share partition during one state epoch.
+///
+/// It loads and stores the ``SharePartition``, and writes the partition's dead letters.
 ///
 /// ```
 /// loading ──▶ ready ◀──▶ reading         every phase ──▶ ended
@@ -22,39 +23,48 @@ internal import Records
 final class ShareLeader {
     private enum Phase {
         case loading
-        /// Loading the state has failed; fetches get the error until the given time, and only then
-        /// is loading tried again.
+        /// Loading the state has failed.
+        ///
+        /// Fetches get the error until the given time; only then is loading tried again.
         case loadFailed(Fault, until: Int64)
         /// A session may begin to read records from the log.
         case ready
         /// A session is reading the next deliverable records, so no other session may read.
         case reading
-        /// The last log read has failed, and reads wait until the given time; a `nil` error means
-        /// that the read got no memory.
+        /// The last log read has failed, and further reads wait until the given time.
+        ///
+        /// The error is `nil` if the read returned nothing because memory was short.
         case paused(Fault?, until: Int64)
         case ended
     }
 
     private enum DeadLetterPhase {
         case idle
-        /// A write of dead letters is in flight; it is reported as blocked from the given time on.
+        /// A write of dead letters is in flight.
+        ///
+        /// If it has not ended by the given time, it is reported as blocked.
         case writing(blockedAt: Int64)
         /// The last write of dead letters has failed.
         case failed(retryAt: Int64)
     }
 
-    /// The estimated memory of an in-flight record in bytes, assuming that its state differs from
-    /// that of its neighbours.
+    /// The estimated memory of one in-flight record, in bytes.
+    ///
+    /// The estimate assumes the worst case, in which no adjacent records share a state.
     private static let recordSize = 96
     /// The number of records that may be in flight even if the server's memory for share groups is
     /// used up.
     private static let reservedCount = 16
     /// Milliseconds before a failed load or read is retried.
     private static let retryDelay: Int64 = 250
-    /// Milliseconds before storing a change that no client waits for, and before retrying dead letters.
+    /// The milliseconds by which work that is not urgent is delayed.
+    ///
+    /// Examples are storing a change that no client waits for, and retrying a write of dead
+    /// letters.
     private static let idleDelay: Int64 = 1000
-    /// Milliseconds after which a write of dead letters is reported as blocked; longer than the
-    /// timeout of a ``DeadLettersCall``.
+    /// The milliseconds after which an unfinished write of dead letters is reported as blocked.
+    ///
+    /// This is longer than the timeout of a ``DeadLettersCall``.
     private static let deadLetterTimeout: Int64 = 15_000
 
     let key: ShareKey
@@ -64,6 +74,7 @@ final class ShareLeader {
     var sessions: [ShareSession] = [] { didSet { wake() } }
 
     private unowned let context: ShareContext
+    /// The partition's term and offsets, as last read from the host.
     private var log: ShareLog
     /// The delivery state of the partition's records; `nil` until the state is loaded.
     private var records: SharePartition?
@@ -73,8 +84,8 @@ final class ShareLeader {
     private(set) var recordFootprint = 0
     private var phase = Phase.loading
     private var deadLetterPhase = DeadLetterPhase.idle
-    /// The average bytes per offset in the last read, from which the size of the next read is
-    /// estimated.
+    /// The average bytes per offset in the last log read, used to estimate the size of the next
+    /// read.
     private(set) var bytesPerOffset = 256
 
     init(_ key: ShareKey, _ log: ShareLog, _ context: ShareContext) {
@@ -88,7 +99,7 @@ final class ShareLeader {
 
     var hasEnded: Bool { if case .ended = phase { true } else { false } }
 
-    /// The error of the last state load or log read, until the leader may retry.
+    /// The error of the last state load or log read; `nil` once the wait before a retry is over.
     var fault: Fault? {
         switch phase {
         case .loadFailed(let fault, _): fault
@@ -97,8 +108,9 @@ final class ShareLeader {
         }
     }
 
-    /// The estimated memory of a leader in bytes, including the in-flight records that it is always
-    /// allowed.
+    /// Returns the estimated fixed memory of a share partition leader, in bytes.
+    ///
+    /// It includes room for `reservedCount` in-flight records.
     static func baseSize(of key: ShareKey) -> Int {
         1024 + key.group.utf8.count + reservedCount * recordSize
     }
@@ -116,7 +128,7 @@ final class ShareLeader {
         wake()
     }
 
-    /// Schedules this leader to do its due work.
+    /// Schedules this share partition leader to run, so that it does any work that is due.
     func wake() { context.agenda.wake(id) }
 
     // MARK: Loading
@@ -168,6 +180,7 @@ final class ShareLeader {
         }
     }
 
+    /// The time at which the wait after a failed state load or log read ends.
     private var pauseEnd: Int64? {
         switch phase {
         case .loadFailed(_, let time), .paused(_, let time): time
@@ -175,6 +188,7 @@ final class ShareLeader {
         }
     }
 
+    /// The time at which a write of dead letters is retried, or is reported as blocked.
     private var deadLetterDeadline: Int64? {
         switch deadLetterPhase {
         case .writing(let time), .failed(let time): time
@@ -182,8 +196,9 @@ final class ShareLeader {
         }
     }
 
-    /// Reloads the partition's term and offsets, and ends this share partition leader if the
-    /// partition's leadership has changed.
+    /// Reloads the partition's term and offsets.
+    ///
+    /// If the partition's leadership has changed, this share partition leader ends.
     ///
     /// - Returns: `false` if this share partition leader has ended.
     private func refreshLog() -> Bool {
@@ -201,8 +216,10 @@ final class ShareLeader {
         return !hasEnded
     }
 
-    /// Expires locks, skips deleted records, starts the writes that are due, and answers the
-    /// callers that waited for a state write.
+    /// Does the periodic work of a loaded share partition.
+    ///
+    /// It expires locks, skips deleted records, and starts the writes that are due. It then answers
+    /// the callers whose state write is durable or has timed out.
     private func maintain(at now: Int64) {
         if records?.expire(at: now) == true { writer.request(at: now) }
         if records?.skip(0..<log.bounds.lowerBound.rawValue) == true {
@@ -216,6 +233,7 @@ final class ShareLeader {
         updateFootprint()
     }
 
+    /// Sends the share partition's state to the coordinator; ends this leader if it is fenced.
     private func write(_ state: ShareState) {
         context.host.call(ShareStateCall(key: key, step: .write(state))) { [self] result in
             let error: GroupError? =
@@ -239,6 +257,7 @@ final class ShareLeader {
         )
     }
 
+    /// Recomputes the memory of the in-flight records, and updates the server's total.
     private func updateFootprint() {
         let count = max(0, (records?.spans.recordCount ?? 0) - Self.reservedCount)
         let size = count * Self.recordSize
@@ -266,6 +285,7 @@ final class ShareLeader {
 
     // MARK: Dead letters
 
+    /// Starts or retries a write of dead letters, or reports a write that takes too long.
     private func advanceDeadLetters(at now: Int64) {
         switch deadLetterPhase {
         case .idle: writeDeadLetters()
@@ -277,10 +297,10 @@ final class ShareLeader {
         }
     }
 
-    /// Writes dead letters for the records whose archiving status the coordinator has stored.
+    /// Writes the dead letters of records that were rejected or have reached the delivery limit.
     ///
-    /// That status must be durable first, or a new leader could redeliver a record that has a dead
-    /// letter.
+    /// A dead letter is written only after the coordinator has stored the record's status.
+    /// Otherwise a new leader could redeliver a record that already has a dead letter.
     private func writeDeadLetters() {
         guard let current = records else { return }
         let spans = writer.durable.spans.lazy.filter(\.status.isArchiving).flatMap { span in
@@ -301,7 +321,10 @@ final class ShareLeader {
         context.host.write(letters) { [self] in endDeadLetterWrite(of: due, $0) }
     }
 
-    /// Finishes the records whose dead letters were written, or schedules a retry after a failure.
+    /// Handles the result of a write of dead letters.
+    ///
+    /// Records whose dead letters were written are no longer in flight. A failed write is retried
+    /// later.
     ///
     /// - Parameter result: The offset after the last record whose dead letter was written.
     private func endDeadLetterWrite(of spans: [ShareState.Span], _ result: Result<Int64, Fault>) {
@@ -319,7 +342,9 @@ final class ShareLeader {
         wake()
     }
 
-    /// Finishes records that were waiting for their dead letters, and requests a state write.
+    /// Removes records that waited for dead letters from the in-flight records.
+    ///
+    /// It also requests a state write, to store that change.
     private func archive(_ ranges: [Range<Int64>], hasDeadLetters: Bool) {
         for offsets in ranges { records?.archive(offsets, hasDeadLetters: hasDeadLetters) }
         context.deadLetterErrors[key] = nil
@@ -337,6 +362,7 @@ final class ShareLeader {
         return writer.request(at: context.now)
     }
 
+    /// Whether the state write with this sequence number, or a later write, is durable.
     func isDurable(_ sequence: UInt64) -> Bool { sequence <= writer.durable.sequence }
 
     /// The maximum number of records in flight, given the group's setting and the free memory.
@@ -358,7 +384,7 @@ final class ShareLeader {
         }
     }
 
-    /// The offsets that a session may read and acquire now; `nil` if there are none.
+    /// The next offsets that a session may read and acquire; `nil` if none are deliverable now.
     var offer: SharePartition.Offer? {
         guard mayBeginRead, let isolation = records?.settings.isolation else { return nil }
         let end = isolation == .committed ? log.lastStableOffset : log.bounds.upperBound
@@ -401,11 +427,14 @@ final class ShareLeader {
         return nil
     }
 
+    /// Suspends log reads for a short time, after a read has failed or got no memory.
     private func pause(because fault: Fault?) {
         phase = .paused(fault, until: retryTime(after: fault))
         wakeSessions()
     }
 
+    /// Acquires the deliverable records in the given batches, and returns the batches that have
+    /// any.
     private func acquire(
         _ found: FetchedBatches, from start: Int64, _ acquisition: inout Acquisition
     ) -> FetchedBatches? {
@@ -421,8 +450,8 @@ final class ShareLeader {
             let isWanted = acquisition.hasRoom(forBatchOf: slice.count)
             let whole = header.baseOffset.rawValue..<header.endOffset.rawValue
             let isCompacted = isWanted && header.recordCount < whole.count
-            // Leave out offsets that compaction has removed: librdkafka never acknowledges a
-            // delivery without records.
+            // Leave out offsets that compaction has removed. librdkafka never acknowledges acquired
+            // offsets that come without any record.
             let runs = isCompacted ? found.keeping([slice]).recordRuns : nil
             for index in runs?.indices ?? 0..<1 {
                 let run = (runs?[index] ?? whole).clamped(to: next..<Int64.max)
@@ -443,7 +472,9 @@ final class ShareLeader {
     }
 
     /// Applies a session's acknowledgements, and calls `callback` once they are durable or have
-    /// failed; never calls it before returning.
+    /// failed.
+    ///
+    /// `callback` is never called before this method returns.
     func acknowledge(
         _ runs: [Acknowledgement.Run], by owner: UInt64,
         then callback: @escaping StateWriter.Callback
@@ -455,11 +486,12 @@ final class ShareLeader {
         wake()
     }
 
+    /// Whether the share session with the id `owner` holds any acquisition lock.
     func hasLocks(of owner: UInt64) -> Bool {
         records?.spans.all.contains { $0.state.owner == owner } ?? false
     }
 
-    /// Releases the records that a session has acquired, which counts as a delivery.
+    /// Releases the records that a session has acquired, and increases their delivery count.
     func release(of owner: UInt64) {
         if records?.release(of: owner, at: context.now) == true { _ = verifyEpoch() }
     }
@@ -472,8 +504,9 @@ final class ShareLeader {
 
     // MARK: Invariants
 
-    /// Checks the invariants that hold after ``ShareNode/endTurn()``, given the ids of the open
-    /// share sessions.
+    /// Checks the invariants that hold after ``ShareNode/endTurn()``.
+    ///
+    /// - Parameter openSessions: The ids of the open share sessions.
     func checkInvariants(openSessions: Set<UInt64>) {
         switch phase {
         case .loading, .loadFailed:
@@ -495,5 +528,6 @@ final class ShareLeader {
 }
 
 extension ShareError {
+    /// The error for an acknowledgement that arrives while the share partition is not loaded.
     static let locksLost = invalidRecordState("the member holds no record of the partition")
 }

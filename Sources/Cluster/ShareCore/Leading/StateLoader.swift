@@ -8,8 +8,7 @@ internal import Faults
 internal import GroupCore
 internal import Records
 
-/// Loads the state of a share partition from the group's coordinator, for the partition's leader in
-/// one term.
+/// Loads the state of a share partition from the group's coordinator, for a new leader.
 ///
 /// ```
 /// catch up with the metadata ─▶ find the start offset ─▶ load the state, fencing earlier leaders
@@ -19,6 +18,7 @@ internal import Records
 /// The metadata comes first: with stale settings, a leader would start at a wrong offset or drop
 /// dead letters.
 struct StateLoader {
+    /// A share partition's stored state, and the offset up to which that state is valid.
     struct LoadedState {
         var state: ShareState
         /// The offset from which the log may have been truncated since the state was stored.
@@ -57,8 +57,9 @@ struct StateLoader {
             }, then: completion)
     }
 
-    /// Loads the state from the coordinator, which from then on rejects the writes of earlier
-    /// leaders.
+    /// Loads the share partition's state from the coordinator.
+    ///
+    /// From then on, the coordinator rejects the state writes of earlier leaders.
     private func load(
         start: Offset, then completion: @escaping Completion<ShareStateRequest.Answer>
     ) {
@@ -66,8 +67,10 @@ struct StateLoader {
             ShareStateCall(key: key, step: .load(term, start: start.rawValue)), then: completion)
     }
 
-    /// Finds the offset from which the stored state is no longer valid, because a truncated log
-    /// reuses offsets in a later term.
+    /// Finds the offset up to which the stored state is still valid.
+    ///
+    /// The log may have been truncated since the state was stored. The offsets after the truncation
+    /// then belong to different records.
     private func findCut(
         _ answer: ShareStateRequest.Answer, then completion: @escaping Completion<LoadedState>
     ) throws(Fault) {

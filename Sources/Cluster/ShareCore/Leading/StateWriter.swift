@@ -11,9 +11,12 @@ internal import GroupCore
 /// At most one write is in flight, and later changes are batched into the next write. Each write
 /// contains the whole state, so a successful write also covers earlier failed writes.
 struct StateWriter {
+    /// Tells a caller the outcome of a state write: `nil` if its changes are durable, or an error.
     typealias Callback = (Fault?) -> Void
 
-    /// Milliseconds for which a caller waits for a write; less than the request timeouts of clients.
+    /// The milliseconds for which a caller waits for a state write.
+    ///
+    /// This is less than the request timeouts of clients.
     static let waitMax: Int64 = 15_000
 
     /// The last state that is known to be durable.
@@ -29,11 +32,13 @@ struct StateWriter {
     private var pauseEnd: Int64?
     /// Milliseconds before a failed write is retried.
     private var backoff = Backoff<Int64>(first: 100, limit: 1600)
+    /// The callers that wait for a state write, oldest first, each with that write's sequence
+    /// number.
     private var waiters: Deque<(sequence: UInt64, deadline: Int64, callback: Callback)> = []
 
     var isIdle: Bool { !isWriting && dueTime == nil }
 
-    /// The next time at which a write begins or a waiter times out.
+    /// The next time at which a state write is due or a waiting caller times out.
     var deadline: Int64? {
         guard let timeout = waiters.first?.deadline else { return nextWriteTime }
         return min(timeout, nextWriteTime ?? timeout)
@@ -53,8 +58,9 @@ struct StateWriter {
         return sequence + 1
     }
 
-    /// Calls `callback` once all changes so far are durable, or with an error if it is unknown
-    /// whether they were stored.
+    /// Requests a state write, and calls `callback` once all changes so far are durable.
+    ///
+    /// `callback` gets an error if it remains unknown whether the changes were stored.
     mutating func wait(at now: Int64, then callback: @escaping Callback) {
         waiters.append((request(at: now), now + Self.waitMax, callback))
     }
@@ -72,8 +78,10 @@ struct StateWriter {
         return state
     }
 
-    /// Ends the write in flight; `written` is the stored state, or `nil` if the write has failed or
-    /// its outcome is unknown.
+    /// Ends the state write that is in flight.
+    ///
+    /// - Parameter written: The stored state; `nil` if the write has failed or its outcome is
+    ///   unknown.
     mutating func end(_ written: ShareState?, at now: Int64) {
         precondition(isWriting, "no write of the share state is in flight")
         precondition(

@@ -3,19 +3,20 @@
 package import Completions
 internal import DequeModule
 
-/// Limits how many calls of a ``ShareHost`` run at a time; the other calls wait in order of
-/// arrival.
+/// Limits how many asynchronous calls of a ``ShareHost`` run at a time.
+///
+/// Calls beyond the limit wait in order of arrival.
 ///
 /// Calls are grouped by destination into lanes. Each lane has its own limit and queue, so a slow
 /// server or topic delays only its own calls.
 ///
 /// Only the thread of the ``ShareNode`` uses this class.
 package final class CallLanes {
-    /// A class of calls that share one concurrency limit and one queue.
+    /// A destination of calls, which has its own concurrency limit and queue.
     package enum Lane: Hashable, Sendable {
         /// Calls to one server.
         case server(UInt32)
-        /// Offset searches in logs, and waits for this server to catch up with the metadata.
+        /// Local lookups: searching a log for an offset, or waiting for up-to-date metadata.
         case lookups
         /// Appends to one dead-letter topic.
         case deadLetters(topic: String)
@@ -23,10 +24,11 @@ package final class CallLanes {
 
     /// The maximum number of concurrent calls for each kind of destination.
     package struct Limits: Sendable {
-        /// The limit for calls to one server, which accepts 256 calls from each peer and must keep
-        /// room for other kinds of calls.
+        /// The limit for calls to one server.
+        ///
+        /// A server accepts 256 calls from each peer, and other features need some of those calls.
         package var server = 64
-        /// The limit for offset searches and waits for the metadata.
+        /// The limit for calls that search a log for an offset, or wait for up-to-date metadata.
         package var lookups = 16
         /// The limit for appends to one dead-letter topic.
         package var deadLetters = 4
@@ -37,23 +39,26 @@ package final class CallLanes {
         package init() {}
     }
 
-    /// A function that begins an asynchronous call; its completion runs exactly once, after the
-    /// function has returned.
+    /// A function that begins an asynchronous call.
+    ///
+    /// It must call its completion exactly once, and only after it has returned.
     package typealias Call<Value> = (@escaping Completion<Value>) -> Void
 
-    /// The running and the queued calls for one destination; calls are queued only while the limit
-    /// is reached.
+    /// The running and the queued calls for one destination.
+    ///
+    /// Calls are queued only while the destination is at its concurrency limit.
     private struct Calls {
         var runningCount = 0
         var waiting: Deque<() -> Void> = []
     }
 
     private let limits: Limits
-    /// The destinations that have a running call; the iteration order differs between processes,
-    /// and must not matter.
+    /// The calls of each destination that has a running call.
+    ///
+    /// Do not depend on the iteration order, which differs between processes.
     private var lanes: [Lane: Calls] = [:]
 
-    /// Creates a limiter without calls, which must outlive the completions of its calls.
+    /// Creates the limiter, which must stay alive until all of its calls have completed.
     package init(_ limits: Limits = Limits()) { self.limits = limits }
 
     /// Begins a call now, or queues it if its destination is at the concurrency limit.
@@ -86,7 +91,7 @@ package final class CallLanes {
     /// Drops the queued calls and their completions; called once the share node has stopped.
     package func stop() { lanes = lanes.mapValues { Calls(runningCount: $0.runningCount) } }
 
-    /// Starts the first queued call in place of a call that has finished.
+    /// Ends a running call, and starts the first queued call of the same destination, if any.
     private func finishCall(in lane: Lane) {
         guard let runningCount = lanes[lane]?.runningCount else {
             preconditionFailure("a call has finished in the idle lane \(lane)")

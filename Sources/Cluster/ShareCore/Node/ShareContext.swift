@@ -5,8 +5,9 @@ internal import Completions
 internal import Faults
 internal import GroupCore
 
-/// The state that all share sessions and share partition leaders of a server have in common: the
-/// host, the timers, the memory budget and the loaded share partitions.
+/// The state that is common to all share sessions and share partition leaders of a server.
+///
+/// It consists of the host, the timers, the memory budget and the loaded share partitions.
 final class ShareContext {
     unowned let host: any ShareHost
     /// The scheduler that runs a session or a share partition leader when it is woken or its timer
@@ -17,7 +18,9 @@ final class ShareContext {
     let footprintMax: Int
     /// The estimated memory of all sessions and share partition leaders, in bytes.
     var footprint = 0
-    /// An estimate of the memory of all records in flight, in bytes; they have a separate budget.
+    /// The estimated memory of all in-flight records, in bytes.
+    ///
+    /// In-flight records have their own part of the memory budget.
     var recordFootprint = 0
     /// The share partitions whose dead letters cannot be written, with the reasons.
     var deadLetterErrors: [ShareKey: String] = [:]
@@ -39,7 +42,7 @@ final class ShareContext {
         bytes <= 0 || bytes <= ShareNode.admissionLimit(of: footprintMax) - footprint
     }
 
-    /// The bytes that are left for records in flight.
+    /// The bytes of the memory budget that are still free for in-flight records.
     var freeRecordBytes: Int {
         max(0, footprintMax - ShareNode.admissionLimit(of: footprintMax) - recordFootprint)
     }
@@ -52,8 +55,8 @@ final class ShareContext {
     func refreshSettings() {
         let current = host.groupConfigs
         let hasChanged = current != configs
-        // Assign even an equal value: both copies then share their storage, which makes the next
-        // comparison fast.
+        // Assign the settings even if they are equal. The host's copy and this copy then share
+        // their storage, which makes the next comparison fast.
         configs = current
         guard hasChanged else { return }
         configsVersion += 1
@@ -72,8 +75,9 @@ final class ShareContext {
         leaders[key.partition]?.first { $0.key == key }
     }
 
-    /// Returns the leader of a share partition; if none exists, creates the leader, which begins to
-    /// load its state.
+    /// Returns the leader of a share partition, and creates it if necessary.
+    ///
+    /// A new leader begins to load its state at once.
     func open(_ key: ShareKey) throws(Fault) -> ShareLeader {
         if let leader = leader(of: key) { return leader }
         let log = try host.log(of: key.partition)

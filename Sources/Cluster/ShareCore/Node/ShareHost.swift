@@ -19,8 +19,10 @@ package protocol ShareHost: AnyObject {
 
     /// Returns the term and the offsets of a partition; throws unless this server leads it.
     func log(of partition: GroupPartition) throws(Fault) -> ShareLog
-    /// Starts or stops calling ``ShareNode/noteChange(of:)`` when the term or the offsets of a
-    /// partition change.
+    /// Turns notifications about a partition on or off.
+    ///
+    /// While they are on, the host calls ``ShareNode/noteChange(of:)`` whenever the partition's
+    /// term or offsets change.
     func watch(_ partition: GroupPartition, _ isWatched: Bool)
 
     /// Waits until this server has applied all metadata changes that were acknowledged before the call.
@@ -31,11 +33,13 @@ package protocol ShareHost: AnyObject {
 
     /// Reads batches from logs, including transaction markers and aborted batches.
     ///
-    /// If memory is short, all reads but one may return no batches.
+    /// If memory is short, only one of the reads is sure to get its batches; the others may be
+    /// empty.
     func read(
         _ reads: [ShareRead], then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void)
-    /// Finds an offset in a partition's log by running `query`, which may block and decompress
-    /// batches.
+    /// Finds an offset in a partition's log by running `query`.
+    ///
+    /// `query` is allowed to block, and to decompress batches.
     func find(
         in partition: GroupPartition,
         _ query:
@@ -47,7 +51,7 @@ package protocol ShareHost: AnyObject {
         _ call: ShareStateCall, then completion: @escaping Completion<ShareStateRequest.Answer>)
     /// Validates the dead-letter topic, and appends one batch of dead letters to it.
     ///
-    /// `completion` gets the offset after the last source record that the batch covers.
+    /// `completion` gets the offset after the last original record whose dead letter was written.
     func write(_ letters: DeadLetters, then completion: @escaping Completion<Int64>)
 }
 

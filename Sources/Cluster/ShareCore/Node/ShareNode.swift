@@ -10,6 +10,7 @@ package import GroupCore
 /// One thread owns the node. It calls ``endTurn()`` after inputs and completions, and at
 /// ``nextDeadline`` at the latest.
 package final class ShareNode {
+    /// Identifies a share session by its share group, member id and principal.
     private struct SessionKey: Hashable {
         var group: HashedID
         var member: HashedID
@@ -22,8 +23,9 @@ package final class ShareNode {
     private let context: ShareContext
     // Never iterate over these dictionaries unsorted: their order differs between processes.
     private var sessions: [SessionKey: ShareSession] = [:]
-    /// The sessions that each connection has opened; other connections may send acknowledgements in
-    /// these sessions, but may not fetch.
+    /// The sessions that each connection has opened.
+    ///
+    /// Only that connection may fetch in a session, but any connection may acknowledge records.
     private var sessionKeysByConnection: [UInt64: [SessionKey]] = [:]
 
     /// Creates a server's share node.
@@ -35,21 +37,23 @@ package final class ShareNode {
         context = ShareContext(host, footprintMax: footprintMax)
     }
 
-    /// An estimate of the memory of all sessions, states and locks, in bytes.
+    /// The estimated memory of all sessions, share partition leaders and in-flight records, in
+    /// bytes.
     package var footprint: Int { context.footprint + context.recordFootprint }
 
     /// The estimated memory of the sessions and share partition leaders, without the records in
     /// flight, in bytes.
     package var admittedFootprint: Int { context.footprint }
 
-    /// The memory limit for sessions and share partition leaders; the rest of `footprintMax` is
-    /// left to records in flight.
+    /// Returns the part of `footprintMax` that sessions and share partition leaders may use.
+    ///
+    /// The rest of the memory is left to in-flight records.
     package static func admissionLimit(of footprintMax: Int) -> Int { footprintMax / 4 * 3 }
 
     /// When the next timer expires, on the monotonic clock; `nil` if no timer is set.
     package var nextDeadline: Int64? { context.agenda.nextDeadline }
 
-    /// The groups whose dead letters cannot be written, ascending, with one reason each.
+    /// The share groups whose dead letters cannot be written, sorted by id, with one reason each.
     package var deadLetterFailures: [DeadLetterFailure] {
         guard !context.deadLetterErrors.isEmpty else { return [] }
         return Dictionary(
@@ -86,6 +90,7 @@ package final class ShareNode {
         }
     }
 
+    /// Opens a share session, which replaces any earlier session with the same key.
     private func open(_ key: SessionKey, for request: ShareRequest) throws(ShareError) {
         guard [request.group, request.member].allSatisfy({ 1...Self.idSizeMax ~= $0.utf8.count })
         else {
@@ -114,8 +119,9 @@ package final class ShareNode {
         for key in sessionKeysByConnection.removeValue(forKey: connection) ?? [] { close(key) }
     }
 
-    /// Closes the sessions of a connection that the server itself has closed, and makes their
-    /// records available without increasing the delivery counts.
+    /// Closes the sessions of a connection that the server, not the client, has closed.
+    ///
+    /// Their acquired records become available again, with unchanged delivery counts.
     package func dismiss(_ connection: UInt64) {
         for key in sessionKeysByConnection[connection] ?? [] { sessions[key]?.unlock() }
         disconnect(connection)
@@ -139,8 +145,9 @@ package final class ShareNode {
         for leader in context.leaders(of: partition) { leader.wake() }
     }
 
-    /// Handles a coordinator's reminder: loads the share partition if necessary, and verifies that
-    /// its state epoch is still current.
+    /// Loads a share partition if necessary, and verifies that its state epoch is still current.
+    ///
+    /// The group's coordinator asks for this with a ``ResumeShareCall``.
     package func resume(_ key: ShareKey) {
         // The error can be dropped: the coordinator retries.
         _ = try? context.open(key).verifyEpoch()
@@ -167,6 +174,7 @@ package final class ShareNode {
         checkFootprints()
     }
 
+    /// Checks that the memory totals equal the sums over all sessions and share partition leaders.
     private func checkFootprints() {
         let leaders = context.allLeaders
         let sessionBytes = sessions.values.reduce(0) { $0 + $1.footprint }

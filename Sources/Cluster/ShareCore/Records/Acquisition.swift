@@ -13,16 +13,20 @@ struct Acquisition {
     let owner: UInt64
     /// When the acquisition locks expire, in milliseconds of the monotonic clock.
     let lockEnd: Int64
+    /// The maximum number of records that the response may acquire.
     var recordsMax: Int
     /// Whether ``recordsMax`` is a strict limit, rather than rounded up to whole batches.
     let isExact: Bool
     /// The number of bytes that still fit into the response.
     var bytesLeft: Int
+    /// The number of records acquired so far, in all partitions.
     var recordCount = 0
     /// The records acquired in the current partition.
     var acquired: [AcquiredRecords] = []
 
-    /// Whether the response has room for a batch; its first batch may have any size.
+    /// Whether the response has room for another batch.
+    ///
+    /// The first batch of a response may have any size.
     func hasRoom(forBatchOf size: Int) -> Bool {
         recordCount < recordsMax && (recordCount == 0 || size <= bytesLeft)
     }

@@ -4,13 +4,15 @@ internal import CommitLog
 internal import Records
 
 extension FetchedBatches {
-    /// The maximum decompressed size of a batch that the share node's thread reads, in bytes.
+    /// The largest batch that is decompressed on the share node's thread, in decompressed bytes.
     private static let inflatedSizeMax = 8 << 20
 
-    /// The ranges of consecutive offsets that have records; `nil` if a batch is too large to
-    /// decompress.
+    /// The offsets that still have records after compaction, as ranges of consecutive offsets.
+    ///
+    /// It is `nil` if a batch is too large to decompress.
     var recordRuns: [Range<Int64>]? {
         var runs: [Range<Int64>] = []
+        /// Adds a record's offset to the ranges; returns `false`, since the record is not needed.
         func extendRuns(_ offset: Offset, size: Int) -> Bool {
             let continues = runs.last?.upperBound == offset.rawValue
             let first = continues ? runs.removeLast().lowerBound : offset.rawValue
@@ -22,8 +24,8 @@ extension FetchedBatches {
             }
             return runs
         } catch {
-            // The caller then delivers all offsets of the batch, and clients acknowledge the
-            // compacted offsets as gaps.
+            // Without the ranges, the caller delivers all offsets of the batch. Clients then
+            // acknowledge the compacted offsets as gaps.
             return nil
         }
     }

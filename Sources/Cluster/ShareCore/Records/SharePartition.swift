@@ -20,10 +20,12 @@ struct SharePartition: Sendable {
     /// The offsets that are ready for delivery, which a share session reads from the log next.
     struct Offer {
         var offsets: Range<Int64>
-        /// Whether the record must be delivered in a response of its own.
+        /// Whether the offer is a single record near its delivery limit, which must be delivered
+        /// alone.
         var isIsolated = false
-        /// Whether the records were delivered before, so that a fetch does not wait for its minimum
-        /// size.
+        /// Whether the records were delivered before.
+        ///
+        /// A fetch returns such records at once, without waiting for its minimum number of bytes.
         var isRedelivery = false
     }
 
@@ -32,8 +34,7 @@ struct SharePartition: Sendable {
     private(set) var end: Int64
     /// The records in flight, with their states.
     private(set) var spans = SpanList()
-    /// The total numbers of rejected records, of records that reached the delivery limit, and of
-    /// dead letters.
+    /// Three totals: rejected records, records that reached the delivery limit, and dead letters.
     private(set) var counts: ShareState.Counts
 
     /// Creates the partition from its stored state, and restarts the redelivery backoffs.
@@ -62,7 +63,10 @@ struct SharePartition: Sendable {
         }
     }
 
-    /// Applies new settings; a shorter redelivery backoff also shortens the running backoffs.
+    /// Applies new settings.
+    ///
+    /// If the redelivery backoff has become shorter, records that already wait are redelivered
+    /// sooner too.
     mutating func apply(_ settings: ShareSettings, at now: Int64) {
         guard settings != self.settings else { return }
         self.settings = settings
@@ -103,14 +107,16 @@ struct SharePartition: Sendable {
         return count > 0 ? Offer(offsets: end..<(end + count)) : nil
     }
 
-    /// Whether a record is within two deliveries of the delivery limit, and so is delivered alone.
+    /// Whether a record must be delivered alone, because it is within two deliveries of the limit.
     ///
-    /// A poison record then cannot make other records fail.
+    /// A record that makes consumers fail then cannot use up the deliveries of other records.
     private func needsIsolation(_ state: SpanList.State) -> Bool {
         state.deliveries > 0 && state.deliveries >= settings.deliveryLimit - 2
     }
 
-    /// Marks offsets that have no deliverable record, such as compaction gaps, as finished.
+    /// Skips offsets that have no record to deliver, such as offsets removed by compaction.
+    ///
+    /// A skipped offset counts as finished, and is never delivered.
     ///
     /// Acquired records, and records that wait for their dead letter, stay in flight.
     ///
@@ -125,8 +131,9 @@ struct SharePartition: Sendable {
         return hasChanged || movesEnd
     }
 
-    /// Acquires the deliverable records among consecutive offsets of one batch, as far as the
-    /// limits allow.
+    /// Acquires the deliverable records in a range of offsets, as far as the limits allow.
+    ///
+    /// The range must lie within one record batch.
     mutating func acquire(_ batch: Range<Int64>, countMax: Int, into acquisition: inout Acquisition)
     {
         // Unless the fetch's record limit is strict, the response acquires the whole batch.
@@ -181,8 +188,9 @@ struct SharePartition: Sendable {
         endLocks(0..<end, as: .release, at: now) { $0.owner == owner }
     }
 
-    /// Makes a session's acquired records available again without increasing their delivery count,
-    /// as a leader failover does.
+    /// Makes a session's acquired records available again, with unchanged delivery counts.
+    ///
+    /// A leader failover has the same effect.
     mutating func unlock(of owner: UInt64) {
         spans.update { $0.state.owner == owner ? .init(deliveries: $0.state.deliveries) : $0.state }
     }
@@ -198,6 +206,10 @@ struct SharePartition: Sendable {
         return true
     }
 
+    /// Ends or renews the selected acquisition locks in a range, as an acknowledgement of `kind`
+    /// does.
+    ///
+    /// - Returns: Whether any record's state has changed.
     @discardableResult
     private mutating func endLocks(
         _ offsets: Range<Int64>, as kind: Acknowledgement.Kind, at now: Int64,
@@ -228,7 +240,7 @@ struct SharePartition: Sendable {
         }
     }
 
-    /// Finishes the records in a range that were waiting for their dead letters.
+    /// Removes the records in a range that waited for dead letters from the in-flight records.
     ///
     /// - Parameter hasDeadLetters: Whether the dead letters were written, and so are counted.
     mutating func archive(_ offsets: Range<Int64>, hasDeadLetters: Bool) {

@@ -3,11 +3,13 @@
 internal import Bytes
 internal import GroupCore
 
-/// The in-flight records of a share partition, as a list of spans: offset ranges whose records have
-/// the same state.
+/// The in-flight records of a share partition, as a list of spans.
+///
+/// A span is a range of offsets whose records have the same delivery state.
 ///
 /// Invariant: the spans are ascending and not empty, and adjacent spans have different states.
 struct SpanList: Sendable {
+    /// The delivery state of an in-flight record.
     struct State: Sendable, Equatable {
         var status = ShareState.Status.available
         /// The number of completed deliveries.
@@ -29,6 +31,7 @@ struct SpanList: Sendable {
         var state: State
     }
 
+    /// The spans, in offset order.
     private(set) var all: [Span] = []
     private(set) var recordCount = 0
 
@@ -51,7 +54,9 @@ struct SpanList: Sendable {
         }
     }
 
-    /// Replaces the states of the records in a range; `change` returns `nil` to finish records.
+    /// Replaces the states of the records in a range.
+    ///
+    /// If `change` returns `nil` for a span, its records are removed and no longer in flight.
     ///
     /// - Returns: Whether any state has changed.
     @discardableResult

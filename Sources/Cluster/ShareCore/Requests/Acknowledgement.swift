@@ -6,7 +6,7 @@ internal import ClusterCore
 package struct Acknowledgement: Sendable, Equatable {
     /// The acknowledgement types, numbered as in Kafka's protocol.
     package enum Kind: Int8, Sendable {
-        /// Compaction has removed the record from its batch.
+        /// The offset has no record, because compaction has removed the record from its batch.
         case gap = 0
         case accept = 1
         case release = 2
@@ -20,8 +20,11 @@ package struct Acknowledgement: Sendable, Equatable {
         var kind: Kind
     }
 
+    /// The first acknowledged offset.
     private let first: Int64
+    /// The last acknowledged offset, inclusive.
     private let last: Int64
+    /// The raw acknowledgement types: one for all offsets, or one for each offset.
     private let kinds: [Int8]
 
     /// Stores the fields of a request without validating them.

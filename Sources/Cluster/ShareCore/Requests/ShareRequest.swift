@@ -13,8 +13,9 @@ package struct ShareRequest: Sendable {
 
     /// The limits of a ShareFetch request.
     package struct Fetch: Sendable {
-        /// The maximum number of records to acquire; with 0, the request only acknowledges records
-        /// and updates the session.
+        /// The maximum number of records to acquire.
+        ///
+        /// With 0, the request only acknowledges records and updates the session.
         package var recordsMax: Int
         /// Milliseconds to wait for records.
         package var waitMax: Int64
@@ -39,15 +40,21 @@ package struct ShareRequest: Sendable {
     /// The share session epoch.
     package var epoch: Int32
     package var connection: UInt64
-    /// The client's principal; part of the session's key, so that other users cannot use the session.
+    /// The client's principal.
+    ///
+    /// It is part of the session's key, so that other users cannot use the session.
     package var principal = ""
-    /// The partitions in the request, with their acknowledgements; a fetch adds them to its session.
+    /// The partitions in the request, with their acknowledgements.
+    ///
+    /// A ShareFetch request also adds these partitions to its session.
     package var partitions: [GroupPartition: [Acknowledgement]] = [:]
     /// Whether the request may contain acknowledgements that renew a lock.
     package var mayRenew = false
     /// The limits of a ShareFetch request; `nil` for a ShareAcknowledge request.
     package var fetch: Fetch?
-    /// Throws if the client may not consume a partition; called before each fetch and acknowledgement.
+    /// Throws if the client may not consume a partition.
+    ///
+    /// It is called before records of the partition are fetched or acknowledged.
     package var authorize: @Sendable (GroupPartition) throws(Fault) -> Void = { _ in }
 
     package init(group: String, member: String, epoch: Int32, connection: UInt64) {
@@ -64,7 +71,8 @@ package struct ShareResponse: Sendable {
     package struct Row: Sendable {
         /// The error of the partition's acknowledgements; `nil` if they are durable.
         ///
-        /// After ``ShareError/fault(_:)``, they may or may not have taken effect.
+        /// If the error is a ``ShareError/fault(_:)``, the acknowledgements may still have taken
+        /// effect.
         package var acknowledgementError: ShareError?
         package var fetchFault: Fault?
         package var acquired: [AcquiredRecords] = []
@@ -78,8 +86,9 @@ package struct ShareResponse: Sendable {
     package var lockDuration: Int64 = 0
     /// Milliseconds for which the request has waited for records.
     package var waited: Int64 = 0
-    /// The results for the partitions in the request, and for the session's other partitions that
-    /// have records or an error.
+    /// The result for each partition in the request.
+    ///
+    /// The session's other partitions are included if they have records or an error.
     package var rows: [GroupPartition: Row] = [:]
 
     package init(error: ShareError? = nil) { self.error = error }

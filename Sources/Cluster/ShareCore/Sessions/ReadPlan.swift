@@ -9,9 +9,11 @@ internal import Records
 struct ReadPlan {
     private let fetch: ShareRequest.Fetch
     private let isolation: Isolation
+    /// The share partition leader for each element of `reads`.
     private(set) var leaders: [ShareLeader] = []
     private(set) var reads: [ShareRead] = []
     private var recordCount = 0
+    /// The estimated bytes that the planned reads return.
     private var size = 0
     private var hasRedeliveries = false
 
@@ -21,10 +23,12 @@ struct ReadPlan {
     }
 
     var isFull: Bool { recordCount >= fetch.recordsMax || size >= fetch.bytesMax }
+    /// Whether the fetch may read now, instead of waiting for its minimum number of bytes.
     var hasEnoughRecords: Bool { isFull || hasRedeliveries || size >= fetch.bytesMin }
 
-    /// Adds a read for a partition's deliverable records; returns `false` if they must be delivered
-    /// in a response of their own.
+    /// Adds a read for a partition's deliverable records.
+    ///
+    /// - Returns: `false` if no read was added, because the offered record must be delivered alone.
     mutating func add(_ offer: SharePartition.Offer, of leader: ShareLeader) -> Bool {
         guard reads.isEmpty || !offer.isIsolated else { return false }
         let count = min(offer.offsets.count, fetch.recordsMax - recordCount)

@@ -14,18 +14,22 @@ internal import Records
 ///   ─▶ confirm leadership ─▶ read the logs ─▶ acquire the records ─▶ response
 /// ```
 ///
-/// A fetch acquires records only after its acknowledgements are durable. Otherwise it would keep
-/// records locked during the state write, when another member could be processing them.
+/// A fetch acquires records only after its acknowledgements are durable. If it acquired them
+/// earlier, they would stay locked and unprocessed during the state write, while another member
+/// could process them.
 final class ShareSession {
+    /// A partition of the session, with its share partition leader.
     private struct SessionPartition {
         var partition: GroupPartition
         weak var leader: ShareLeader?
-        /// The sequence number of the state write that must be durable before this session gets
-        /// records; that write verifies the leader's state epoch.
+        /// The sequence number of the state write that verifies the leader's state epoch.
+        ///
+        /// The session gets no records of the partition until that write is durable.
         var epochSequence: UInt64 = 0
         /// Whether the last fetch reported an error for the partition.
         ///
-        /// Only the first error ends a fetch early; otherwise clients would retry in a busy loop.
+        /// The first error makes a fetch respond at once. Repeated errors do not, or clients would
+        /// retry in a busy loop.
         var hasReportedFault = false
     }
 
@@ -34,8 +38,7 @@ final class ShareSession {
         let request: ShareRequest
         let respond: (ShareResponse) -> Void
         var response = ShareResponse()
-        /// The time from which the request may acquire records, once any quota throttling has
-        /// ended.
+        /// The earliest time at which the request may acquire records; quota throttling delays it.
         let start: Int64
         /// The end of the wait for records.
         var deadline: Int64
@@ -52,8 +55,9 @@ final class ShareSession {
         }
     }
 
-    /// The estimated memory of a partition in a session in bytes, including its part of a request
-    /// and a response.
+    /// The estimated bytes of memory that each partition adds to a session.
+    ///
+    /// This includes the partition's entries in a request and a response.
     private static let rowSize = 256
     /// A fetch stops waiting for its log reads this many milliseconds after its deadline.
     private static let readTimeout: Int64 = 5000
@@ -64,9 +68,11 @@ final class ShareSession {
 
     private unowned let context: ShareContext
     private let group: String
+    /// The estimated memory of this session without its partitions, in bytes.
     private let baseSize: Int
     /// The estimated memory of this session, which counts towards ``ShareContext/footprint``.
     private(set) var footprint = 0
+    /// The share session epoch that the next request must have.
     private var nextEpoch = ShareRequest.openingEpoch
     /// The partitions of the session, in the order in which they were added.
     private var rows: [SessionPartition] = []
@@ -79,8 +85,9 @@ final class ShareSession {
     private var firstIndex = 0
     private var currentFetch: PendingRequest?
     private var isReading = false
-    /// Whether the fetch has found records, but fewer than its minimum size.
+    /// Whether the fetch has found records, but fewer bytes than its requested minimum.
     private var isBelowMinimumSize = false
+    /// The share group's settings, cached with the ``ShareContext/configsVersion`` that they had.
     private var settings: (version: Int, values: ShareSettings)
 
     init(for request: ShareRequest, _ context: ShareContext) {
@@ -97,6 +104,7 @@ final class ShareSession {
 
     // MARK: Requests
 
+    /// Begins a request: updates the session's partitions, and applies the acknowledgements.
     func begin(_ request: ShareRequest, then respond: @escaping (ShareResponse) -> Void)
         throws(ShareError)
     {
@@ -145,6 +153,7 @@ final class ShareSession {
         partitions.formUnion(added)
     }
 
+    /// Removes partitions from the session, which keeps any locks that it holds in them.
     private func forget(_ removed: Set<GroupPartition>) {
         for row in rows where removed.contains(row.partition) {
             row.leader?.sessions.removeAll { $0 === self }
@@ -180,6 +189,9 @@ final class ShareSession {
         pending.pendingWriteCount += 1
     }
 
+    /// Continues a request once none of its acknowledgements waits for a state write.
+    ///
+    /// The current fetch goes on to look for records; any other request gets its response.
     private func completeIfDurable(_ pending: PendingRequest) {
         guard pending.pendingWriteCount == 0 else { return }
         guard pending !== currentFetch else { return context.agenda.wake(id) }
@@ -212,11 +224,12 @@ final class ShareSession {
 
     // MARK: Fetching
 
-    /// Tells a waiting fetch that a partition has deliverable records; the fetch may take them
-    /// before other sessions do.
+    /// Tells a waiting fetch that a partition has deliverable records.
+    ///
+    /// The fetch gets the chance to take the records before the next session is told.
     func offerRecords() {
-        // If the fetch is waiting for its minimum size, schedule it instead of running it now, so
-        // that it scans its partitions only once for several notifications.
+        // If the fetch is waiting for its minimum number of bytes, schedule it instead of running
+        // it now. Several notifications then cause only one scan of its partitions.
         if isBelowMinimumSize { context.agenda.wake(id) } else { advanceFetch() }
     }
 
@@ -261,8 +274,9 @@ final class ShareSession {
         if now >= pending.deadline { endFetch() }
     }
 
-    /// Returns a partition's deliverable records and its share partition leader; if the partition
-    /// has an error, adds the error to the response instead.
+    /// Returns a partition's deliverable records and its share partition leader.
+    ///
+    /// If the partition has an error, the error is added to the response and the result is `nil`.
     private func offer(at index: Int, _ pending: PendingRequest) -> (
         ShareLeader, SharePartition.Offer
     )? {
@@ -286,8 +300,7 @@ final class ShareSession {
         }
     }
 
-    /// Returns the share partition leader of a partition, and first registers this session with it
-    /// if necessary.
+    /// Returns a partition's share partition leader, with this session registered at that leader.
     private func attachedLeader(at index: Int, _ pending: PendingRequest) throws(Fault)
         -> ShareLeader
     {
@@ -295,8 +308,9 @@ final class ShareSession {
         try pending.request.authorize(rows[index].partition)
         let leader = try context.open(ShareKey(group: group, rows[index].partition))
         leader.sessions.append(self)
-        // Verify the state epoch: an idle leader makes no writes, and would miss a reset of the group.
         rows[index].leader = leader
+        // Verify the state epoch: an idle leader makes no state writes, so it would not notice that
+        // the share group was reset.
         rows[index].epochSequence = leader.verifyEpoch()
         return leader
     }
