@@ -13,7 +13,9 @@ package struct ArchiveCheck: Sendable {
     enum Subject {
         /// The objects of the segments that are to be evicted.
         case eviction(LogArchive, Range<Offset>)
-        /// All segment objects of the log, before the leader removes or resets a replica that may
+        /// All segment objects of the log.
+        ///
+        /// The leader checks them before it removes or resets a replica, because that replica may
         /// have the last copy of some records.
         case members(ArchiveInspection, any Bucket)
     }

@@ -13,22 +13,26 @@ internal import Replication
 /// 2. A majority confirms the leadership, and the high watermark becomes the upload's target.
 /// 3. Once the committed archive reaches the target, the leader returns the entry.
 ///
-/// So the entry covers every record that was committed before the controller first requested it.
+/// The log's entry in the restore point therefore covers every record that was committed before the
+/// controller's first request.
 final class ArchiveGoals {
     /// The upload of one log that a restore point waits for.
     private struct Goal {
         /// The id of the controller's attempt to create a restore point.
         let round: UInt64
+        /// The term in which this replica led when the controller first requested the upload.
         let term: Term
         /// The id of the Raft read that confirms the leadership.
         let read: ReadID
         /// The offset up to which to upload: the high watermark when the leadership was confirmed.
         var target: Offset?
+        /// Whether the restore point needs no further upload of this log.
         var isUploaded = false
     }
 
     private let node: ReplicaNode
     private var goals: [RaftGroupID: Goal] = [:]
+    /// The Raft groups whose leadership was confirmed since the last ``takeConfirmed()``.
     private var confirmed: [RaftGroupID] = []
     /// The id of the last Raft read that this type has started.
     ///
@@ -38,12 +42,14 @@ final class ArchiveGoals {
 
     init(_ node: ReplicaNode) { self.node = node }
 
+    /// Whether the controller has requested an upload of the Raft group's log for a restore point.
     func has(_ group: RaftGroupID) -> Bool { goals[group] != nil }
 
     func remove(_ group: RaftGroupID) { goals[group] = nil }
 
-    /// Removes and returns the Raft groups whose leadership was just confirmed, so that the target
-    /// offset of their upload is now known.
+    /// Removes and returns the Raft groups whose leadership a majority has just confirmed.
+    ///
+    /// The target offsets of their uploads are now known.
     func takeConfirmed() -> [RaftGroupID] {
         guard !confirmed.isEmpty else { return [] }
         defer { confirmed = [] }
@@ -53,8 +59,8 @@ final class ArchiveGoals {
     /// Returns the restore point entry of a log that this shard leads; `nil` until the entry is
     /// ready.
     ///
-    /// The first call for each `round`, which is one attempt to create a restore point, starts the
-    /// leadership confirmation and the upload.
+    /// `round` identifies one attempt to create a restore point. The first call for each attempt
+    /// starts the leadership confirmation and the upload.
     func row(of group: RaftGroupID, for round: UInt64) -> PointRow? {
         guard let replica = node.replica(of: group), replica.isReady, replica.log.isArchiveSettled
         else { return nil }
@@ -94,6 +100,9 @@ final class ArchiveGoals {
         if goals[group]?.round == round { goals[group]?.isUploaded = true }
     }
 
+    /// Sets an upload's target offset when the leadership is confirmed.
+    ///
+    /// If the confirmation fails, the upload request is forgotten.
     func handle(_ event: ReplicaEvent, of replica: Replica) {
         switch event {
         case .readReady(let read, _) where goals[replica.group]?.read == read:
@@ -106,8 +115,9 @@ final class ArchiveGoals {
 }
 
 extension Replica {
-    /// Whether restore points include the log's records; they always include the logs of consumer
-    /// groups.
+    /// Whether the log's new records are uploaded for each restore point.
+    ///
+    /// The logs of consumer groups are always uploaded.
     var isUploaded: Bool {
         log.settings.archive.mode == .uploading || group.topic == GroupsTopic.id
             || group == .consumerGroups

@@ -6,15 +6,19 @@ package import CommitLog
 package import Records
 package import Replication
 
-/// The missing or damaged archive objects that the metadata log has recorded, so that replicas can
-/// upload their records again.
+/// The missing or damaged objects in the bucket, as recorded in the metadata log.
+///
+/// Replicas that still have the records of these objects upload the records again.
 package struct KnownLosses: Sendable, Equatable {
+    /// The lost objects of each Raft group's log.
     package private(set) var byGroup: [RaftGroupID: ArchiveLoss] = [:]
-    /// The clusters from which this cluster was restored; some of its objects are still under their
-    /// prefixes in the bucket.
+    /// The clusters from which this cluster was restored.
+    ///
+    /// Some objects of this cluster's logs are still stored under the key prefixes of these
+    /// clusters.
     package private(set) var ancestors: [StoreID] = []
-    /// The lost objects that this server has found but cannot record at the cluster's feature
-    /// level.
+    /// The lost objects that this server has found, but that the metadata log cannot record because
+    /// the cluster's feature level is too low.
     package var unrecorded: [ServerReport.Failure] = []
 
     package init() {}
@@ -24,7 +28,9 @@ package struct KnownLosses: Sendable, Equatable {
         ancestors = remote.ancestors
     }
 
-    /// Creates an inspection of a log's archive that also verifies the objects known to be damaged.
+    /// Creates a check for missing objects in a log's archive.
+    ///
+    /// The check also verifies the objects that are known to be damaged.
     package func inspection(
         of group: RaftGroupID, _ state: ArchiveState, in cluster: StoreID, now: Timestamp
     ) -> ArchiveInspection {
@@ -48,14 +54,16 @@ package struct SuspectArchive: Sendable, Equatable {
     }
 }
 
-/// The offsets that a replica has on its disk, and its view of the log's archive.
+/// A replica's report of which records are on its disk, and which records are in the bucket.
 package struct ArchiveHolding: Sendable, Equatable {
     package var log: LogID
-    /// Whether the replica leads, so that its archive state is current.
+    /// Whether the replica is the leader; only a leader's `state` is certain to be current.
     package var leads: Bool
-    /// The offsets that the replica could upload.
+    /// The offsets on the replica's disk that the replica could upload.
     package var offsets: Range<Offset>
-    /// The committed archive state, clipped to the log start; `nil` if the log keeps no archive.
+    /// The committed description of the log's objects in the bucket, from the log start offset on.
+    ///
+    /// It is `nil` if the log has no archive, or if the archive is to be deleted.
     package var state: ArchiveState?
 
     package init(log: LogID, leads: Bool, offsets: Range<Offset>, state: ArchiveState?) {

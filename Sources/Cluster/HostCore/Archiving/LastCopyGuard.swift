@@ -13,11 +13,12 @@ internal import Replication
 ///
 /// Each replica evicts independently, so one replica may have segments that all other replicas
 /// lack. The leader lets a replica drop its segments only if a recent check has found all objects
-/// in the bucket, or if objects are known to be lost and no replica reports having their records.
+/// in the bucket. If objects are known to be lost, the leader instead waits until no replica
+/// reports having their records.
 ///
-/// Availability takes priority in two cases. An unresponsive replica is replaced without a check. A
-/// follower gets the Raft snapshot that resets it if the partition cannot commit without that
-/// follower, or if the bucket does not respond.
+/// Availability takes priority in two cases. First, an unresponsive replica is replaced without a
+/// check. Second, a follower is reset by a Raft snapshot if the partition cannot commit without
+/// that follower, or if the bucket does not respond.
 final class LastCopyGuard {
     private enum State {
         /// A check of the log's objects in the bucket is queued or running.
@@ -26,19 +27,24 @@ final class LastCopyGuard {
         case intact(at: Int64)
     }
 
-    /// Milliseconds for which a Raft snapshot is withheld while no check of the bucket succeeds on
-    /// this shard.
+    /// The most milliseconds for which a leader delays a Raft snapshot to wait for a check of the
+    /// bucket.
+    ///
+    /// The wait starts again whenever a check of any log on this shard succeeds.
     private static let snapshotTimeout: Int64 = 15_000
     /// Milliseconds for which the result of a successful check is valid.
     private static let checkValidity: Int64 = 5000
 
     /// Whether the server has a bucket.
     var isActive = false
+    /// The objects in the bucket that are known to be missing or damaged.
     var losses = KnownLosses()
 
     private let node: ReplicaNode
     private var states: [RaftGroupID: State] = [:]
+    /// The Raft groups whose objects wait to be checked in the bucket.
     private var due: [RaftGroupID] = []
+    /// The Raft groups whose objects are being checked in the bucket.
     private var running: Set<RaftGroupID> = []
     /// The time at which a check of any log's objects last succeeded.
     private var lastSuccess: Int64?
@@ -53,8 +59,9 @@ final class LastCopyGuard {
         return members.filter(responding.contains).allSatisfy { permitsDrop(at: $0, by: leader) }
     }
 
-    /// Removes the Raft snapshots that must not reset their followers yet from the outgoing
-    /// messages; the leaders resend them.
+    /// Drops each outgoing Raft snapshot that could erase a follower's last copy of some records.
+    ///
+    /// The leader sends a dropped snapshot again later.
     func withholdSnapshots(in outputs: inout [ReplicaNode.Output]) {
         guard isActive else { return }
         for index in outputs.indices.reversed() {
@@ -67,6 +74,7 @@ final class LastCopyGuard {
         }
     }
 
+    /// Whether a Raft snapshot may be sent now, although it erases the follower's local segments.
     private func permitsSnapshot(_ snapshot: PeerMessage) -> Bool {
         guard let leader = node.replica(of: snapshot.group),
             !permitsDrop(at: snapshot.message.to, by: leader)
@@ -113,6 +121,7 @@ final class LastCopyGuard {
         return checks
     }
 
+    /// Handles the result of a check of a log's objects in the bucket.
     func end(_ check: ArchiveCheck, _ error: BucketError?) {
         running.remove(check.group)
         guard error == nil else { return }

@@ -31,7 +31,7 @@ package final class ReplicaArchiver {
 
     /// The most concurrent uploads on a server; its thread pool enforces the limit across shards.
     package static let uploadsMax = 4
-    /// The delay before a follower again uploads records that the bucket has lost, as a multiple of
+    /// The delay between two uploads of lost records by a follower, as a multiple of
     /// ``retryPause``.
     private static let retryPausesPerRescue: Int64 = 12
     /// The most upload failures that the server's report lists.
@@ -39,11 +39,12 @@ package final class ReplicaArchiver {
 
     /// Milliseconds before a failed upload is retried.
     package var retryPause: Int64 = 5000 { didSet { evictor.retryPause = retryPause } }
-    /// The number of rows in a page of a manifest.
+    /// The number of segment objects that one page of an archive manifest lists.
     package var pageCount = Upload.pageCount
     package let evictor: ReplicaEvictor
     /// The control plane's decision on whether this server may upload and evict.
     var permit = ArchivePermit() { didSet { evictor.bucket = ownsBucket ? bucket : nil } }
+    /// The objects in the bucket that are known to be missing or damaged.
     var losses = KnownLosses() { didSet { applyLosses(after: oldValue) } }
     /// The uploads that the controller waits for while it creates a restore point.
     let goals: ArchiveGoals
@@ -57,8 +58,8 @@ package final class ReplicaArchiver {
     private var failures: [RaftGroupID: Failure] = [:]
     /// The Raft groups whose archives are checked for lost objects before their next upload.
     private var groupsToInspect: Set<RaftGroupID> = []
-    /// For each log with lost objects, the term in which this replica finished uploading the lost
-    /// records that it has.
+    /// For each log with lost objects, the term in which the leader on this shard finished
+    /// replacing these objects from its disk.
     private var mendedTerms: [RaftGroupID: Term] = [:]
     /// For each log with lost objects, the time at which a follower on this shard last uploaded the
     /// lost records.
@@ -67,9 +68,11 @@ package final class ReplicaArchiver {
     private var suspects: [SuspectArchive] = []
     /// The Raft groups whose logs had an upload due at the last tick; the most urgent is last.
     private var due: [RaftGroupID] = []
-    /// The Raft groups whose new archive state is being committed; another upload may be due
-    /// afterwards.
+    /// The Raft groups that are committing the log entry that records a finished upload.
+    ///
+    /// Another upload may be due after that commit.
     private var committing: [RaftGroupID] = []
+    /// The upload steps that the next call of ``nextSteps()`` returns.
     private var steps: [UploadStep] = []
     private var events: [(RaftGroupID, ArchiveEvent)] = []
 
@@ -81,15 +84,19 @@ package final class ReplicaArchiver {
         evictor = ReplicaEvictor(node, repairs: repairs)
     }
 
-    /// Sets the bucket, and the seed of the objects' names, which must differ for each start.
+    /// Sets the bucket, and seeds the random part of the names of uploaded objects.
+    ///
+    /// The seed must be different each time the server starts.
     package func configure(_ bucket: any Bucket, seed: UInt64) {
         self.bucket = bucket
         random = SplitMix64(seed: seed)
         lastCopyGuard.isActive = true
     }
 
-    /// Whether the bucket has this cluster's identity token, and no copy of the cluster uses the
-    /// bucket.
+    /// Whether this server may write to the bucket.
+    ///
+    /// The bucket must have this cluster's identity token, and no copy of the cluster may be using
+    /// the bucket.
     package var ownsBucket: Bool { permit.cluster != nil }
 
     /// The reasons why records are not being uploaded or evicted.
@@ -162,6 +169,9 @@ package final class ReplicaArchiver {
         if error?.isLoss == true { suspect(SuspectArchive(check.group)) }
     }
 
+    /// Passes the new list of lost objects to the evictor and the last-copy guard.
+    ///
+    /// If a log's lost objects have changed, its earlier replacement uploads no longer count.
     private func applyLosses(after earlier: KnownLosses) {
         evictor.losses = losses
         lastCopyGuard.losses = losses
@@ -234,6 +244,7 @@ package final class ReplicaArchiver {
         return steps
     }
 
+    /// Plans the upload of a Raft group's log and queues its first step, if an upload is still due.
     private func begin(_ group: RaftGroupID) {
         guard let bucket, let cluster = permit.cluster, let replica = node.replica(of: group),
             uploadDueTime(of: replica) != nil
@@ -273,6 +284,9 @@ package final class ReplicaArchiver {
         }
     }
 
+    /// Continues an upload after a successful step.
+    ///
+    /// It queues the next step, or appends the log entry that records the finished upload.
     private func advance(_ upload: Upload, _ ended: RunningUpload, in bucket: any Bucket) {
         let group = ended.replica.group
         let replica = ended.replica

@@ -14,8 +14,10 @@ package import Replication
 /// 3. If the cause still holds after the check, the segments are evicted.
 ///
 /// Invariant: a segment is evicted only after this replica has read the manifest and the footers of
-/// the segment's objects from the bucket, in a check that began at most ``checkValidity`` earlier.
+/// the segment's objects from the bucket. That check must have begun at most ``checkValidity``
+/// before the eviction.
 package final class ReplicaEvictor {
+    /// The reason for an eviction.
     private enum Cause {
         case retention
         /// The disk is low on space, and the segments before the offset are among the oldest on it.
@@ -24,12 +26,14 @@ package final class ReplicaEvictor {
         case damage(String)
     }
 
+    /// A failed check of a log's objects, with the archive manifest that the check used.
     private struct Failure {
         let error: BucketError
         let time: Int64
         let manifest: ObjectReference
     }
 
+    /// A check of a log's objects in the bucket that must succeed before segments are evicted.
     private struct RunningCheck {
         let replica: Replica
         let cause: Cause
@@ -52,6 +56,7 @@ package final class ReplicaEvictor {
     var bucket: (any Bucket)?
     /// Milliseconds before a failed check is retried.
     var retryPause: Int64 = 5000
+    /// The objects in the bucket that are known to be missing or damaged.
     var losses = KnownLosses()
 
     private let node: ReplicaNode
@@ -60,7 +65,7 @@ package final class ReplicaEvictor {
     private var due: [(group: RaftGroupID, cause: Cause)] = []
     private var running: [RaftGroupID: RunningCheck] = [:]
     private var failures: [RaftGroupID: Failure] = [:]
-    /// The path of the newest damaged segment file that waits for eviction in each log.
+    /// For each log, the path of the newest damaged segment file that waits for eviction.
     private var damagedStores: [RaftGroupID: String] = [:]
 
     init(_ node: ReplicaNode, repairs: ReplicaRepairs) {
@@ -103,7 +108,9 @@ package final class ReplicaEvictor {
         }
     }
 
-    /// Picks the oldest evictable segments of the replicas, and returns the end offset for each group.
+    /// Picks the oldest evictable segments among all the replicas.
+    ///
+    /// Returns, for each Raft group with a picked segment, the offset up to which to evict.
     private func oldestSegments(of replicas: [Replica]) -> [RaftGroupID: Offset] {
         let segments = replicas.flatMap { replica in
             node.evictableSegments(of: replica).prefix(Self.evictionsMax).map {
@@ -118,8 +125,8 @@ package final class ReplicaEvictor {
     /// The offset up to which segments may be evicted for a cause; `nil` if no segment qualifies.
     private func end(of cause: Cause, in replica: Replica) -> Offset? {
         switch cause {
-        // Keep expired segments while the log has lost objects: the cause of the loss, such as a
-        // lifecycle rule, may delete more objects.
+        // Keep segments past their local retention while the log has lost objects. The cause of the
+        // loss, such as a bucket lifecycle rule, may delete more objects.
         case .retention:
             losses.byGroup[replica.group] == nil ? node.expiredLocalEnd(of: replica) : nil
         case .space(let end): node.evictableSegments(of: replica).last { $0.end <= end }?.end
@@ -127,6 +134,7 @@ package final class ReplicaEvictor {
         }
     }
 
+    /// Whether a new check of a replica's objects in the bucket may start now.
     private func mayCheck(_ replica: Replica) -> Bool {
         guard running[replica.group] == nil else { return false }
         guard let failure = failures[replica.group] else { return true }

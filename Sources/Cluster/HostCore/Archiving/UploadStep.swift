@@ -10,7 +10,7 @@ package struct UploadStep: Sendable {
     let upload: Upload
     let bucket: any Bucket
 
-    /// Runs the step; blocks, and returns the advanced upload.
+    /// Runs the step; blocks, and returns the upload with its new progress.
     package func run() -> Result<Upload, Upload.Failure> {
         var upload = upload
         return Result { () throws(Upload.Failure) in
@@ -22,7 +22,7 @@ package struct UploadStep: Sendable {
 
 /// An event of a ``ReplicaArchiver``, for the server's log and the simulator's checks.
 package enum ArchiveEvent: Sendable {
-    /// An upload has finished, and the new archive state was appended to the log.
+    /// An upload has finished, and the entry that records its objects was appended to the log.
     case uploaded
     /// The leadership or the log has changed during the upload, so its objects are garbage.
     case fenced

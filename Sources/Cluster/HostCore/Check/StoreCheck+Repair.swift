@@ -11,13 +11,17 @@ internal import Replication
 // An offline repair makes a data directory usable again by accepting its data loss. It keeps each
 // replaced file as `NAME.damaged`, and can be run again after a crash.
 extension StoreCheck {
-    /// The lost or damaged files that only other servers can repair, once this server has started.
+    /// The lost or damaged files that an offline repair cannot recreate.
+    ///
+    /// Only the other servers can repair these files, after this server has started.
     package var lossesBeyondRepair: [Loss] { losses.filter { !isRepairable($0.name) } }
 
-    /// The paths of the replica folders whose topics the metadata log has lost; a starting server
-    /// ignores these folders.
+    /// The paths of the replica folders whose topics are missing from the metadata log.
+    ///
+    /// A starting server ignores these folders.
     package var orphanPaths: [String] { orphans.map { path + "/partitions/" + $0.name } }
 
+    /// Whether an offline repair can recreate the file or folder with this name.
     private func isRepairable(_ name: String) -> Bool {
         switch name {
         case DeletionCount.fileName, DefaultsFile.fileName, DataDirectory.groupsName: true
@@ -57,7 +61,10 @@ extension StoreCheck {
         return lost.map { path + "/" + $0 }
     }
 
-    /// A new `store.id`; if the feature level is lost, it assumes the highest known level.
+    /// The content for a new `store.id` file.
+    ///
+    /// If the old feature level is lost, the new file states the highest level that this release
+    /// knows.
     private func restoredMark(newID: StoreID) -> StoreMark {
         var id = mark?.id ?? newID
         if let incarnation = recordedIncarnation {
@@ -68,7 +75,9 @@ extension StoreCheck {
             featureLevel: mark?.featureLevel ?? ClusterState.knownLevel)
     }
 
-    /// The content for a new `deletions` file: upper bounds that assume that every metadata event
+    /// The content for a new `deletions` file.
+    ///
+    /// The true values are lost, so this uses upper bounds. It assumes that every metadata event
     /// deleted a topic.
     private var restoredDeletions: DeletionCount {
         var deletions = DeletionCount()
@@ -78,8 +87,10 @@ extension StoreCheck {
         return deletions
     }
 
-    /// The records of a new journal: all intact records, plus enough to pass the check for an
-    /// outdated journal.
+    /// The records for a new journal of Raft votes.
+    ///
+    /// All intact records are kept. Records for the metadata log and for orphaned replica folders
+    /// are added, so that the new journal does not look older than the logs.
     private func restoredRecords(_ incarnation: UInt64) -> [HardStateRecord] {
         var latest =
             record(of: .metadata)

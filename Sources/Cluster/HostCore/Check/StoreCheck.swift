@@ -10,8 +10,8 @@ internal import Replication
 
 /// Cross-checks the files of a data directory; only ``repair(newID:)`` changes them.
 ///
-/// The server's start, `debug verify` and `debug repair` all use this check. It does not look
-/// inside logs: recovery checks the logs, and replay checks the write-ahead log.
+/// A starting server, `debug verify` and `debug repair` all use this check. It does not verify the
+/// records in the logs: log recovery and the replay of the write-ahead log do that.
 ///
 /// | claim | evidence |
 /// |---|---|
@@ -35,23 +35,31 @@ package final class StoreCheck {
 
     let path: String
     let files: any FileSystem
-    /// The entries of the data directory.
+    /// The names of the files and folders in the data directory.
     let names: [String]
-    /// The entries of `partitions/`.
+    /// The names of the files and folders in `partitions/`.
     let partitionNames: [String]
     /// The content of `store.id`; `nil` if the file is missing or damaged.
     let mark: StoreMark?
+    /// The content of `cluster.id`; `nil` if the file is missing or cannot be parsed.
     let membership: StoreMembership?
-    /// Whether the directory is marked for a reset, so that its content does not matter.
+    /// Whether the directory is being emptied by ``UnusedStore``, so that its content does not
+    /// matter.
     let isBeingReset: Bool
-    /// The journal's latest record for each Raft group; only the intact records if the journal is
-    /// damaged.
+    /// The latest record for each Raft group in the journal of votes.
+    ///
+    /// If the journal is damaged, only its intact records are included.
     let records: [HardStateRecord]
+    /// Whether the directory has any log: the metadata log, the consumer groups' log or a
+    /// partition's log.
     private let hasLogs: Bool
     /// The files that cannot be parsed.
     private var unreadable: [Loss] = []
 
-    /// The metadata log, read lazily because the start of a healthy cluster member does not need it.
+    /// The events of the metadata log.
+    ///
+    /// They are read lazily, because a healthy cluster member does not need them for its startup
+    /// check.
     package private(set) lazy var metadata = StoredMetadata(in: path + "/meta", on: files)
 
     /// Reads the files of a locked directory; blocks.
@@ -90,8 +98,8 @@ package final class StoreCheck {
         _ = try read(DataDirectory.lostName, as: DataDirectory.lostServers)
         _ = try read(DeletionCount.fileName) { DeletionCount(lines: $0) }
         _ = try read(DefaultsFile.fileName) { DefaultsFile(lines: $0) }
-        // A server records its start in `cluster.id` before it votes, so without a recorded start
-        // it has never voted.
+        // A server adds its startup id to `cluster.id` before it votes. So if the file lists no
+        // startup, the server has never voted.
         let mayHaveVoted = membership.map { $0.lineage != StartLineage() } ?? false
         let journal = try Self.readJournal(in: path, on: files, isExpected: hasLogs || mayHaveVoted)
         records = journal.records
@@ -105,6 +113,10 @@ package final class StoreCheck {
         self.unreadable = unreadable
     }
 
+    /// Reads the journal of Raft votes.
+    ///
+    /// If the journal is damaged, or missing although `isExpected` is set, `isSound` is `false` and
+    /// only intact records are returned.
     private static func readJournal(
         in path: String, on files: any FileSystem, isExpected: Bool
     ) throws(Fault) -> (records: [HardStateRecord], isSound: Bool) {
@@ -124,19 +136,20 @@ package final class StoreCheck {
 
     // MARK: Findings
 
-    /// Whether the directory has a `cluster.id`.
+    /// Whether the server is a cluster member, which is shown by the file `cluster.id`.
     package var isMember: Bool { names.contains(DataDirectory.membershipName) }
 
     /// Whether no other server has ever had a copy of this server's logs, or relied on its votes.
     var isAlone: Bool {
         guard isMember else { return metadata.state.lastServer <= ClusterState.founder }
-        // Require an intact metadata log: a damaged or empty log may have lost the other servers.
+        // Require an intact metadata log: a damaged or empty log may have lost the events that
+        // added other servers.
         return membership?.server == ClusterState.founder && metadata.electedTerm > .zero
             && metadata.state.lastServer <= ClusterState.founder
             && (try? LogVerifier.verify(directory: path + "/meta", on: files))?.isSound == true
     }
 
-    /// Whether the journal is damaged or missing.
+    /// Whether the journal of Raft votes is damaged or missing.
     var isJournalLost: Bool { unreadable.contains { $0.name == HardStateJournal.name } }
 
     /// Whether the server has lost votes that other servers may rely on, so that it must rejoin.
@@ -150,9 +163,12 @@ package final class StoreCheck {
         return unreadable + found.compactMap(\.self).filter { !known.contains($0.name) }
     }
 
-    /// The half of the store id that the journal's records contain as their incarnation id.
+    /// The lower 64 bits of the store id, recovered from the journal of votes.
+    ///
+    /// The journal's records use these bits as the incarnation id of an initial replica.
     var recordedIncarnation: UInt64? { (record(of: .metadata) ?? records.first)?.incarnation }
 
+    /// The latest record of a Raft group in the journal of votes.
     func record(of group: RaftGroupID) -> HardStateRecord? { records.first { $0.group == group } }
 
     /// The problem with `store.id` or `cluster.id`, if either is missing or contradicts other
@@ -173,7 +189,8 @@ package final class StoreCheck {
 
     /// The problem to report if the journal was written under a different store id.
     private var foreignJournal: Loss? {
-        // Check only the metadata replica: later assignments have other incarnation ids.
+        // Check only the metadata log's record: a replica that was assigned to this server later
+        // has a different incarnation id.
         let incarnation = record(of: .metadata)?.incarnation
         guard !isBeingReset, let incarnation, let id = mark?.id,
             incarnation != id.incarnation(assignment: 1)
@@ -183,9 +200,10 @@ package final class StoreCheck {
         return Loss(StoreMark.fileName, in: path, "is damaged, or hardstate is of another store")
     }
 
-    /// Detects a journal that is older than the logs.
+    /// The problem to report if the journal of votes is older than the logs.
     ///
-    /// A vote is synced before the first entry of its term is written, and is kept as long as its log.
+    /// A replica syncs its vote before it writes the first entry of a term. The vote stays in the
+    /// journal for as long as the log exists.
     private var outdatedJournal: Loss? {
         if record(of: .metadata)?.state.term ?? .zero < metadata.electedTerm {
             return Loss(HardStateJournal.name, in: path, "is older than the metadata log")
@@ -196,20 +214,21 @@ package final class StoreCheck {
         }
     }
 
-    /// The non-empty replica folders whose partition the metadata log knows neither as existing nor
-    /// as deleted.
+    /// The non-empty replica folders whose partitions are unknown to the metadata log.
+    ///
+    /// The folders of deleted topics are not included.
     var orphans: [ReplicaFolder] {
         let state = metadata.state
         let counts = Dictionary(state.topics.map { ($0.id, $0.placements.count) }) { $1 }
         return partitionNames.compactMap { ReplicaFolder(name: $0) }.filter { folder in
             folder.partition >= counts[folder.topic] ?? 0 && !state.isDeleted(folder.topic)
-                // The error can be dropped: the server's start warns of a folder that cannot be read.
+                // Ignore a listing error: a starting server warns of a folder that cannot be read.
                 && (try? files.list(path + "/partitions/" + folder.name))?.isEmpty == false
         }
     }
 
-    /// The problem to report if the journal knows a log of consumer groups, but `groups/` is
-    /// missing.
+    /// The problem to report if `groups/` is missing, although the journal of votes has a record
+    /// for the consumer groups' log.
     private var missingGroups: Loss? {
         guard record(of: .consumerGroups) != nil, !names.contains(DataDirectory.groupsName) else {
             return nil
@@ -219,7 +238,7 @@ package final class StoreCheck {
             "is missing, with the offsets of consumer groups and the state of transactions")
     }
 
-    // MARK: Starts
+    // MARK: Startup checks
 
     /// Throws if a missing, damaged or outdated file prevents the server's start.
     ///
@@ -227,7 +246,8 @@ package final class StoreCheck {
     /// events.
     func requireStartableStore() throws(Fault) {
         try refuse(isMember ? unreadable : losses)
-        // With the journal of another store, the server would treat no event as committed.
+        // Refuse a journal from another data directory: with that journal, the server would treat
+        // no metadata event as committed.
         guard let loss = foreignJournal else { return }
         throw Fault(.dataLoss, loss.description, hint: Self.remedy)
     }
@@ -239,6 +259,7 @@ package final class StoreCheck {
         if !isMember, isAlone { try refuse(losses) }
     }
 
+    /// Throws a fault that lists the lost files, unless there are none.
     private func refuse(_ losses: [Loss]) throws(Fault) {
         guard !losses.isEmpty else { return }
         throw Fault(

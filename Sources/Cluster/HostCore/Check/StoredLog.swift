@@ -7,23 +7,30 @@ package import Faults
 internal import Records
 internal import Replication
 
-/// A closed log on disk, with what the journal of votes records about it, for offline verification
-/// and repair.
+/// A closed log on disk, for offline verification and repair.
+///
+/// It includes what the journal of Raft votes has recorded about the log.
 package struct StoredLog: Sendable {
     package var path: String
-    /// The hash that identifies the log in its frame headers; `nil` to read the hash from the log's
-    /// files.
+    /// The hash that identifies the log in its frame headers.
+    ///
+    /// If it is `nil`, the hash is read from the log's files.
     var group: UInt64?
     /// The part of the log that the journal records as durable.
     var vouched = DurableExtent.none
     /// The part of a compacted log from which tombstones may have been purged.
     var purge = PurgeExtent.none
-    /// The last entry that was synced without being known to be committed; zero if there is none.
+    /// The index of the last entry that was synced but not known to be committed.
+    ///
+    /// It is zero if there is no such entry.
     var pinned = LogIndex.zero
-    /// The index and term of a synced entry, which reveal an outdated copy of a segment file.
+    /// The index and term of the last entry that the journal records as synced.
+    ///
+    /// If a segment file has a lower term at this index, the file is an outdated copy.
     var witness = EntryWitness()
-    /// Whether two other voters exist, so that a starting server rebuilds the log if its segment
-    /// files may be outdated.
+    /// Whether the partition has at least two voters on other servers.
+    ///
+    /// If so, a starting server rebuilds a log whose segment files may be outdated.
     var hasTwoOtherVoters = false
     /// Whether other servers have replicas of the log.
     var hasCopies = false
@@ -32,7 +39,7 @@ package struct StoredLog: Sendable {
     /// Whether the log's folder must have files, so that an empty folder counts as damage.
     var needsFiles = false
 
-    /// A log outside of a data directory.
+    /// Describes a log by its path alone, as for a log outside of a data directory.
     package init(path: String) { self.path = path }
 
     /// Verifies the whole log; changes nothing.
@@ -89,8 +96,8 @@ package struct StoredLog: Sendable {
         let report = try LogRepair.repair(
             directory: path, group: group, on: files, vouched: vouched)
         guard pinned > vouched.index else { return report }
-        // The journal has no offsets for the entries that were synced but not known to be
-        // committed, so replace these entries with a gap that covers no offsets.
+        // Some entries were synced but not known to be committed, and the journal has no offsets
+        // for them. If they are lost, replace them with a gap entry that covers no offsets.
         var extent = vouched
         extent.index = pinned
         _ = try LogRepair.repair(directory: path, group: group, on: files, vouched: extent)
@@ -133,7 +140,8 @@ extension StoreCheck {
         }
         var logs = [log("meta", .metadata, RaftGroupID.metadata.high)]
         logs[0].hasCopies = membership?.server ?? 0 > ClusterState.founder
-        // A missing `meta/` is no loss by itself, because a starting server creates the folder.
+        // A missing `meta/` folder alone does not count as damage, because a starting server
+        // creates the folder.
         logs[0].needsFiles = logs[0].needsFolder && logs[0].hasCopies
         logs[0].needsFolder = logs[0].needsFolder && isJournalLost
         if names.contains(DataDirectory.groupsName) || !isMember && known[.consumerGroups] != nil {
@@ -156,7 +164,10 @@ extension StoreCheck {
         return logs
     }
 
-    /// The replicas that the metadata log assigns to this server, with the number of their peers.
+    /// The folders of the replicas that the metadata log assigns to this server.
+    ///
+    /// Each value says whether other servers have replicas of the partition, and how many of these
+    /// replicas are voters.
     private var assignedFolders: [ReplicaFolder: (hasCopies: Bool, otherVoterCount: Int)] {
         var folders: [ReplicaFolder: (hasCopies: Bool, otherVoterCount: Int)] = [:]
         let server = membership?.server ?? ClusterState.founder

@@ -9,10 +9,13 @@ internal import Records
 /// The readable events of a closed metadata log, committed or not.
 package struct StoredMetadata: Sendable {
     private(set) var events: [ClusterEvent] = []
-    /// The term of the latest election; 0 in logs of releases that had no journal.
+    /// The term of the latest leader election in the log.
+    ///
+    /// It is 0 if the log was written by a release that had no journal of votes.
     private(set) var electedTerm = Term.zero
     /// The error of the first event that this release does not know.
     private(set) var unsupported: Fault?
+    /// Builds the cluster state from the events that were read.
     private var replay = ClusterReplay(growthMin: 0)
 
     /// Reads the segment files in a folder; ignores damage, which the log's recovery reports.

@@ -12,8 +12,9 @@ package struct CleaningFacts: Sendable {
     package var horizonWait: Int64
     /// The reason why the last compaction pass failed; `nil` if it did not fail.
     package var failure: String?
-    /// The servers whose compaction has delayed the removal of tombstones unusually long; set only
-    /// on a leader.
+    /// The servers that are so far behind in compaction that tombstones are kept unusually long.
+    ///
+    /// Only a leader reports these servers.
     package var lateServers: [UInt32]
 }
 

@@ -11,8 +11,9 @@ package import Replication
 /// The shard's thread calls ``nextStep()`` in each iteration of its event loop, and ``end(_:_:)``
 /// when a step has run.
 ///
-/// Invariant: as with retention, a record is removed only under settings that were current at some
-/// moment after the record was committed.
+/// Invariant: compaction never removes a record under outdated topic settings. The settings must
+/// have been current at some moment after the record was committed. Retention follows the same
+/// rule.
 package final class ReplicaCleaner {
     private enum Phase: Equatable {
         /// The compaction pass waits for the control plane to confirm that the topic's settings are
@@ -22,7 +23,10 @@ package final class ReplicaCleaner {
         case ready
         /// A step runs on another thread.
         case running
-        /// The log has yet to apply the result of the last step, or to check the confirmed settings.
+        /// The compaction pass waits for the log.
+        ///
+        /// The log must apply the result of the last step, or check the pass against the confirmed
+        /// topic settings.
         case awaitingLog
     }
 
@@ -57,9 +61,12 @@ package final class ReplicaCleaner {
     private let reconciler: GroupReconciler
     private var random = SplitMix64(seed: 0)
     private var current: ActivePass?
+    /// The number of compaction passes for which the control plane was asked to confirm the topic's
+    /// settings.
     private var passCount: UInt64 = 0
-    /// The compaction pass that has yet to be reported to the control plane, which must confirm the
-    /// topic's settings.
+    /// The planned compaction pass that has yet to be reported to the control plane.
+    ///
+    /// The control plane then confirms that the topic's settings are current.
     private var unreportedPass: PlannedPass?
     /// Whether this shard has, or waits for, the right to compact; only one shard of a server
     /// compacts at a time.
@@ -79,8 +86,9 @@ package final class ReplicaCleaner {
         self.reconciler = reconciler
     }
 
-    /// Applies the settings, and seeds the random hash keys and the salts of compacted segment
-    /// files.
+    /// Applies the settings, and seeds the random numbers of compaction.
+    ///
+    /// These numbers are used for hash keys, and for the salts of compacted segment files.
     package func configure(_ settings: CleanerSettings, seed: UInt64) {
         self.settings = settings
         random = SplitMix64(seed: seed)
@@ -111,6 +119,7 @@ package final class ReplicaCleaner {
         }
     }
 
+    /// The replicas whose logs have compaction enabled.
     private var compacted: [Replica] {
         node.sortedReplicas.filter { $0.log.settings.compaction != nil }
     }
@@ -140,8 +149,8 @@ package final class ReplicaCleaner {
         failures[group] = nil
         guard current?.replica.group == group else { return }
         current?.isAbandoned = true
-        // Do not touch the folder, which may get another log. Reopening this log removes the
-        // temporary file of the compaction pass.
+        // Do not touch the replica's folder, because another log may be created there. The
+        // temporary file of the compaction pass is removed when this log is reopened.
         if current?.phase != .running { endPass() }
     }
 
@@ -202,6 +211,7 @@ package final class ReplicaCleaner {
         due = needs.sorted { ($0.need, $0.group) < ($1.need, $1.group) }.map(\.group)
     }
 
+    /// Starts a compaction pass on the most urgent log, unless another shard is compacting.
     private func begin() {
         if !due.isEmpty {
             wantsCleaningTurn = true
@@ -225,18 +235,23 @@ package final class ReplicaCleaner {
         endPass()
     }
 
-    /// Whether the log can be compacted without the risk that a wrong clock shortens its minimum
-    /// compaction lag.
+    /// Whether compaction of the log may rely on the wall clock.
+    ///
+    /// A wrong clock could shorten the minimum compaction lag. So a log with such a lag is
+    /// compacted only while the clock is known to be right.
     private func mayTrustClock(for replica: Replica) -> Bool {
         replica.log.settings.compaction?.lagMin == 0 || node.now.countsAge
     }
 
+    /// Forgets the current compaction pass, and lets another shard compact.
     private func endPass() {
         if wantsCleaningTurn { node.endCleaningTurn() }
         current = nil
         wantsCleaningTurn = false
     }
 
+    /// Lets the log apply the progress of the current compaction pass, and decides how the pass
+    /// continues.
     private func advance() {
         guard let replica = current?.replica, let pass = current?.pass else { return }
         current?.phase = .ready
@@ -250,7 +265,8 @@ package final class ReplicaCleaner {
                 failures[replica.group] = nil
                 events.append(
                     (replica.group, .finished(cleanOffset: replica.log.cleanOffset.rawValue)))
-                // Check the log again: the key table may have been too small for all dirty segments.
+                // Check whether the log needs another compaction pass: the table of record keys may
+                // have been too small to cover all uncompacted segments.
                 due.insert(replica.group, at: 0)
             }
         } catch {

@@ -63,7 +63,8 @@ package final class ReplicaDownloader {
         return events
     }
 
-    /// Advances the logs that are giving up their archive, and finds the downloads that are due.
+    /// Takes the next step for each log whose archiving is being turned off, and finds the
+    /// downloads that are due.
     func tick() {
         let replicas = node.sortedReplicas.filter {
             $0.log.archiveEnding != .none
@@ -107,6 +108,8 @@ package final class ReplicaDownloader {
         if node.replica(of: step.group) === replica { recordFailure(failure, of: replica) }
     }
 
+    /// Starts the download of a replica's next evicted segment, unless the last download failed
+    /// recently.
     private func begin(_ group: RaftGroupID) {
         guard let replica = node.replica(of: group), needsDownload(replica),
             failures[group].map({ node.now.milliseconds - $0.time >= archiver.retryPause }) ?? true
@@ -150,6 +153,7 @@ package final class ReplicaDownloader {
         }
     }
 
+    /// Abandons the current download, and discards the data that it has written.
     private func discard() {
         guard let replica = current.take()?.replica else { return }
         // The files of a replica that was removed are not touched again.
@@ -168,20 +172,21 @@ package final class ReplicaDownloader {
         if case .bucket(let error) = failure, error.isLoss { replaceObject(of: replica, text) }
     }
 
-    /// Gets the records of an object that the bucket has lost from another replica, if any replica
-    /// has them.
+    /// Starts to recover the records of a lost object from another replica, if any replica has
+    /// them.
     private func replaceObject(of replica: Replica, _ reason: String) {
         let group = replica.group
         let start = replica.log.localStart
         if replica.log.retainedArchive != nil, !replica.hasRefusedArchiveEnd {
-            // The control plane records the loss, and has a replica upload the records again.
+            // Report the lost object. The control plane records the loss, and tells a replica to
+            // upload the records again.
             let offsets = start.advanced(by: -1)..<start.advanced(by: 1)
             archiver.suspect(SuspectArchive(group, offsets: offsets))
         } else if replica.lacksLeadersRecords {
             repairs.scheduleRebuild(group, because: reason)
         } else if let voter = replica.voterWithOlderRecords {
-            // Hand the leadership to that voter: only a follower can be rebuilt, and only from its
-            // leader.
+            // Transfer the leadership to the voter that has the missing records. This replica can
+            // be rebuilt only as a follower, from its leader's log.
             node.perform(.transfer(to: voter), of: group)
         }
     }

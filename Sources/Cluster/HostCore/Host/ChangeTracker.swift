@@ -5,13 +5,15 @@
 /// Checking every replica once a second would keep a server with a thousand idle partitions busy.
 /// So a replica is skipped while neither it nor the cluster changes.
 struct ChangeTracker {
-    /// The replica's input count and the version of the goals at the last check.
+    /// The values that ``isDue(inputCount:view:)`` was given at the last check of the replica.
     private var lastChecked: (inputCount: UInt64, view: UInt64)?
     /// The number of checks since `lastChecked` last changed.
     private var checkCount = 0
 
-    /// How often an unchanged replica is checked: twice, because the shard's thread compares the
-    /// results of consecutive checks.
+    /// The number of times that a replica is checked after each change.
+    ///
+    /// Two checks are needed, because the shard's thread compares the results of consecutive
+    /// checks.
     private static let checksMax = 2
 
     /// Whether the replica needs another check even if nothing changes.
@@ -32,6 +34,8 @@ struct ChangeTracker {
         return true
     }
 
-    /// Requests further checks, because the replica has work that depends on time alone.
+    /// Makes the replica due for checks again, even though it has not changed.
+    ///
+    /// This is for a replica whose pending work waits only for time to pass.
     mutating func renew() { checkCount = 0 }
 }

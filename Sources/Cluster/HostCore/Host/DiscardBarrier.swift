@@ -18,15 +18,17 @@ package enum DiscardPermit: Sendable {
     case withheld
 }
 
-/// Delays discarding a replica until the metadata events that justify it are durable.
+/// Delays the deletion of a replica until the metadata events that remove the replica are durable.
 ///
-/// After a crash, a server applies only the events that its journal records as committed, which may
-/// be fewer than it had applied before. It could then reopen a discarded replica under the same id,
-/// but without the replica's votes and records.
+/// After a crash, a server applies only the events that its journal records as committed. These may
+/// be fewer events than it had applied before the crash. The server could then reopen a deleted
+/// replica under the same id, but without the replica's votes and records.
 struct DiscardBarrier {
     /// The commit index of the metadata log when the wait began; `nil` while nothing waits.
     private var awaitedCommit: LogIndex?
-    /// The journal's record count when the journal first contained `awaitedCommit`.
+    /// The number of journal records that must be synced to make `awaitedCommit` durable.
+    ///
+    /// It is `nil` until `awaitedCommit` has been written to the journal.
     private var recordCount: UInt64?
 
     /// Returns whether replicas may be discarded, or `nil` while the metadata log's commit index is
@@ -53,7 +55,7 @@ struct DiscardBarrier {
         let (count, syncedCount) = node.commons.journal.with { ($0.count, $0.syncedCount) }
         let wanted = recordCount ?? count
         recordCount = wanted
-        // Use the lower count, because compaction may have shortened the journal.
+        // Use the lower record count, because the journal may have been compacted during the wait.
         if syncedCount >= min(wanted, count) { return .granted }
         node.syncJournal()
         return nil

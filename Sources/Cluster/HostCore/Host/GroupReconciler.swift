@@ -6,14 +6,17 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// Brings each Raft group that this shard leads to its ``GroupGoal``: first the members, then the
-/// preferred leader.
+/// Gives each Raft group that this shard leads the members and the leader that the control plane
+/// wants.
+///
+/// The wanted members and leader are called the group's goal, a ``GroupGoal``. The members are
+/// changed first.
 ///
 /// If Raft refuses a change that is not possible yet, the reconciler retries at the next tick.
 ///
-/// Invariant: a leader changes the members only toward a goal that was current at some time in its
-/// term. An older goal could undo an earlier leader's change, and bring back replicas that are
-/// being deleted.
+/// Invariant: a leader changes the members only toward a goal that was current at some time in the
+/// leader's term. An older goal could undo an earlier leader's change, and bring back replicas that
+/// are being deleted.
 final class GroupReconciler {
     /// The reconciler's state for an open replica.
     private final class ReplicaState {
@@ -40,7 +43,7 @@ final class GroupReconciler {
 
     /// The most leadership transfers to preferred leaders per second.
     private static let transfersMax = 10
-    /// The most leadership transfers per second away from a server that may not lead.
+    /// The most leadership transfers per second while this server must give up all its leaderships.
     private static let handoversMax = 100
     /// Milliseconds between two attempts to transfer a leadership that this server must give up.
     private static let handoverPause: Int64 = 5000
@@ -49,8 +52,9 @@ final class GroupReconciler {
     /// The permissions to stop for a rebuild that the leaders on this shard have given.
     private let permits: StopPermits
     private let lastCopyGuard: LastCopyGuard
-    /// The minimum milliseconds between a replica's election or leadership transfer and its next
-    /// transfer.
+    /// The minimum milliseconds that a leader waits before it transfers the leadership.
+    ///
+    /// The wait begins at its election, and again at each attempted transfer.
     private let leaderPause: Int64
     private var states: [RaftGroupID: ReplicaState] = [:]
     /// The wanted members and leader of each Raft group.
@@ -58,7 +62,9 @@ final class GroupReconciler {
     /// They are kept apart from `states`, because a goal may arrive before its replica opens, and
     /// must survive when the replica is reopened.
     private var goals: [RaftGroupID: GroupGoal] = [:]
-    /// The goals that the next tick asks the control plane to confirm as current.
+    /// The Raft groups whose wanted members may be outdated.
+    ///
+    /// The next tick asks the control plane to confirm that their goals are current.
     private var unconfirmed: [UnconfirmedGoal] = []
     /// The conditions for leadership transfers; `nil` until the control plane has set them.
     var policy: LeaderPolicy? { didSet { version &+= 1 } }
@@ -106,11 +112,13 @@ final class GroupReconciler {
 
     /// Returns whether a leader knows that no reassignment of its partition is in progress.
     ///
-    /// If the leader's goal may be outdated, this asks the control plane to confirm the goal, and
-    /// returns `false`. Until a reassignment is complete, a replica that has left the Raft group
-    /// keeps its log, and another reassignment can bring that replica back.
+    /// If the leader's goal may be outdated, this method asks the control plane to confirm the
+    /// goal, and returns `false`.
+    ///
+    /// A replica that has left the Raft group keeps its log until the reassignment is complete.
+    /// Another reassignment can bring that replica back.
     func confirmSettled(_ leader: Replica) -> Bool {
-        // A standalone server has no goals.
+        // A standalone server has no goals, because its partitions are never reassigned.
         guard let goal = goals[leader.group] else { return true }
         guard leader.isReady, goal.members == nil else { return false }
         if states[leader.group]?.confirmedTerm == leader.raft.term { return true }
@@ -118,6 +126,7 @@ final class GroupReconciler {
         return false
     }
 
+    /// Records that a replica was elected, which delays its next leadership transfer.
     func noteElection(of group: RaftGroupID) { states[group]?.lastTransfer = node.now.milliseconds }
 
     /// Makes a replica that waits to be rebuilt hand over its leadership.
@@ -150,7 +159,8 @@ final class GroupReconciler {
                         settled.append(SettledGroup(group: group, assignment: goal.assignment))
                     }
                 } else if group == .metadata || state.confirmedTerm == term {
-                    // The metadata log's goal needs no confirmation: its leader is the controller.
+                    // The metadata log's wanted members need no confirmation: the log's leader is
+                    // the controller, which chooses them.
                     changeMembers(of: replica)
                 } else {
                     unconfirmed.append(UnconfirmedGoal(group: group, term: term))
@@ -212,8 +222,8 @@ final class GroupReconciler {
 
     /// Whether a majority of the given voters is in sync and not about to stop.
     ///
-    /// Otherwise a change to these voters stalls the Raft group, and does so permanently if a voter
-    /// needs a leader for its rebuild.
+    /// Without such a majority, a change to these voters would stall the Raft group. The stall is
+    /// permanent if a voter needs a leader for its rebuild.
     private func canCommit(_ voters: [ReplicaID], _ leader: Replica) -> Bool {
         let inSync = (leader.raft.followers.filter(\.isInSync).map(\.id) + [leader.id])
             .filter { !permits.isHeld(by: $0, from: leader) }
@@ -222,6 +232,7 @@ final class GroupReconciler {
 
     // MARK: Syncing
 
+    /// Sets the sync policy that a log uses while no other server has a replica of it.
     func setSyncingAlone(_ syncing: SyncPolicy, of group: RaftGroupID) {
         states[group]?.syncingAlone = syncing
     }
@@ -229,7 +240,8 @@ final class GroupReconciler {
     /// A log's sync policy, which is `.always` while other servers have, or will get, replicas of
     /// the log.
     ///
-    /// Otherwise those servers could hold records that this replica loses in a power cut.
+    /// With a weaker policy, the other servers could hold records that this replica loses in a
+    /// power cut.
     func syncing(of replica: Replica) -> SyncPolicy {
         let isAlone =
             !replica.hasCopies && replica.raft.membersAreSettled
@@ -250,8 +262,9 @@ final class GroupReconciler {
     /// Transfers leaderships to the preferred leaders, once no replicas are being moved in the
     /// cluster.
     ///
-    /// A server in maintenance or with a full disk transfers all its leaderships without waiting
-    /// for the moves. So does a single replica that waits to be rebuilt.
+    /// A server in maintenance or with a full disk transfers all its leaderships, even while
+    /// replicas are being moved. A replica that waits to be rebuilt also gives up its leadership
+    /// without waiting for the moves.
     private func moveLeaders(of replicas: [Replica]) {
         guard let policy else { return }
         let now = node.now.milliseconds
@@ -292,8 +305,9 @@ final class GroupReconciler {
         node.perform(.transfer(to: target.id), of: group)
     }
 
-    /// Begins to transfer each leadership for which another voter is responding, and returns the
-    /// Raft groups concerned.
+    /// Begins to transfer each of this shard's leaderships to a responding voter.
+    ///
+    /// Returns the Raft groups whose transfer has begun.
     func handOver() -> [RaftGroupID] {
         node.sortedReplicas.filter { $0.raft.role == .leader }.compactMap { replica in
             let voters = replica.raft.configuration.voters

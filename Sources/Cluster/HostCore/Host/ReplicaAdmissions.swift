@@ -46,7 +46,7 @@ package struct ReplicaAdmissions<Batch: QueuedBatch> {
     private var gate = AdmissionGate<Batch>()
     /// The term in which the batches were parked.
     private var term = Term.zero
-    /// The transactions whose markers were in the last append.
+    /// The transactions whose commit or abort markers were in the last append.
     private var lastEnded: [TransactionIdentity] = []
 
     package init() {}
@@ -96,12 +96,13 @@ package struct ReplicaAdmissions<Batch: QueuedBatch> {
         }
         let header = unsafe BatchHeader(reading: batch.buffer.bytes)
         guard !replica.log.reusesSequence(header) else { return false }
-        // If batches of an earlier term are still parked, keep that term: this batch then fails
-        // with them.
+        // If batches of an earlier Raft term are still parked, keep that term. The new batch then
+        // fails together with these batches.
         if gate.isEmpty { term = replica.raft.term }
         let claim = Claim(
             id: id, producer: header.producer, participant: replica.group.participant, adds: adds)
-        // A header-only retry cannot begin a transaction; park it only behind its first attempt.
+        // A retry that consists of only a batch header cannot begin a transaction. Park it only if
+        // an earlier batch of its transaction is already parked.
         guard !batch.buffer.isHeaderOnly || gate.holds(claim) else { return false }
         gate.park(batch, of: claim, sequence: header.baseSequence)
         for transaction in lastEnded { gate.noteEnd(of: transaction) }
@@ -113,13 +114,16 @@ package struct ReplicaAdmissions<Batch: QueuedBatch> {
     /// The caller must pass back a reply to each request.
     package mutating func takeQuestions() -> [TransactionCall] { gate.takeQuestions() }
 
-    /// Handles a transaction coordinator's reply, and returns the parked batches that it refuses.
+    /// Handles a transaction coordinator's reply, and returns the parked batches that the
+    /// coordinator has refused.
     package mutating func note(_ reply: TransactionReply, to call: TransactionCall) -> [Batch] {
         gate.note(reply, to: call)
     }
 
-    /// Removes and returns all parked batches if the replica is gone, or no longer leads in the
-    /// term in which they were parked.
+    /// Removes and returns the parked batches that can no longer be appended.
+    ///
+    /// This applies to all parked batches once the replica is gone, or no longer leads in the term
+    /// in which they were parked.
     package mutating func takeStale(at replica: Replica?) -> [Batch] {
         gate.isEmpty || replica?.leads(in: term) == true ? [] : gate.takeAll()
     }

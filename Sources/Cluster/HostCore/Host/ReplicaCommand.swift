@@ -31,13 +31,17 @@ package enum ReplicaCommand: Sendable {
 package enum HostCommand: Sendable {
     /// Set the members and the leader that a Raft group should have; `nil` clears the goal.
     case setGoal(GroupGoal?, of: RaftGroupID)
-    /// Act on the goals of a ``ReplicaReport/unconfirmed(_:)`` report, which are now known to be
+    /// Start the membership changes of these Raft groups, whose wanted members are confirmed as
     /// current.
+    ///
+    /// This command answers a ``ReplicaReport/unconfirmed(_:)`` report.
     case confirmGoals([UnconfirmedGoal])
     case setLeaderPolicy(LeaderPolicy)
     /// Stop exchanging messages with these servers, which were declared permanently lost.
     case refuse(Set<UInt32>)
+    /// A connection to this server was established.
     case peerFound(UInt32)
+    /// The connection to this server was closed.
     case peerLost(UInt32)
     /// Delete the records of a ``ReplicaReport/expired(_:)`` report: the retention settings are now
     /// known to be current.
@@ -45,6 +49,7 @@ package enum HostCommand: Sendable {
     /// Run the compaction pass of a ``ReplicaReport/planned(_:)`` report: the topic's settings are
     /// now known to be current.
     case clean(PlannedPass)
+    /// Limit the rate at which records are sent to replicas that are new or far behind.
     case setCopyRate(bytesPerSecond: Int)
     /// Stop the damaged replicas of a ``ReplicaReport/unsound(_:)`` report: their Raft groups have
     /// a majority without them.
@@ -97,7 +102,8 @@ package enum HostRequest: Sendable {
     /// The controller repeats the request until the response has each log's entry for the restore
     /// point. `round` identifies the controller's attempt to create the restore point.
     case archive([RaftGroupID], round: UInt64)
-    /// Return the archive state and the local offsets of each of these replicas.
+    /// Return, for each of these replicas, which records are on its disk and which are in the
+    /// bucket.
     case listArchives([RaftGroupID])
     /// Append to the mirrored partitions that this server leads, and return the state of their
     /// logs.
@@ -106,7 +112,9 @@ package enum HostRequest: Sendable {
 
 /// The response to a ``HostRequest``; ``add(_:)`` merges the responses of several hosts.
 package struct HostResponse: Sendable {
+    /// The log end and Raft state of each open replica; set by ``HostRequest/listReplicas``.
     package var replicas: [RemainingReplica] = []
+    /// The Raft groups that this server leads, with the state of their followers.
     package var leaderships: [ServerReport.Leadership] = []
     /// The replicas that are being repaired or wait for a repair; set by
     /// ``HostRequest/listLeaderships``.
@@ -117,18 +125,19 @@ package struct HostResponse: Sendable {
     package var transfers: [RaftGroupID] = []
     /// The permissions for damaged replicas to stop, which the leaders on this server have given.
     package var permits: [StopPermit] = []
-    /// The restore point entries of the logs whose uploads have finished.
+    /// For each log whose upload has finished, the row that describes the log in the restore point.
     package var archived: [PointRow] = []
-    /// The archive state and the local offsets of each requested replica.
+    /// For each requested replica, which records are on its disk and which are in the bucket.
     package var archives: [ArchiveHolding] = []
     /// The state of each mirrored partition's log after the requested append.
     package var mirrored: [MirrorPosition] = []
-    /// The server's errors with the bucket; set by ``HostRequest/listLeaderships``, like the next
-    /// two fields.
+    /// The server's errors with the bucket; set by ``HostRequest/listLeaderships``.
     package var archiveFailures: [String] = []
-    /// The lost archive objects that the cluster's feature level cannot record.
+    /// The lost objects in the bucket that the metadata log cannot record, because the cluster's
+    /// feature level is too low; set by ``HostRequest/listLeaderships``.
     package var unrecordedLosses: [ServerReport.Failure] = []
-    /// The bytes of closed segments that the leaders have yet to upload.
+    /// The bytes of closed segments that the leaders have yet to upload; set by
+    /// ``HostRequest/listLeaderships``.
     package var uploadBacklog: UInt64 = 0
     /// The offset in the metadata log up to which a restart after a crash would apply all events.
     package var durableEventsEnd = Offset.zero
@@ -156,8 +165,10 @@ package struct HostResponse: Sendable {
 package struct GroupGoal: Sendable, Equatable {
     /// The members that the group should have; `nil` if no change is pending.
     package var members: Configuration?
-    /// The number of the replica assignment to report as complete once the Raft group has these
-    /// members; 0 for the metadata log.
+    /// The sequence number of the replica assignment that asks for `members`; 0 for the metadata
+    /// log.
+    ///
+    /// The leader reports this assignment as complete once the Raft group has these members.
     package var assignment: UInt32
     /// The server that should lead; `nil` for any.
     package var leader: UInt32?

@@ -11,9 +11,9 @@ package import Replication
 /// The open replicas of one log shard: a ``Replication/ReplicaNode`` that follows the control
 /// plane's commands.
 ///
-/// The shard's thread appends records and completes I/O directly at the ``node``. It goes through
-/// the host to add and remove replicas, to deliver messages and to end each iteration of its event
-/// loop, so that the host can report changes and block servers that were declared lost.
+/// The shard's thread calls the ``node`` directly to append records and to complete I/O. It calls
+/// the host to add and remove replicas, to deliver messages, and to end each iteration of its event
+/// loop. The host can therefore report changes, and block servers that were declared lost.
 package final class ReplicaHost {
     /// The replicas, and the loop that runs them.
     package let node: ReplicaNode
@@ -38,13 +38,15 @@ package final class ReplicaHost {
     private var lostServers: Set<UInt32> = []
     /// The Raft groups whose leadership transfer for a ``HostRequest/handOver`` has not ended.
     private var pendingHandovers: Set<RaftGroupID> = []
-    /// The term in which this server was last reported to lead the metadata log; `nil` if it does
-    /// not lead.
+    /// The term in which this server leads the metadata log, as last reported to the control plane.
+    ///
+    /// It is `nil` if this server does not lead the metadata log.
     private var controllingTerm: Term?
     private var reports: [ReplicaReport] = []
     /// Delays the deletion of replicas until the metadata events that remove them are durable.
     ///
-    /// It is `nil` on a standalone server, which commits its whole metadata log at each start.
+    /// It is `nil` on a standalone server, which treats its whole metadata log as committed at each
+    /// startup.
     private var barrier: DiscardBarrier?
     /// The replica folders whose removal was not permitted yet, and must be retried.
     private var withheldFolders: [ReplicaFolder] = []
@@ -119,7 +121,8 @@ package final class ReplicaHost {
 
     /// Removes a replica; if `permit` is `.granted`, also deletes its Raft term and vote.
     package func remove(_ group: RaftGroupID, discardingBy permit: DiscardPermit? = nil) {
-        // If the vote is kept, a reopened replica can tell from it that its records are gone.
+        // If the vote stays in the journal and the replica is opened again, the vote reveals that
+        // the replica's records are gone.
         node.remove(group, forgetting: permit == .granted)
         names[group] = nil
         reconciler.remove(group)
@@ -207,6 +210,7 @@ package final class ReplicaHost {
         return response
     }
 
+    /// Makes a surviving replica the only voter of its Raft group; returns the fault if that fails.
     private func restore(_ order: GroupRestoration) -> Fault? {
         guard let replica = node.replica(of: order.group), let name = names[order.group] else {
             return Fault(.partitionNotFound, "a replica to restore is not on this server")
@@ -223,7 +227,7 @@ package final class ReplicaHost {
         return nil
     }
 
-    // MARK: Turns
+    // MARK: Event loop
 
     /// Processes a message from another server, unless that server was declared lost.
     ///
@@ -265,8 +269,9 @@ package final class ReplicaHost {
 
     /// Ends an iteration of the event loop, and returns the node's outputs.
     ///
-    /// The caller takes the reports before it performs the outputs. It ignores
-    /// ``Replication/ReplicaNode/Output/expired(_:)``, which the host turns into a report.
+    /// The caller must call ``takeReports()`` before it performs the outputs. The caller ignores
+    /// ``Replication/ReplicaNode/Output/expired(_:)``, because the host turns that output into a
+    /// report.
     package func endTurn() -> [ReplicaNode.Output] {
         var outputs = node.endTurn()
         for output in outputs { handle(output) }
@@ -310,7 +315,7 @@ package final class ReplicaHost {
             reportControl(of: replica)
         case .event(_, .committed): break
         case .event(let replica, let event):
-            // The replica may have been removed in this turn.
+            // The replica may have been removed in this iteration of the event loop.
             if node.replica(of: replica.group) === replica { handle(event, of: replica) }
         case .send, .sync, .read, .remove, .answered, .journalFailed: break
         }
@@ -356,6 +361,7 @@ package final class ReplicaHost {
         reports.append(.controlling(leader))
     }
 
+    /// Reports the end of a leadership transfer, if a ``HostRequest/handOver`` began that transfer.
     private func endHandover(of group: RaftGroupID) {
         if pendingHandovers.remove(group) != nil { reports.append(.transferEnded(group)) }
     }
@@ -394,8 +400,9 @@ extension ServerReport.Leadership {
 extension ReplicaNode.Settings {
     /// The settings of a server's node, with default timers and limits.
     ///
-    /// - Parameter hasPeers: Whether topic settings can change at other servers, so that the
-    ///   control plane must confirm them before retention deletes records.
+    /// - Parameter hasPeers: Whether the server is a cluster member. Other servers can then change
+    ///   a topic's settings, so the control plane must confirm the settings before retention
+    ///   deletes records.
     package init(_ identity: NodeIdentity, hasPeers: Bool) {
         self.init(
             node: UInt64(identity.server), cluster: identity.cluster,

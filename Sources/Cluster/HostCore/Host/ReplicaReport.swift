@@ -23,8 +23,10 @@ package enum ReplicaReport: Sendable {
     /// Raft groups that this server leads now have their assigned members; repeated until their
     /// goals change.
     case settled([SettledGroup])
-    /// Leaders on this server ask the control plane to confirm that their goals are current, which
-    /// they need before they change members.
+    /// Leaders on this server ask the control plane whether the wanted members of their Raft groups
+    /// are current.
+    ///
+    /// A leader needs this confirmation before it changes the members.
     case unconfirmed([UnconfirmedGoal])
     /// Records have exceeded their retention, and are deleted once the settings are confirmed as
     /// current.
@@ -51,11 +53,13 @@ package enum ReplicaReport: Sendable {
 /// A Raft group that this server leads, and whose members now match a replica assignment.
 package struct SettledGroup: Sendable, Equatable {
     package var group: RaftGroupID
+    /// The sequence number of the replica assignment that is now complete.
     package var assignment: UInt32
 }
 
-/// A Raft group whose leader needs the control plane to confirm, in the leader's term, that the
-/// group's goal is current.
+/// A leader's request to confirm that the wanted members of its Raft group are current.
+///
+/// The confirmation is valid only in the leader's term.
 package struct UnconfirmedGoal: Sendable, Equatable {
     package var group: RaftGroupID
     package var term: Term
@@ -64,12 +68,14 @@ package struct UnconfirmedGoal: Sendable, Equatable {
 /// A replica that survives the loss of other servers, with the offset after its last record.
 package struct RemainingReplica: Sendable, Equatable {
     package var group: RaftGroupID
+    /// The replica's Raft state, from which the most up-to-date surviving replica is chosen.
     package var survivor: Survivor
     package var end: Offset
-    /// The sequence number of the replica's latest archive manifest; 0 if that manifest is from
-    /// before the log's last term.
+    /// The sequence number of the replica's latest archive manifest.
     ///
-    /// It is `nil` if the log has no archive, or if the server's release does not report it.
+    /// It is 0 if the manifest was uploaded in an earlier term than that of the log's last entry.
+    /// It is `nil` if the log has no archive, or if the server's release does not report the
+    /// number.
     package var uploadCount: UInt32?
 
     package init(group: RaftGroupID, survivor: Survivor, end: Offset) {
@@ -79,7 +85,8 @@ package struct RemainingReplica: Sendable, Equatable {
     }
 }
 
-/// A command to restore a Raft group that has lost its majority from one surviving replica.
+/// A command to make one surviving replica the only voter of a Raft group that has lost its
+/// majority.
 package struct GroupRestoration: Sendable, Equatable {
     package var group: RaftGroupID
     /// The last entry of the replica's log when it was chosen as the most up-to-date survivor.

@@ -3,8 +3,9 @@
 internal import DequeModule
 internal import Replication
 
-/// Limits a shard's concurrent background jobs by kind, so that no kind occupies the I/O threads
-/// that syncs need.
+/// Limits how many background jobs of each kind a shard runs at once.
+///
+/// Without the limits, one kind of job could occupy the I/O threads that syncs need.
 struct JobLimits {
     /// Jobs that share a limit.
     enum Kind {
@@ -30,6 +31,7 @@ struct JobLimits {
     /// The number of running and waiting jobs that change each replica's files.
     private var groupCounts: [RaftGroupID: Int] = [:]
 
+    /// Whether no job is running.
     var isEmpty: Bool { runningCounts.values.allSatisfy { $0 == 0 } }
 
     /// Whether a job of a kind would start at once.

@@ -5,9 +5,9 @@ internal import Faults
 
 /// A partition whose log is closed, and the schedule for reopening it.
 ///
-/// A log that runs out of disk space during a sync, or out of file descriptors or memory, cannot
-/// tell which of its last writes are durable. So it fails as it would after a device error. But
-/// such a shortage is temporary, and reopening the log recovers its durable end.
+/// A log may run out of disk space during a sync, or out of file descriptors or memory. It then
+/// cannot tell which of its last writes are durable, so it fails as after a device error. But such
+/// a shortage is temporary, and reopening the log recovers all durable records.
 struct PendingReopen<Handle> {
     /// The condition for the next attempt.
     enum Schedule {
@@ -26,7 +26,9 @@ struct PendingReopen<Handle> {
     /// rebuilt.
     var setsAside = false
     var schedule = Schedule.immediately
-    /// Milliseconds to wait after a failed attempt, since each attempt may copy the end of a log.
+    /// The milliseconds to wait after a failed attempt to reopen the log.
+    ///
+    /// Attempts are spaced out because each attempt may copy the end of the log.
     var backoff = Backoff<Int64>(first: 1000, limit: 60_000)
 
     func isDue(at now: Int64) -> Bool {

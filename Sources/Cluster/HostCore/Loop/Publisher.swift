@@ -8,8 +8,8 @@ package import Replication
 
 /// Decides which state of a replica is visible to producers and consumers.
 ///
-/// After a log is reopened or rebuilt, readers keep the earlier snapshot until the log has caught
-/// up.
+/// After a log is reopened or rebuilt, readers keep their snapshot of the old log until the new log
+/// has caught up.
 package struct Publisher {
     /// The state of a replica to make visible to producers and consumers.
     package struct Publication {
@@ -23,6 +23,7 @@ package struct Publisher {
             case follow
         }
 
+        /// Which snapshot of the log readers see next.
         package var readers: Readers
         /// The error that keeps the replica from accepting records.
         package var failure: FileError?
@@ -30,7 +31,9 @@ package struct Publisher {
         package var term: Term?
     }
 
-    /// The error of the journal of Raft terms and votes, which fails all replicas.
+    /// The error with which the journal of Raft terms and votes has failed.
+    ///
+    /// After such an error, no replica accepts records.
     package var journalFailure: FileError?
     /// Whether the log was reopened or is being rebuilt, and readers still see the earlier
     /// snapshot.

@@ -25,11 +25,13 @@ package final class ShardLoop<Open: ShardReplica> {
         case stopping
         /// The last records are being synced.
         case finishing
-        /// The durable end of each log was written to the journal, which is being synced.
+        /// The last durable entry of each log was recorded in the journal of votes, and the journal
+        /// is being synced.
         case vouching
         case closed
     }
 
+    /// A queued command, or a queued request with the callback for its response.
     private enum BacklogItem {
         case order(ShardOrder<Open.Handle>)
         case request(HostRequest, (Result<HostResponse, Fault>) -> Void)
@@ -37,7 +39,9 @@ package final class ShardLoop<Open: ShardReplica> {
 
     package let host: ReplicaHost
     package let node: ReplicaNode
-    /// Whether the disk has free space; reopening a log needs some, to copy the log's end.
+    /// Whether the disk has free space.
+    ///
+    /// Reopening a log needs free space, because it may copy the end of the log.
     package var hasRoom = true
     /// Whether the data directory must not be changed any more, because another volume may be
     /// mounted there.
@@ -46,13 +50,16 @@ package final class ShardLoop<Open: ShardReplica> {
     private let directory: DataDirectory
     private var phase = Phase.running
     private var outputs: Deque<ShardOutput<Open>> = []
-    /// The queued commands and requests: the first that has to wait, and all that arrived after it.
+    /// The commands and requests that have not run yet, oldest first.
+    ///
+    /// If the oldest item has to wait, all later items wait behind it.
     private var backlog: Deque<BacklogItem> = []
-    /// The decisions on whether the queued `release` and `remove` commands may delete data, in the
-    /// order of these commands.
+    /// For each queued `release` or `remove` command, the decision on whether it may delete data.
+    ///
+    /// The decisions are in the same order as the commands.
     private var permits: Deque<DiscardPermit> = []
-    /// The callbacks of the shards that wait for this shard to decide whether they may delete
-    /// replicas.
+    /// The callbacks of shards that have asked for permission to delete replicas, and wait for this
+    /// shard's answer.
     private var permitRequests: Deque<(DiscardPermit) -> Void> = []
     /// The partitions whose logs are closed and wait to be reopened.
     private var reopens: [RaftGroupID: PendingReopen<Open.Handle>] = [:]
@@ -91,13 +98,15 @@ package final class ShardLoop<Open: ShardReplica> {
     private var now: Int64 { node.now.milliseconds }
     /// Whether compaction, uploads and downloads may run.
     ///
-    /// If they are cut short, the server removes their unfinished files at its next start.
+    /// If this work is interrupted, the server removes its unfinished files at the next startup.
     private var runsBackgroundWork: Bool { phase == .running && !isRetired }
 
     private func partition(of group: RaftGroupID) -> Open.Handle? {
         replica(of: group)?.partition ?? reopens[group]?.partition
     }
 
+    /// Outputs an event of a partition for logs and metrics, if the partition is still on this
+    /// shard.
     private func emit(_ event: ShardEvent, of group: RaftGroupID) {
         if let partition = partition(of: group) { outputs.append(.event(partition, event)) }
     }
@@ -122,6 +131,9 @@ package final class ShardLoop<Open: ShardReplica> {
         host.receive(message)
     }
 
+    /// Queues a command from the control plane, and runs it as soon as possible.
+    ///
+    /// An urgent command skips the queue.
     package func submit(_ order: ShardOrder<Open.Handle>) {
         switch order {
         case .host(let command) where command.isUrgent: return host.perform(command)
@@ -146,15 +158,18 @@ package final class ShardLoop<Open: ShardReplica> {
         }
     }
 
-    /// Tells a shard whether it may delete replicas, once the metadata events committed so far are
-    /// durable or cannot be made so.
+    /// Tells the requesting shard whether it may delete replicas.
+    ///
+    /// The answer waits until the metadata events committed so far are durable, or until they
+    /// cannot be made durable.
     package func issuePermit(to requester: @escaping (DiscardPermit) -> Void) {
         permitRequests.append(requester)
         runBacklog()
     }
 
-    /// Receives the answer to the oldest unanswered ``ShardOutput/needsPermit``, which says whether
-    /// replicas may be deleted.
+    /// Receives the decision on whether replicas may be deleted.
+    ///
+    /// The decision answers the oldest unanswered ``ShardOutput/needsPermit``.
     package func receive(_ permit: DiscardPermit) { permits.append(permit) }
 
     /// Handles the result of a job; the replicas may have changed since the job started.
@@ -177,13 +192,13 @@ package final class ShardLoop<Open: ShardReplica> {
         runBacklog()
     }
 
-    // MARK: Turns
+    // MARK: Event loop
 
     /// Runs the queued commands, repairs and background work that the latest inputs have made
     /// possible.
     ///
-    /// Call it before ``endTurn()``, which may start a sync that would again delay the release or
-    /// the rebuild of a replica.
+    /// Call this method before ``endTurn()``. Ending the iteration may start a new sync, and a
+    /// replica cannot be closed or rebuilt during a sync.
     package func advance() {
         runBacklog()
         performRepairs()
@@ -289,7 +304,7 @@ package final class ShardLoop<Open: ShardReplica> {
             "a group is open, and waits to be opened")
     }
 
-    // MARK: Orders
+    // MARK: Commands
 
     /// Performs the queued commands and requests, up to the first that has to wait.
     private func runBacklog() {
@@ -299,6 +314,7 @@ package final class ShardLoop<Open: ShardReplica> {
         while let first = backlog.first, isDue(first) { perform(backlog.removeFirst()) }
     }
 
+    /// Whether a queued command or request can run now.
     private func isDue(_ item: BacklogItem) -> Bool {
         switch item {
         case .order(.release(let groups, _)):
@@ -403,6 +419,7 @@ package final class ShardLoop<Open: ShardReplica> {
         host.repairs.noteUnopened(spec.group, because: fault)
     }
 
+    /// Closes a replica's log, and schedules its reopening.
     private func closeLog(of group: RaftGroupID, forRebuild: Bool) {
         guard let open = replica(of: group) else { return }
         host.remove(group)
@@ -439,6 +456,7 @@ package final class ShardLoop<Open: ShardReplica> {
         }
     }
 
+    /// Handles the result of an attempt to reopen a log.
     private func endReopening(by spec: ReplicaSpec, _ result: Result<Replica, Fault>) {
         // The loop may have been closed meanwhile.
         guard let reopen = reopens[spec.group] else { return }

@@ -22,8 +22,10 @@ package enum ShardOutput<Open: ShardReplica> {
     case journalFailed(Open, FileError)
     /// Fail the callers of a partition permanently.
     case ended(Open.Handle, Open?, because: Fault, DiscardPermit?)
-    /// The Raft group's replica was closed permanently, so a new replica may be opened with this
-    /// journal record.
+    /// The Raft group's replica was closed permanently, so a new replica may be opened.
+    ///
+    /// If the replica was not open, the record is the group's term and vote from the journal.
+    /// Otherwise the record is `nil`.
     case released(RaftGroupID, HardStateRecord?)
     /// The shard is stopping: append the queued batches, and refuse new batches.
     case appendLast(Open)

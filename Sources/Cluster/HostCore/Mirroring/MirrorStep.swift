@@ -22,13 +22,17 @@ package struct SourceBatch: Sendable {
 
 /// Asks the leader of a mirrored partition for its ``MirrorPosition``, after an optional append.
 package struct MirrorStep: Sendable {
+    /// Records from the source cluster to append to a mirrored partition's log.
     package struct Append: Sendable {
         /// The term and the end offset that the log is expected to have; the append is dropped if
         /// either differs.
         package var term: Term
         package var end: Offset
-        /// The offset up to which the log is filled with gaps, because the source has deleted those
-        /// records; 0 for no gaps.
+        /// The offset to which the log must skip, because the source has deleted the records before
+        /// it.
+        ///
+        /// The log is padded up to this offset with gap entries, which contain no records. The
+        /// value 0 means that nothing is skipped.
         package var padEnd = Offset.zero
         /// The batches in offset order, starting at or after both `end` and `padEnd`.
         package var batches: [SourceBatch] = []
@@ -62,10 +66,13 @@ package struct MirrorPosition: Sendable {
     package var highWatermark: Offset
     /// The offset after the last record, which may not be committed.
     package var end: Offset
-    /// The latest mirror state entry in the log; `nil` if the log has none.
+    /// The mirror's progress, from the latest log entry that records it; `nil` if the log has no
+    /// such entry.
     package var mark: MirrorMark?
-    /// Whether the entry that ends mirroring and opens the log to producers is committed, so that
-    /// it survives a change of leader.
+    /// Whether mirroring has ended permanently, and the log is open to producers.
+    ///
+    /// This is so once the log entry that ends mirroring is committed, and therefore survives a
+    /// change of leader.
     package var isSealed: Bool
     package var hasOpenTransaction: Bool
     /// The reason why the log accepts no records from the source; `nil` if it accepts them.

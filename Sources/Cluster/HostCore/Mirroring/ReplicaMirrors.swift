@@ -26,13 +26,16 @@ internal import Replication
 /// This type stores no progress. Each step follows from the log's last state entry, so any leader
 /// can continue.
 final class ReplicaMirrors {
-    /// Milliseconds by which the `caughtUp` time in the log's last mirror state entry may lag
-    /// before a new entry is written.
+    /// Milliseconds between updates of the `caughtUp` time in the log.
+    ///
+    /// That is the time at which the mirror last had all of the source's records. Each update
+    /// appends a mirror state entry.
     private static let markInterval: Int64 = 600_000
     /// The target size of one write, in bytes.
     private static let writeSize = 1 << 20
-    /// The most gap entries that one request appends, because every second gap entry starts a new
-    /// segment.
+    /// The most gap entries that one request appends.
+    ///
+    /// The limit is needed because every second gap entry starts a new segment.
     private static let gapsMax = 16
 
     /// Whether the disk has free space, and the shard is not stopping.
@@ -40,6 +43,7 @@ final class ReplicaMirrors {
 
     private let node: ReplicaNode
     private var settings: [RaftGroupID: TopicMirrorSettings] = [:]
+    /// The number of gap entries that the current request may still append; see ``gapsMax``.
     private var gapsLeft = 0
 
     init(_ node: ReplicaNode) { self.node = node }
@@ -61,8 +65,8 @@ final class ReplicaMirrors {
         let log = replica.log
         var takenCount: Int?
         if let append = step.append {
-            // Accept a log that has grown only by the gaps up to `padEnd`, which are also appended
-            // between requests.
+            // The log must end where the request expects. Gap entries up to `padEnd` are the only
+            // growth allowed, because the leader also appends them between requests.
             let padded = append.end...max(append.end, log.mirrorMark?.padEnd ?? .zero)
             if append.term == replica.raft.term, padded.contains(log.nextOffset), isCopying(replica)
             {
@@ -133,8 +137,10 @@ final class ReplicaMirrors {
         return write(mark, to: replica)
     }
 
-    /// Appends the mirror state entry and the gaps that precede or replace a batch; returns whether
-    /// all were appended.
+    /// Prepares the log for a batch from the source; returns `false` if an append has failed.
+    ///
+    /// It appends a mirror state entry if one is due, and then gap entries up to the batch. If the
+    /// batch is not copied, the gap entries also cover the batch's offsets.
     private func prepare(_ replica: Replica, for batch: SourceBatch, caughtUp: Timestamp) -> Bool {
         let log = replica.log
         guard var mark = log.mirrorMark else {
@@ -150,7 +156,7 @@ final class ReplicaMirrors {
             replica, to: batch.buffer == nil ? batch.offsets.upperBound : batch.offsets.lowerBound)
     }
 
-    /// The entries for the leading batches that fit into one write.
+    /// Converts the first batches to log entries, as many as fit into one write.
     private func entries(of batches: ArraySlice<SourceBatch>, in log: Log) -> [LogEntry] {
         var entries: [LogEntry] = []
         var end = log.nextOffset
@@ -169,17 +175,18 @@ final class ReplicaMirrors {
         return entries
     }
 
-    // MARK: Padding and sealing
+    // MARK: Skipping offsets and ending the mirroring
 
-    /// Appends the outstanding gaps, or continues to end the mirroring of a promoted topic.
+    /// Appends the gap entries that the log still lacks, or continues to end the mirroring of a
+    /// promoted topic.
     ///
     /// - Returns: Whether the log accepts further records from the source.
     private func advance(_ replica: Replica) -> Bool {
         let log = replica.log
         gapsLeft = Self.gapsMax
         guard replica.isReady else { return false }
-        // A log without mirror settings belongs to a promoted topic. A restore or a recovery has
-        // lost the entry that ended its mirroring.
+        // If a mirrored log has no mirror settings, its topic was already promoted. A restore or a
+        // recovery has then lost the entry that ended the mirroring.
         let isPromoted = settings[replica.group]?.phase ?? .promoted >= .sealing
         guard !isPromoted, log.mirrorMark?.phase != .sealing else {
             seal(replica)

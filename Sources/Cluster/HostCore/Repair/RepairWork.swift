@@ -8,8 +8,10 @@ package import Replication
 package enum RepairWork: Sendable {
     /// Scan a segment for damage on another thread; then call ``ReplicaRepairs/end(_:_:)``.
     case check(DamageCheck)
-    /// Close the replica if it is open, move its files to a `.damaged` folder, and open it again
-    /// with these ``ReplicaSpec/formerMembers``.
+    /// Close the replica if it is open, move its files to a `.damaged` folder, and reopen it empty.
+    ///
+    /// `formerMembers` are the Raft group's members before the rebuild; see
+    /// ``ReplicaSpec/formerMembers``.
     case rebuild(RaftGroupID, formerMembers: [ReplicaID])
     /// Mark the replica on disk as incomplete, so that it does not vote until it has caught up.
     case mark(RaftGroupID)
@@ -45,7 +47,9 @@ package struct UnsoundReplica: Sendable, Equatable {
     package var group: RaftGroupID
     /// Whether the replica has stopped taking part in its Raft group.
     package var isStopped: Bool
-    /// The sets of voters in each of which a new leader needs a majority; empty unless the replica
-    /// leads but cannot commit.
+    /// The Raft group's voters if this replica leads but cannot commit; otherwise empty.
+    ///
+    /// During a membership change there may be two sets of voters. A new leader needs a majority in
+    /// each set.
     package var stalledVoters: [[UInt32]] = []
 }

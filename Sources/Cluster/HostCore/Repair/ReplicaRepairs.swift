@@ -32,6 +32,7 @@ package final class ReplicaRepairs {
         var isContradicted = false
         /// Whether the replica's log could not be opened.
         var isUnopened = false
+        /// Whether the replica is copying its log from the other replicas.
         var isRebuilding = false
         /// The time at which damaged entries were found; `nil` once all are rewritten.
         var damagedSince: Int64?
@@ -41,24 +42,30 @@ package final class ReplicaRepairs {
         var storesToCheck: [String] = []
         /// The time at which each segment file was last scanned for damage.
         var checkTimes: [String: Int64] = [:]
+        /// Whether a segment file is being scanned for damage.
         var isChecking = false
     }
 
     /// The hourly limits on a replica's repairs.
     private struct Budgets {
+        /// The limit on repairs that rewrite damaged entries in place.
         var rewrites = RepairBudget(perHour: 100)
+        /// The limit on repairs that copy the whole log from the other replicas.
         var rebuilds = RepairBudget(perHour: 3)
     }
 
     /// Milliseconds before a segment with known damage is checked again.
     private static let recheckPause: Int64 = 10_000
-    /// Milliseconds for which a replica requests damaged entries that the other replicas may have
-    /// deleted, before it asks for a rebuild instead.
+    /// Milliseconds for which a replica tries to fetch damaged entries that the other replicas may
+    /// have deleted.
+    ///
+    /// After this time, the replica asks for a rebuild instead.
     private static let expiredEntriesTimeout: Int64 = 5000
 
     private let node: ReplicaNode
     private var states: [RaftGroupID: RepairState] = [:]
     private var budgets: [RaftGroupID: Budgets] = [:]
+    /// The actions that the shard's thread has yet to fetch with ``takeWork()``.
     private var work: [RepairWork] = []
     /// Whether the replicas that need a rebuild must be reported to the control plane again.
     private var isReportDue = false
@@ -98,7 +105,7 @@ package final class ReplicaRepairs {
 
     /// Schedules the rebuild of a replica whose log cannot be opened.
     package func noteUnopened(_ group: RaftGroupID, because fault: Fault) {
-        // The files of a newer release are not damaged.
+        // Do not rebuild a log that a newer release has written: its files are not damaged.
         guard hasPeers, fault.code != .unsupportedFormat else { return }
         states[group] = RepairState(isUnopened: true)
         scheduleRebuild(group, because: fault.message)
@@ -121,13 +128,13 @@ package final class ReplicaRepairs {
                 because: "entry \(index) is damaged, and another replica's copy does not fit")
         case .observed(.lostEntries) where replica.raft.hasLostEntries:
             states[replica.group, default: RepairState()].isRebuilding = true
-            // Do not mark the replica as incomplete if it has lost pinned entries, which were
-            // synced but not known to be committed. The journal reveals their loss, and `debug
-            // repair` can replace them.
+            // Do not mark the replica as incomplete if it has lost entries that were synced but not
+            // known to be committed. The journal already reveals that loss, and `debug repair` can
+            // replace these entries.
             if !replica.raft.lacksPinnedEntries { work.append(.mark(replica.group)) }
         case .roleChanged(let report) where report.leader != nil && replica.needsRebuild:
-            // The replica had lost the entries that name the other voters; now it knows a leader to
-            // rebuild from.
+            // The replica had lost the entries that name the other voters. Now that it knows a
+            // leader, it can be rebuilt from that leader.
             guard hasPeers, report.role == .follower else { return }
             scheduleRebuild(replica.group, because: lossDescription(of: replica))
         case .failed(.unusable(let path, let reason)) where replica.raft.lacksPinnedEntries:
@@ -180,6 +187,7 @@ package final class ReplicaRepairs {
         beginCheck(of: replica)
     }
 
+    /// Starts to scan the replica's next suspect segment file for damage, unless a scan is running.
     private func beginCheck(of replica: Replica) {
         let group = replica.group
         while states[group]?.isChecking == false, let path = states[group]?.storesToCheck.first {
@@ -229,8 +237,9 @@ package final class ReplicaRepairs {
 
     // MARK: Rebuilds
 
-    /// Stops damaged replicas with their leaders' permission, unless a replica has since seen a
-    /// later term.
+    /// Stops the damaged replicas whose leaders have permitted them to stop for a rebuild.
+    ///
+    /// A permission is ignored if the replica has since seen a later term.
     func stop(by permits: [StopPermit]) {
         let valid = permits.filter { permit in
             node.replica(of: permit.group).map { $0.raft.term <= permit.term } ?? false
@@ -243,7 +252,9 @@ package final class ReplicaRepairs {
         stop(groups.filter { report(of: $0)?.stalledVoters.isEmpty == false })
     }
 
-    /// Stops replicas that need a rebuild; a replica that leads names the next leader first.
+    /// Takes replicas that need a rebuild out of their Raft groups.
+    ///
+    /// If such a replica leads, it first names the next leader.
     private func stop(_ groups: [RaftGroupID]) {
         for group in groups where states[group]?.rebuildReason != nil {
             guard let replica = node.replica(of: group) else { continue }
@@ -256,7 +267,8 @@ package final class ReplicaRepairs {
     func rebuild(_ groups: [RaftGroupID]) {
         for group in groups where report(of: group)?.isStopped == true {
             let replica = node.replica(of: group)
-            // Skip a syncing replica; the control plane retries.
+            // Skip a replica whose log is being synced to disk; the control plane repeats the
+            // rebuild command.
             guard replica?.isSyncing != true else { continue }
             budgets[group, default: Budgets()].rebuilds.spend(at: now)
             states[group] = RepairState(isRebuilding: true)
@@ -265,6 +277,7 @@ package final class ReplicaRepairs {
         }
     }
 
+    /// Whether the replica has reached its hourly limit of rebuilds.
     private func keepsFailing(_ group: RaftGroupID) -> Bool {
         budgets[group]?.rebuilds.isSpent(at: now) ?? false
     }
@@ -285,6 +298,7 @@ package final class ReplicaRepairs {
             group: group, isStopped: replica?.raft.hasFailed ?? true, stalledVoters: stalled)
     }
 
+    /// The Raft group's sets of voters if the replica leads but cannot commit; otherwise empty.
     private func stalledVoters(of replica: Replica) -> [[UInt32]] {
         guard replica.raft.role == .leader else { return [] }
         let sets = replica.quorums

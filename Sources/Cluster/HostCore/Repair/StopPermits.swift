@@ -6,7 +6,7 @@ package import Replication
 
 /// A leader's permission for a damaged replica to stop for a rebuild.
 ///
-/// It becomes invalid once the replica knows a later term.
+/// The permission becomes invalid once the replica knows a later term.
 package struct StopPermit: Sendable, Equatable {
     package var group: RaftGroupID
     package var term: Term
@@ -20,12 +20,13 @@ package struct StopPermit: Sendable, Equatable {
 /// Decides which damaged replicas may stop for a rebuild, in the Raft groups that this shard leads.
 ///
 /// Invariant: a majority of the voters is in sync and has no valid permission to stop. Once a
-/// leader has given a replica permission, it counts that replica as absent for the rest of its
-/// term, whether or not the permission was delivered. A later leader counts only replicas that have
-/// responded in its term, which invalidates their permissions. Safety depends on no clock.
+/// leader has given a replica permission, the leader counts that replica as absent for the rest of
+/// the term. It does so even if the permission was never delivered. A later leader counts only
+/// replicas that have responded in the new term, and whose old permissions are therefore invalid.
+/// Safety does not depend on any clock.
 ///
-/// A permission that is never used would keep the other voters from stopping, so the leader then
-/// ends its term by transferring the leadership.
+/// A permission that is never used would keep the other voters from stopping. To revoke such a
+/// permission, the leader ends its term by transferring the leadership.
 final class StopPermits {
     /// The permissions to stop that a leader has given in one term.
     private struct TermPermits {
@@ -37,8 +38,9 @@ final class StopPermits {
         var transferCount = 0
     }
 
-    /// Milliseconds for a replica to stop after it was permitted to, and for the leader to notice
-    /// the stop.
+    /// Milliseconds after which a leader revokes an unused permission to stop.
+    ///
+    /// The time must suffice for the replica to stop, and for the leader to notice.
     private static let permitTimeout: Int64 = 10_000
 
     private let node: ReplicaNode
@@ -55,8 +57,10 @@ final class StopPermits {
         return permits.deadlines[member.server] != nil
     }
 
-    /// Permits a server's replica to stop, if this shard leads its Raft group and the group has a
-    /// majority without it.
+    /// Permits a server's replica to stop for a rebuild.
+    ///
+    /// Returns `nil` unless this shard leads the Raft group, and the group has a majority without
+    /// that replica.
     func grant(_ group: RaftGroupID, to server: UInt32) -> StopPermit? {
         guard let leader = node.replica(of: group), leader.isReady else { return nil }
         let raft = leader.raft
@@ -72,6 +76,9 @@ final class StopPermits {
         return StopPermit(group: group, term: raft.term)
     }
 
+    /// Whether the Raft group keeps an in-sync majority if `member` stops.
+    ///
+    /// Replicas that already have permission to stop do not count.
     private func hasMajority(_ leader: Replica, without member: ReplicaID) -> Bool {
         let raft = leader.raft
         // Count only followers that have been in sync for a while: a rebuilt replica votes only
@@ -104,6 +111,8 @@ final class StopPermits {
         }
     }
 
+    /// Revokes a follower's unused permission to stop; for a voter, this needs a leadership
+    /// transfer.
     private func revoke(from holder: FollowerReport, by leader: Replica) {
         let group = leader.group
         // Simply forget a learner's permission to stop: no majority depends on a learner, and a
@@ -125,7 +134,9 @@ final class StopPermits {
 }
 
 extension Replica {
-    /// The sets of voters in each of which this leader, or the next leader, needs a majority.
+    /// The sets of voters that decide commits and elections.
+    ///
+    /// This leader, or the next leader, needs a majority in each set.
     var quorums: [[ReplicaID]] {
         let members = raft.configuration
         return members.isJoint

@@ -46,7 +46,8 @@ extension Fault {
         refusedRecords = zip(records, isFinal).filter(\.1).map(\.0)
     }
 
-    /// The fault for a batch that is invalid in its producer's current state.
+    /// The fault for a batch that conflicts with its producer's sequence number, epoch or
+    /// transaction.
     package init(_ error: ProducerError, of name: String) {
         switch error {
         case .outOfOrder: self.init(.outOfOrderSequence, "\(name): \(error)")
@@ -99,7 +100,7 @@ extension Fault {
         switch error {
         case .local(let error): self.init(error, of: name)
         case .needsBucket, .bucketUnavailable, .objectUnreadable:
-            // Clients retry after this code, and keep their connection.
+            // Use `overloaded`, because clients then retry and keep their connection.
             self.init(.overloaded, "\(name): \(error)", hint: Self.bucketHint)
         case .objectLost(let damage):
             self.init(
@@ -112,7 +113,9 @@ extension Fault {
         }
     }
 
-    /// The hint for all faults that the bucket causes, since they have no error code of their own.
+    /// The hint in error messages that are caused by the bucket.
+    ///
+    /// Bucket errors have no error code of their own.
     package static let bucketHint =
         "cordwood remote check, on the machine of a server, tests the bucket."
 

@@ -13,8 +13,9 @@ package enum GroupsTopic {
     package static let partitionCount = 8
     /// The largest batch in bytes; all records of one request to a coordinator form one batch.
     package static let batchSizeMax = 64 << 20
-    /// The segment size in bytes; small, so that records are deleted soon after a snapshot replaces
-    /// them.
+    /// The segment size in bytes.
+    ///
+    /// It is small, so that old records are deleted soon after a snapshot has replaced them.
     package static let segmentSize = 1 << 20
 
     /// The topic's settings, which do not depend on the defaults for other topics.

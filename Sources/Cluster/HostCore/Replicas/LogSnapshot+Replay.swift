@@ -5,7 +5,7 @@ package import Faults
 package import Records
 
 extension LogSnapshot {
-    /// Passes all committed records from an offset on to `body`, in order.
+    /// Calls `body` for each committed record at or after the offset `start`, in order.
     ///
     /// Blocks. Begins at the log start offset if that is higher than `start`. Ends at the last
     /// stable offset, and leaves out aborted transactions.

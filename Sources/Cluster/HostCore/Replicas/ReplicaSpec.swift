@@ -30,7 +30,7 @@ package struct ReplicaPlace: Sendable, Equatable {
 
 /// Everything that is needed to open a replica.
 package struct ReplicaSpec: Sendable, Equatable {
-    /// The content of a log, which decides its folder and settings.
+    /// The kind of log, which determines the log's folder and settings.
     package enum Content: Sendable, Equatable {
         /// A partition of a topic.
         case partition(ReplicaFolder, TopicSettings)
@@ -54,9 +54,10 @@ package struct ReplicaSpec: Sendable, Equatable {
     package var quietTicks: Int?
     /// Whether the server is a member of a cluster, rather than standalone.
     private let hasPeers: Bool
-    /// Whether the topic's relaxed durability applies even with other replicas.
+    /// Whether the topic's `durability` setting may skip syncs even if the partition has several
+    /// replicas.
     ///
-    /// It is meant for benchmarks only: a power cut may then lose acknowledged records.
+    /// The setting is meant for benchmarks only: a power cut may then lose acknowledged records.
     package var relaxesReplication = false
     /// Whether the cluster's metadata assigns replicas of this log to other servers.
     ///
@@ -64,9 +65,11 @@ package struct ReplicaSpec: Sendable, Equatable {
     package var hasCopies = false
     /// Whether the cluster's metadata shows that a replica on another server is a voter.
     package var hasOtherVoters = false
-    /// The Raft group's members before this process moved the replica's files away for a rebuild;
-    /// `nil` if it has not done so.
+    /// The members of the Raft group at the time when the replica's rebuild began.
+    ///
+    /// It is `nil` unless the rebuild began since the server last started.
     package var formerMembers: [ReplicaID]?
+    /// The most terms and membership changes that the replica keeps in its history when it opens.
     package var limits = HistoryLimits()
 
     package init(
@@ -89,7 +92,8 @@ package struct ReplicaSpec: Sendable, Equatable {
     ) -> ReplicaSpec {
         var settings = LogSettings()
         settings.segmentSizeMax = segmentSize
-        // Write a checkpoint after each event, so that a lost tail is always detected.
+        // Write a checkpoint after each event, so that recovery always detects the loss of the last
+        // events.
         settings.checkpointInterval = 0
         // The log must start at a committed snapshot, or the server would not know its peers after
         // a crash.
@@ -136,6 +140,7 @@ package struct ReplicaSpec: Sendable, Equatable {
         }
     }
 
+    /// The `.damaged` folder that keeps the replica's old files during a rebuild.
     private func aside(in directory: DataDirectory) -> AsideFolder {
         AsideFolder(of: path(in: directory), on: directory.fileSystem)
     }
@@ -146,7 +151,8 @@ package struct ReplicaSpec: Sendable, Equatable {
     ///   that the replica is rebuilt.
     package func prepareReopening(in directory: DataDirectory, settingAside: Bool) throws(Fault) {
         try onDisk { () throws(FileError) in
-            // The failed attempt may have made the folder without a sync.
+            // The failed attempt to open the replica may have created its folder without syncing
+            // `partitions/`.
             try settingAside ? aside(in: directory).moveLogAside() : directory.syncPartitions()
         }
     }
@@ -193,8 +199,9 @@ package struct ReplicaSpec: Sendable, Equatable {
         let isMarked = try prepareFolder(in: directory, hasVoted: own?.isForgotten == false)
         if isMarked, let folder { settings.isFreshCopy = try checkFreshCopy(folder, in: directory) }
         do throws(WALError) {
-            // Replay the write-ahead log records that were saved for this log. A replica that is
-            // being rebuilt may lose these records, since it fetches all records again.
+            // Replay the write-ahead log records that could not be replayed into this log at
+            // startup. A replica that is being rebuilt may lose these records, since it fetches all
+            // records again.
             if let folder {
                 try LogReplay.replayParked(folder.name, in: directory.wal, acceptsLoss: isMarked)
             }
@@ -202,8 +209,8 @@ package struct ReplicaSpec: Sendable, Equatable {
             throw Fault(error)
         }
         if isMarked || hasCopies { settings.log.isMended = true }
-        // Start above the terms of deleted topics: new partitions derive their first term from this
-        // log's term.
+        // Keep the metadata log's term above the terms of all deleted topics. New partitions derive
+        // their first term from the metadata log's term.
         if group == .metadata, hasPeers {
             settings.termMin = Term(DeletionCount(in: directory).termFloor)
         }
@@ -213,8 +220,9 @@ package struct ReplicaSpec: Sendable, Equatable {
                 with: settings, logGroup: logGroup, in: directory, record: own, now: now, seed: seed
             )
         }
-        // A server starts from its metadata log, so either the new copy or the old copy must have
-        // all entries that the journal records as durable. Try the new copy first.
+        // The metadata log's rebuild was interrupted, but the server needs this log to start.
+        // Either the rebuilt log or the old log must have all entries that the journal records as
+        // durable. Try the rebuilt log first.
         settings.mayHaveLostEntries = true
         do throws(Fault) {
             return try recover(
@@ -269,6 +277,10 @@ package struct ReplicaSpec: Sendable, Equatable {
         }
     }
 
+    /// Whether a replica may run on its recovered log.
+    ///
+    /// An internal log must have no damage. A damaged partition log may run, unless it has lost its
+    /// list of voters.
     private func isUsable(_ replica: Replica) -> Bool {
         guard folder != nil else { return !replica.isDamaged && !replica.log.hasDamagedEntries }
         // Refuse a log that has lost its list of voters: the replica would elect itself while other
@@ -277,9 +289,9 @@ package struct ReplicaSpec: Sendable, Equatable {
         return !(lacksMembers && replica.isAlone && hasOtherVoters)
     }
 
-    /// Returns whether the replica is being rebuilt, and creates the folder of the new log if so.
+    /// Returns whether the replica is being rebuilt; if so, creates the folder for the new log.
     ///
-    /// Otherwise throws if the replica has voted and its files are missing.
+    /// Throws if a replica that is not being rebuilt has voted, and its files are missing.
     private func prepareFolder(in directory: DataDirectory, hasVoted: Bool) throws(Fault) -> Bool {
         let aside = aside(in: directory)
         let path = path(in: directory)
@@ -299,6 +311,7 @@ package struct ReplicaSpec: Sendable, Equatable {
         return true
     }
 
+    /// Runs a file operation, and converts its error to a fault.
     private func onDisk<Value>(_ body: () throws(FileError) -> Value) throws(Fault) -> Value {
         do throws(FileError) {
             return try body()
@@ -307,6 +320,7 @@ package struct ReplicaSpec: Sendable, Equatable {
         }
     }
 
+    /// Creates a replica's folder durably, unless the folder exists.
     private func make(_ folder: ReplicaFolder, in directory: DataDirectory) throws(Fault) {
         try onDisk { () throws(FileError) in
             guard try directory.fileSystem.status(of: directory.path(of: folder)) == nil else {
@@ -320,9 +334,9 @@ package struct ReplicaSpec: Sendable, Equatable {
         var settings = ReplicaSettings(
             id: place.id, group: group,
             bootstrap: Configuration(voters: place.voters, learners: place.learners), log: log)
-        // With several replicas, an acknowledgement promises that the record is synced on each
-        // replica that counts toward it. The host tightens the policy if the log names members that
-        // were added later.
+        // With several replicas, sync every write: a record must be synced on each replica that
+        // counts toward its acknowledgement. Only the initial members are known here. If the log
+        // names members that were added later, the host tightens the sync policy.
         settings.syncing =
             place == ReplicaPlace(only: place.id) || relaxesReplication ? syncingAlone : .always
         settings.leadsFirst = place.voters.first == place.id

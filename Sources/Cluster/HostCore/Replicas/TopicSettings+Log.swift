@@ -44,8 +44,8 @@ extension TopicSettings {
 
     private var archiveSettings: ArchiveSettings {
         var settings = ArchiveSettings()
-        // Archive nothing while the topic has a setting unknown to this release, which may protect
-        // its records.
+        // Archive nothing while the topic has a setting that this release does not know. The
+        // unknown setting may protect the topic's records.
         guard !suspendsCompaction else { return settings }
         guard remote.isEnabled else {
             if remote.deletesOnDisable { settings.mode = .deleting }

@@ -7,8 +7,10 @@ package import Replication
 /// A directory that may contain records of a Raft group, but has no open replica.
 package struct UnopenedLog: Sendable, Hashable {
     package var group: RaftGroupID
-    /// The number of the replica assignment that placed the replica on its server; 0 for the
-    /// metadata log.
+    /// The sequence number of the partition's replica assignment that placed the replica on its
+    /// server.
+    ///
+    /// It is 0 for the metadata log.
     package var assignment: UInt32
     /// Whether the directory holds the replica's files from before a rebuild.
     package var isAside: Bool

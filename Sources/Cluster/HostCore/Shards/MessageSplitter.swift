@@ -5,10 +5,12 @@ package import Replication
 /// Splits the messages from other servers among the log shards, and keeps the order within each
 /// Raft group.
 ///
-/// Every message counts as a heartbeat for all shards, because the sender divides the Raft groups
-/// among its own shards differently.
+/// Every message tells all shards that its sender is alive. This is needed because the sender
+/// divides the Raft groups among its own shards differently.
 package struct MessageSplitter: Sendable {
-    /// The minimum milliseconds between two heartbeats that are derived from one sender's messages.
+    /// The minimum milliseconds between two extra heartbeats for the same sender.
+    ///
+    /// An extra heartbeat goes to each shard for which a message has no content.
     private static let heartbeatInterval: Int64 = 50
 
     private let router: ShardRouter

@@ -6,6 +6,7 @@ package import Faults
 package struct ResponseSum: Sendable {
     /// The number of shards that have yet to respond.
     private var missingCount: Int
+    /// The merged responses so far, or the first failure.
     private var sum: Result<HostResponse, Fault> = .success(HostResponse())
 
     package init(of count: Int) { missingCount = count }

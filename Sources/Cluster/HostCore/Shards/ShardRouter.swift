@@ -4,11 +4,13 @@ package import Replication
 
 /// Divides a server's Raft groups, and the commands for them, among its log shards.
 ///
-/// The first shard has the metadata log. The number of shards may change at each start.
+/// The first shard has the metadata log. The number of shards may change whenever the server
+/// restarts.
 package struct ShardRouter: Sendable {
     /// The numbers of shards that can be configured.
     package static let counts = 1...8
 
+    /// The number of log shards.
     package let count: Int
 
     package init(count: Int) {

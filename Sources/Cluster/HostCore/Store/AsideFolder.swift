@@ -4,13 +4,14 @@ internal import Disk
 
 /// The `.damaged` folder, which keeps a replica's old files until its rebuild is complete.
 ///
-/// The folder's existence is also the durable record that a rebuild is in progress. While it
-/// exists, the replica starts without the right to vote, unless its log was started empty after the
-/// latest loss and has caught up.
+/// The folder's existence also records durably that a rebuild is in progress. While the folder
+/// exists, the replica starts without the right to vote. The exception is a log that was started
+/// empty after the latest loss of entries, and has caught up since.
 struct AsideFolder {
     /// The suffix that is appended to the name of the replica's folder.
     static let suffix = ".damaged"
 
+    /// The path of the replica's own folder, which contains its current log.
     private let logPath: String
     private let files: any FileSystem
 
@@ -29,11 +30,12 @@ struct AsideFolder {
     /// The replica's old folder, after it was moved into this folder.
     private var oldLogPath: String { path + "/log" }
 
-    /// An empty directory whose existence shows that the log was started empty after the latest
-    /// loss.
+    /// The path of an empty marker directory.
+    ///
+    /// If the marker exists, the replica's log was started empty and has lost no entries since.
     private var freshPath: String { path + "/fresh" }
 
-    /// Whether the replica's log was started empty after the latest loss.
+    /// Whether the replica's log was started empty for the rebuild, and has lost no entries since.
     var hasFreshCopy: Bool {
         get throws(FileError) { try files.status(of: freshPath) != nil }
     }
@@ -85,8 +87,8 @@ struct AsideFolder {
 
     func remove() throws(FileError) {
         guard try exists else { return }
-        // Remove the old files first: that takes long, and the `fresh` directory must exist until
-        // the end.
+        // Remove the old files first, because that is slow. The marker directory `fresh` must exist
+        // until the removal is almost complete.
         try files.removeTree(oldLogPath)
         try files.removeTree(path)
         try files.syncDirectory(parent)

@@ -7,11 +7,11 @@ package import ClusterCore
 package import Disk
 package import Faults
 
-/// The content of `cluster.bucket`: the token that identifies the cluster's data in the bucket, and
-/// where this server last found that token.
+/// The content of the file `cluster.bucket`, which identifies the cluster's data in the bucket.
 ///
-/// The file distinguishes an emptied bucket from wrong settings, and `cordwood remote check` reads
-/// it. Earlier releases ignore it.
+/// The file has the cluster's identity token, and the location at which this server last found that
+/// token. With the location, the server can tell an emptied bucket from wrong bucket settings.
+/// `cordwood remote check` also reads the file; earlier releases ignore it.
 package struct BucketMark: Sendable, Equatable {
     /// An identity token that the server has found in a bucket, with the bucket's location.
     package struct Sighting: Sendable, Equatable {
@@ -25,6 +25,7 @@ package struct BucketMark: Sendable, Equatable {
         }
     }
 
+    /// The cluster's id.
     package var cluster: StoreID
     /// The token that identifies the cluster's data in the bucket; `nil` once the cluster has
     /// abandoned its bucket.

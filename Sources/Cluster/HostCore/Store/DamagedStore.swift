@@ -5,8 +5,9 @@ internal import Disk
 package import Faults
 internal import Replication
 
-/// Replaces a cluster member's data with an empty store under a new id, if its Raft votes or its
-/// metadata log are damaged.
+/// Replaces a cluster member's data if its Raft votes or its metadata log are damaged.
+///
+/// A store is the content of a data directory. The replacement store is empty and has a new id.
 ///
 /// After the cluster has admitted the new store id, the steps are:
 ///
@@ -15,8 +16,8 @@ internal import Replication
 /// 3. Replace `cluster.id`.
 ///
 /// The cluster admits the new store only if other servers have all the data. Until the last step,
-/// the directory has a cluster membership but no votes, so a restart after a crash finds it damaged
-/// and continues.
+/// the directory has a `cluster.id` but no votes. After a crash, the server therefore finds the
+/// directory damaged again, and continues the replacement.
 package struct DamagedStore {
     private let directory: DataDirectory
 
@@ -30,8 +31,9 @@ package struct DamagedStore {
     /// The same directory with the id of the replacement store.
     package var successor: DataDirectory { DataDirectory(succeeding: directory) }
 
-    /// Whether the fault of a failed server start is due to damaged votes or a damaged metadata
-    /// log; may read the journal.
+    /// Whether the server failed to start because its Raft votes or its metadata log are damaged.
+    ///
+    /// To decide, this method may read the journal of votes.
     package func explains(_ fault: Fault) -> Bool {
         switch fault.code {
         case .dataLoss, .partitionReadOnly: true
@@ -67,6 +69,7 @@ package struct DamagedStore {
         }
     }
 
+    /// Moves these files and folders of the data directory to ``asidePath``, durably.
     private func move(_ names: [String]) throws(FileError) {
         for name in names {
             let source = directory.path + "/" + name

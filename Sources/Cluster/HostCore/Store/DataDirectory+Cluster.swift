@@ -6,8 +6,11 @@ package import Faults
 
 // The files that record a data directory's membership in its cluster.
 extension DataDirectory {
+    /// The file that records the server's membership in its cluster.
     static let membershipName = "cluster.id"
+    /// The file that names the founder of the cluster that this server has agreed to join.
     static let promiseName = "cluster.promise"
+    /// The file that lists the servers that were declared permanently lost.
     static let lostName = "cluster.lost"
     private static let promiseHeader = "cordwood-promise-1"
     private static let lostHeader = "cordwood-lost-1"
@@ -16,8 +19,8 @@ extension DataDirectory {
 
     /// Whether another directory is now at this path, as after a remount.
     ///
-    /// That is so if `store.id` is missing, or names neither this store nor the damaged store that
-    /// this store replaces.
+    /// The directory counts as replaced if `store.id` is missing or has a foreign id. The id of a
+    /// damaged store that this store is replacing is not foreign.
     private var isReplaced: Bool {
         // An unreadable `store.id` is no evidence that the directory was replaced.
         do throws(Fault) {
@@ -53,7 +56,8 @@ extension DataDirectory {
     /// Reads `cluster.promise`, which names the founder of the cluster that this server has agreed
     /// to join.
     ///
-    /// Ignores damage once `cluster.id` exists, which makes the promise obsolete.
+    /// Once `cluster.id` exists, the server has joined. Damage to `cluster.promise` is then
+    /// ignored.
     package func readPromise() throws(Fault) -> StoreID? {
         let promise = file(Self.promiseName)
         guard try file(Self.membershipName).readLines() != nil else {
@@ -62,8 +66,7 @@ extension DataDirectory {
         return try promise.readLines().flatMap(Self.promise)
     }
 
-    /// Parses `cluster.promise`, which has a header line and then the store id of the founder whose
-    /// cluster this server will join.
+    /// Parses the lines of `cluster.promise`: a header, and the store id of the cluster's founder.
     static func promise(in lines: [Substring]) -> StoreID? {
         lines.count == 2 && lines[0] == promiseHeader ? StoreID(text: String(lines[1])) : nil
     }
@@ -96,7 +99,8 @@ extension DataDirectory {
             ?? StoreMark.unmarkedLevel
     }
 
-    /// Records in `store.id` that the directory may hold the formats of a feature level.
+    /// Records a feature level in `store.id`; the directory may then contain that level's file
+    /// formats.
     package func write(featureLevel: UInt16) throws(Fault) {
         try write(StoreMark(id: storeID, featureLevel: featureLevel).lines, to: StoreMark.fileName)
     }

@@ -14,15 +14,15 @@ extension WALFolder {
             path + "/" + DataDirectory.walName, forLogsIn: path + "/partitions", on: fileSystem)
     }
 
-    /// Replays all records into their logs, and then retires the write-ahead log; blocks.
+    /// Replays all records into their logs, and then empties the write-ahead log; blocks.
     ///
     /// Records that cannot be replayed into their log now are parked: they are saved in a separate
     /// file until that log is opened.
     ///
     /// - Parameter runAll: Runs the replays, in parallel if it can.
     /// - Returns: The number of records, and the folders of the logs with parked records.
-    /// - Throws: ``Faults/ErrorCode/dataLoss`` if records of unknown logs may be lost; nothing is
-    ///   changed then.
+    /// - Throws: ``Faults/ErrorCode/dataLoss`` if records may be lost and their logs cannot be
+    ///   identified. In that case no file is changed.
     @discardableResult
     package func recover(
         expectedBy journal: HardStateJournal,

@@ -33,6 +33,7 @@ package struct DataDirectory: Sendable {
     /// The file with the times at which records arrived.
     package static let arrivalsName = "arrivals"
 
+    /// The path of the metadata log's folder.
     package var metadata: String { path + "/meta" }
 
     package func path(of folder: ReplicaFolder) -> String { path + "/partitions/\(folder.name)" }
@@ -40,7 +41,9 @@ package struct DataDirectory: Sendable {
     /// The path of the file that reserves disk space, which the server frees when the disk is full.
     package static func reservePath(in directory: String) -> String { directory + "/reserve" }
 
-    /// Locks a data directory against other servers for the lifetime of the lock; creates it if needed.
+    /// Locks a data directory against other servers, and creates the directory if needed.
+    ///
+    /// The directory stays locked for the lifetime of the returned value.
     package static func lock(
         _ path: String, on fileSystem: any FileSystem
     ) throws(Fault) -> any FileLock {
@@ -62,6 +65,7 @@ package struct DataDirectory: Sendable {
         return slash == name.startIndex ? "/" : String(name[..<slash])
     }
 
+    /// The fault for a file error that makes the data directory unusable, or for a full disk.
     static func unusable(_ error: FileError) -> Fault {
         Fault(error.reason == .noSpace ? .diskFull : .dataDirectoryUnusable, error.description)
     }
@@ -110,7 +114,9 @@ package struct DataDirectory: Sendable {
         return mark
     }
 
-    /// The same directory with the id of the replacement store; changes no file.
+    /// Describes the same directory under the id of the store that replaces its damaged store.
+    ///
+    /// No file is changed.
     init(succeeding directory: DataDirectory) {
         path = directory.path
         fileSystem = directory.fileSystem
@@ -197,6 +203,6 @@ package struct DataDirectory: Sendable {
 extension FileSystem {
     /// The most replicas that a server may have open for writing.
     ///
-    /// It leaves some file descriptors for readers and internal logs.
+    /// The limit leaves some file descriptors for readers and internal logs.
     package var replicasMax: Int { max(1, writtenFilesMax - 32) }
 }

@@ -3,8 +3,10 @@
 internal import ClusterCore
 package import Faults
 
-/// The content of the file `deletions`: how many topics a standalone server has deleted, and a
-/// bound on their Raft terms.
+/// The content of the file `deletions`, which counts the topics that a standalone server has
+/// deleted.
+///
+/// The file also has an upper bound on the Raft terms of these topics.
 ///
 /// Earlier releases ignore the file, so a deletion does not prevent a rollback.
 package struct DeletionCount {

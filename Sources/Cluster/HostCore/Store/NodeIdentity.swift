@@ -7,6 +7,7 @@ package import RaftCore
 package struct NodeIdentity: Sendable {
     /// The server's number in its cluster.
     package var server = ClusterState.founder
+    /// The id of the server's data directory.
     package var store: StoreID
     /// The id of the server's cluster, in messages between replicas.
     package var cluster: UInt64 = 0
@@ -23,7 +24,7 @@ package struct NodeIdentity: Sendable {
         incarnation = membership.start.incarnation
     }
 
-    /// The id of this server's replica in a Raft group to whose initial assignment it belongs.
+    /// The id that this server's replica has if it is one of a Raft group's initial replicas.
     package var replica: ReplicaID { ReplicaID(server, of: store, assignment: 1) }
 
     /// Whether the metadata log was written by another server or by another cluster.
@@ -38,7 +39,8 @@ package struct NodeIdentity: Sendable {
 }
 
 extension ReplicaID {
-    /// The id of the replica that the given replica assignment has placed on a server.
+    /// Creates a replica's id from its server, that server's store id, and the sequence number of
+    /// the replica assignment that placed the replica.
     package init(_ server: UInt32, of store: StoreID, assignment: UInt32) {
         self.init(node: UInt64(server), incarnation: store.incarnation(assignment: assignment))
     }

@@ -4,13 +4,15 @@ package import ClusterCore
 
 /// The folder of a replica, in `partitions/`.
 ///
-/// A replica that returns to a server gets a new folder, so the folder of the earlier replica can
-/// be removed at any time.
+/// If a partition is moved away from a server and back again, its new replica gets a different
+/// folder. So the folder of the earlier replica can be removed at any time.
 package struct ReplicaFolder: Hashable, Sendable {
     package var topic: TopicID
     package var partition: Int
-    /// The number of the replica assignment that placed the replica on its server; 1 for an initial
-    /// replica.
+    /// The sequence number of the partition's replica assignment that placed the replica on its
+    /// server.
+    ///
+    /// It is 1 for a replica that was created with the partition.
     package var assignment: UInt32 = 1
 
     package init(topic: TopicID, partition: Int, assignment: UInt32 = 1) {

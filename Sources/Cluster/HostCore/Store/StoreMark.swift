@@ -11,15 +11,18 @@ internal import Faults
 /// - Version 2: `cordwood-store-2`, the 32 digits of the id, and the feature level, which is 4 or
 ///   more.
 ///
-/// Releases up to feature level 3 refuse version 2. Otherwise they would mistake newer formats for
-/// damage.
+/// Releases that support only feature level 3 or lower refuse to start with version 2. This keeps
+/// them from mistaking newer file formats for damage.
 struct StoreMark {
     var id: StoreID
     /// The feature level whose formats the directory may hold.
     var featureLevel = StoreMark.unmarkedLevel
 
     static let fileName = "store.id"
-    /// The highest feature level that is written in version 1 of the file, which states no level.
+    /// The feature level that version 1 of the file implies, since that version has no line for the
+    /// level.
+    ///
+    /// Only higher levels are written in version 2.
     static let unmarkedLevel = ClusterState.accessLevel
     private static let firstHeader = "cordwood-store-1"
     private static let secondHeader = "cordwood-store-2"

@@ -8,13 +8,17 @@ public struct StoreMembership: Sendable, Equatable {
     public var cluster: StoreID
     /// This server's number in the cluster.
     public var server: UInt32
-    /// The id of the server's current start; the server increments the incarnation in it before it
-    /// does anything else.
-    public var start = StartID.admission
-    /// The starts of this server, any of which may be the latest start that the cluster has
-    /// recorded.
+    /// The id of the server's current startup: a counter, called the incarnation, and a random
+    /// number.
     ///
-    /// The current start is included once the server has asked the cluster to record it.
+    /// A starting server increments the counter before it does anything else.
+    public var start = StartID.admission
+    /// The ids of this server's recent startups.
+    ///
+    /// The list begins with the last startup that the cluster is known to have recorded. The
+    /// cluster may have recorded any of the later startups too.
+    ///
+    /// The current startup is added when the server asks the cluster to record it.
     public var lineage = StartLineage()
 
     package init(cluster: StoreID, server: UInt32, start: StartID = .admission) {
@@ -29,12 +33,12 @@ public struct StoreMembership: Sendable, Equatable {
 /// - the header
 /// - the cluster id
 /// - the server's number
-/// - the incarnation of the current start
-/// - the random number of the current start, in hexadecimal
-/// - one line for each start in `lineage`, with its incarnation and its random number
+/// - the counter (incarnation) of the server's current startup
+/// - the random number of the current startup, in hexadecimal
+/// - one line for each recent startup in `lineage`, with its counter and its random number
 extension StoreMembership {
     private static let header = "cordwood-cluster-2"
-    /// The header line of the earlier format, which does not list the starts in `lineage`.
+    /// The header line of the earlier format, which does not list the server's recent startups.
     private static let earlierHeader = "cordwood-cluster-1"
 
     var lines: [String] {
@@ -57,12 +61,13 @@ extension StoreMembership {
                 lineage.starts.count == starts.count
             else { return nil }
             self.lineage = lineage
-            // The file has no checksum. If damage lowered the incarnation, this data directory
-            // would look like an outdated copy.
+            // The file has no checksum, so use the highest startup counter in it. If damage lowered
+            // the counter, this data directory would look like an outdated copy.
             self.start.incarnation = lineage.starts.map(\.incarnation).reduce(
                 start.incarnation, max)
         case Self.earlierHeader[...] where lines.count == 5:
-            // The earlier format lists no other starts, so the lineage begins at the stored start.
+            // The earlier format has only the server's latest startup, so the list of recent
+            // startups begins with that startup.
             lineage = StartLineage(since: start)
         default: return nil
         }

@@ -51,16 +51,19 @@ package struct UnusedStore {
                 let log = try soundLog(in: directory.path(of: folder), on: replayed)
                 return log?.recordCount == 0 && log?.endOffset == 0
             }
-            // The journal may know of records that are gone.
+            // Also verify each log against the journal of votes, which reveals records that a log
+            // once had and has lost.
             return try areEmpty && check.logs().allSatisfy { try $0.verify(on: replayed).isSound }
         } catch {
-            // The error can be dropped: the server runs into it again when it starts, and reports
+            // Ignore the error here: the starting server meets the same error again, and reports
             // it.
             return false
         }
     }
 
-    /// The files as a replay of the write-ahead log would leave them; `nil` if it has lost records.
+    /// A view of the files as they would be after a replay of the write-ahead log.
+    ///
+    /// It is `nil` if the write-ahead log has lost records.
     private func replayedFiles() throws -> ReplayedView? {
         let isExpected = try HardStateJournal.expectsWAL(in: directory.path, on: files)
         let recovery = try WALRecovery(directory.wal, isExpected: isExpected)
