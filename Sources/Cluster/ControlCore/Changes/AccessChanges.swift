@@ -33,9 +33,12 @@ package final class AccessChanges {
         }
     }
 
-    /// Records the feature level that a change needs, or throws if the cluster's level is too low.
+    /// Records in `store.id` the feature level that an access change needs.
     ///
-    /// Older servers would refuse such a change while newer servers apply it.
+    /// Throws if the cluster's level is too low.
+    ///
+    /// Without this check, servers on older releases would refuse the change while newer servers
+    /// apply it.
     private func enable(_ change: AccessChange) throws(Fault) {
         if case .addRules(let rules) = change, rules.contains(where: \.isForGroup) {
             try gate.require(

@@ -12,9 +12,11 @@ internal import HostCore
 /// start with changed defaults ─▶ commit old values as overrides ─▶ write the file ─▶ use the new defaults
 /// ```
 ///
+/// The defaults file, in the data directory, stores the defaults that were last in effect.
+///
 /// Invariant: if existing topics must keep an old default, the old default stays in effect until
-/// the defaults file has the new value. After a crash at any step, the next start therefore repeats
-/// the steps, and no topic that was created under the new default gets the old value.
+/// the defaults file has the new value. After a crash at any step, the restarted server therefore
+/// repeats the steps. No topic that was created under the new default gets the old value.
 final class ConfiguredDefaults {
     private let context: ControlContext
     private let proposals: Proposals
@@ -41,8 +43,9 @@ final class ConfiguredDefaults {
         context.state.topicDefaults.isEmpty && context.state.servers.count < 2
     }
 
-    /// Compares the configured defaults with the defaults of the previous start; runs before any
-    /// replica is opened.
+    /// Compares the configured topic defaults with those that were in effect before the restart.
+    ///
+    /// This runs before any replica is opened.
     func start() throws(Fault) {
         guard followsConfiguration else { return }
         let configured = context.settings.topicDefaults
@@ -57,8 +60,9 @@ final class ConfiguredDefaults {
         beginCommittingOverrides()
     }
 
-    /// Keeps in effect the old defaults that existing topics must retain, and warns if the new
-    /// defaults shorten retention.
+    /// Delays each new topic default that must not apply to existing topics.
+    ///
+    /// Also logs a warning if the new defaults shorten the retention of existing topics.
     private func change(from last: TopicDefaults, to configured: TopicDefaults) throws(Fault) {
         let verdict = try SettingsVerdict(
             from: last.settings, to: configured.settings, by: .defaults)
@@ -101,7 +105,8 @@ final class ConfiguredDefaults {
             .run(then: completion)
     }
 
-    /// Commits one batch of the overrides by which existing topics keep their old values.
+    /// Commits one batch of topic overrides, which let existing topics keep the values of the old
+    /// defaults.
     ///
     /// - Parameter completion: Receives the plan for all topics; `nil` if the defaults no longer
     ///   come from the configuration.
@@ -129,6 +134,7 @@ final class ConfiguredDefaults {
         }
     }
 
+    /// Writes the topic defaults in effect to the defaults file, if the file is out of date.
     private func updateFile() {
         guard isFileOutdated, context.failure == nil else { return }
         do throws(Fault) {
@@ -140,6 +146,7 @@ final class ConfiguredDefaults {
         }
     }
 
+    /// Logs a warning for each old default that existing topics keep.
     private func log(_ kept: [KeptSetting]) {
         for (setting, topics) in Dictionary(grouping: kept, by: { [$0.setting].text })
             .sorted(by: { $0.key < $1.key })
@@ -150,6 +157,7 @@ final class ConfiguredDefaults {
         }
     }
 
+    /// Logs the first failure to store the changed topic defaults.
     private func report(_ fault: Fault) {
         guard !hasReportedFailure else { return }
         hasReportedFailure = true

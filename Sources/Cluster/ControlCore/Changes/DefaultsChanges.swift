@@ -7,13 +7,15 @@ internal import Records
 
 /// Changes the topic defaults of a cluster.
 ///
-/// The metadata event replaces all defaults. Only the controller therefore proposes it, one change
-/// at a time and from its latest state, so that concurrent changes of different defaults are all
-/// kept. No other event is committed between the decision and the change: a topic either exists
-/// already and keeps the old values that ``ClusterCore/SettingsVerdict`` requires, or is created
-/// afterwards.
+/// The metadata event replaces all defaults at once. So that concurrent changes of different
+/// defaults are all kept, only the controller proposes the event. It does so for one change at a
+/// time, from its latest state.
+///
+/// No other event is committed between computing the change and committing it. A topic therefore
+/// either exists before the change, or is created after it. An existing topic keeps the old values
+/// that ``ClusterCore/SettingsVerdict`` requires.
 package final class DefaultsChanges {
-    /// The maximum number of topics that one proposal gives overrides with their old values.
+    /// The maximum number of topics per proposal that get an override to keep an old default.
     ///
     /// The events of a proposal must fit into one batch.
     static let keepingMax = 500
@@ -86,8 +88,8 @@ package final class DefaultsChanges {
 
     /// Returns the effect of a change of defaults on the existing topics.
     ///
-    /// Throws if topics must keep old values, but the controller may run a release that does not
-    /// support keeping them.
+    /// Throws if topics must keep an old default, but the controller's release may be too old to
+    /// give them overrides.
     private func checkedPlan(of call: DefaultsCall) throws(Fault) -> SettingsPlan {
         let plan = try plan(for: entries(after: call))
         guard let first = plan.kept.first, context.state.servers.count > 1,
@@ -154,6 +156,7 @@ package final class DefaultsChanges {
         }
     }
 
+    /// Throws if one of the topic defaults needs a higher feature level than the cluster has.
     private func checkLevel(of entries: [TopicOverride]) throws(Fault) {
         for entry in entries {
             try gate.require(
@@ -169,6 +172,7 @@ package final class DefaultsChanges {
             reset: call.reset)
     }
 
+    /// Computes how the existing topics would change if `entries` were the topic defaults.
     private func plan(for entries: [TopicOverride]) throws(Fault) -> SettingsPlan {
         try SettingsPlan(
             of: context.state.topics, from: context.topicDefaults,

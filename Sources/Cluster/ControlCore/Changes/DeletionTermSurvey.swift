@@ -7,8 +7,9 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// Finds the highest term of topics that are about to be deleted, so that recreated topics get
-/// higher leader epochs.
+/// Finds the highest Raft term of topics that are about to be deleted.
+///
+/// A topic that is recreated under the same name can then begin with a higher leader epoch.
 struct DeletionTermSurvey {
     /// The terms that the replicas of each partition have reported, by server.
     typealias TermsByGroup = [RaftGroupID: [UInt32: Term]]
@@ -53,10 +54,13 @@ struct DeletionTermSurvey {
         }
     }
 
-    /// Returns the term to record in the event that deletes the topics; `nil` if the event has no
-    /// term at the current feature level.
+    /// Returns the Raft term to record in the event that deletes the topics.
     ///
-    /// A standalone server records the terms in its own file instead.
+    /// Returns `nil` if the feature level is too low for the event to have a term.
+    ///
+    /// In that case, a standalone server records the terms in a file of its data directory.
+    ///
+    /// - Parameter stored: The terms that replicas have reported to ``ask(about:then:)``.
     func prepareDeletion(of topics: [ClusterState.Topic], _ stored: TermsByGroup) throws(Fault)
         -> UInt64?
     {
@@ -75,10 +79,13 @@ struct DeletionTermSurvey {
         return (bounds + terms.map(\.rawValue)).reduce(0, max) + Survivors.termGap
     }
 
-    /// An upper bound on the terms of a topic's partitions, apart from the terms of known leaders.
+    /// An upper bound on the Raft terms of a topic's partitions.
     ///
-    /// A majority of the voters knows each leader's term. Unless a majority has reported, a
-    /// recovery may have raised the term unnoticed, so the bound allows for one.
+    /// The bound need not cover the terms of known leaders, which the caller adds.
+    ///
+    /// A majority of the voters knows each leader's term. If fewer voters have reported, a majority
+    /// recovery may have raised the term unnoticed. The bound then leaves room for one such
+    /// recovery.
     private func highestTerm(of topic: ClusterState.Topic, _ stored: TermsByGroup) -> Term {
         topic.placements.enumerated().flatMap { number, placement -> [Term] in
             let group = RaftGroupID(topic: topic.id, partition: number)

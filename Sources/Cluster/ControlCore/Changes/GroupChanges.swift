@@ -15,8 +15,10 @@ package final class GroupChanges {
         self.gate = gate
     }
 
-    /// Checks and records the feature level of a group protocol, before a local coordinator stores
-    /// records of that protocol.
+    /// Throws unless the feature level supports a group protocol, and records that level in
+    /// `store.id`.
+    ///
+    /// A local group coordinator calls this before it stores records of that protocol.
     package func enable(_ name: String, level: UInt16) throws(Fault) {
         try gate.require(level, for: name, else: .invalidArgument)
         try gate.mark(level)

@@ -6,7 +6,7 @@ package import Faults
 internal import HostCore
 internal import Replication
 
-/// Transfers leadership at an operator's request, and before the server stops.
+/// Transfers the leadership of Raft groups at an operator's request, and before the server stops.
 package final class LeaderChanges {
     /// Milliseconds until a leadership transfer counts as failed.
     private static let transferTimeout: Int64 = 5000

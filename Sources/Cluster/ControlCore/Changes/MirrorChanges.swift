@@ -5,7 +5,9 @@ package import ClusterCore
 package import Completions
 package import Faults
 
-/// Changes mirrors and the phases of mirrored topics.
+/// Adds, changes and removes mirrors, which copy topics from other clusters.
+///
+/// It also changes the phase of a mirrored topic, for example to promote the topic.
 ///
 /// ``TopicChanges`` creates mirrored topics and adds their partitions.
 package final class MirrorChanges {
@@ -29,7 +31,7 @@ package final class MirrorChanges {
         try gate.require(ClusterState.mirrorsLevel, for: "a mirror", else: .invalidArgument)
     }
 
-    /// Adds a mirror, or replaces the patterns of an existing mirror.
+    /// Adds a mirror, or replaces the name patterns that select what an existing mirror copies.
     package func add(_ mirror: Mirror, then completion: @escaping Completion<Void>) throws(Fault) {
         try checkLevel()
         try context.state.check(adding: mirror)

@@ -19,8 +19,8 @@ package final class PartitionMoves {
 
     /// Moves a partition to other servers; the first server is the preferred leader.
     ///
-    /// - Parameter mayResize: Whether the number of replicas may change; if it does, all replicas
-    ///   become voters.
+    /// - Parameter mayResize: Whether the number of replicas may change. If the number changes, all
+    ///   replicas become voters.
     package func move(
         _ name: String, _ number: Int, to targets: [UInt32], mayResize: Bool = false,
         then completion: @escaping Completion<Void>
@@ -101,8 +101,8 @@ package final class PartitionMoves {
 extension ReplicaSet {
     /// Returns this replica set moved to the servers `targets`.
     ///
-    /// If the number of replicas is unchanged, so are the numbers of voters and learners; otherwise
-    /// all replicas become voters.
+    /// If the number of replicas stays the same, the numbers of voters and learners stay the same
+    /// too. Otherwise all replicas become voters.
     func moved(to targets: [UInt32]) -> ReplicaSet {
         let count = targets.count == servers.count ? voters.count : targets.count
         return ReplicaSet(

@@ -8,7 +8,9 @@ package import Faults
 ///
 /// Ids are reserved durably in blocks; the rest of a block is lost when the server stops.
 package final class ProducerIDs {
-    /// The number of producer ids that one event reserves, so that they share one disk sync.
+    /// The number of producer ids that one metadata event reserves.
+    ///
+    /// Reserving ids in blocks avoids a disk sync for each id.
     private static let blockSize = ClusterReplay.producerIDBlockSize
 
     private let context: ControlContext
@@ -25,8 +27,9 @@ package final class ProducerIDs {
         self.proposals = proposals
     }
 
-    /// Allocates an id for a transactional producer, after recording the feature level of
-    /// transactions.
+    /// Allocates a producer id for a transactional producer.
+    ///
+    /// First records in `store.id` the feature level that transactions need.
     package func allocateTransactional(then completion: @escaping Completion<Int64>) throws(Fault) {
         try gate.require(ClusterState.transactionsLevel, for: "a transaction", else: .unreachable)
         try gate.mark(ClusterState.transactionsLevel)

@@ -5,8 +5,9 @@ package import Completions
 internal import Faults
 internal import Replication
 
-/// Commits changes of the schema registry, which request handlers have computed from a copy of the
-/// registry.
+/// Commits changes of the schema registry.
+///
+/// Request handlers compute each change from their own copy of the registry.
 package final class SchemaChanges {
     /// Milliseconds between two attempts to catch up with the controller, for example during an
     /// election.
@@ -46,8 +47,10 @@ package final class SchemaChanges {
         }
     }
 
-    /// Catches up with the controller, and tells `completion` whether this server has applied all
-    /// acknowledged changes before the timeout.
+    /// Waits until this server has applied all metadata changes that were acknowledged before the
+    /// call.
+    ///
+    /// - Parameter completion: Receives `false` if the timeout expired first.
     package func catchUp(within milliseconds: Int64, then completion: @escaping Completion<Bool>) {
         guard context.settings.layout.hasPeers else { return completion(.success(true)) }
         catchUp(until: context.now.milliseconds + milliseconds, then: completion)

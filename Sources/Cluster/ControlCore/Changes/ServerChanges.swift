@@ -5,10 +5,11 @@ package import Completions
 package import Faults
 internal import HostCore
 
-/// Changes the modes of servers, removes servers and rebalances partitions at an operator's
-/// request.
+/// Handles an operator's requests to drain or remove servers, to put them in maintenance, and to
+/// rebalance partitions.
 package final class ServerChanges {
-    /// Milliseconds for which a request waits for the drain of a stopped server.
+    /// Milliseconds for which a request waits until a stopped server has been drained of its
+    /// replicas.
     private static let drainTimeout: Int64 = 20_000
 
     private let context: ControlContext
@@ -72,7 +73,7 @@ package final class ServerChanges {
         }
     }
 
-    /// Wraps a completion so that it succeeds if the server has already been removed.
+    /// Wraps `completion` so that the request succeeds if the server has already been removed.
     ///
     /// The controller removes replaced servers by itself, and may do so before an operator's
     /// request arrives.
@@ -122,15 +123,19 @@ package final class ServerChanges {
         !context.view.controllers.contains(number) && !context.state.hasReplicas(on: number)
     }
 
-    /// Starts as many moves of a balance plan as may run at once, and passes their number to
-    /// `completion`.
+    /// Starts the first partition moves of a rebalancing plan, up to the limit on concurrent
+    /// reassignments.
+    ///
+    /// - Parameter completion: Receives the number of moves that were proposed.
     package func begin(_ moves: [BalancePlan.Move], then completion: @escaping Completion<Int>) {
         Steps { [proposals] next in proposals.awaitController(then: next) }
             .then { [self] _, next in offer(moves, then: next) }
             .run(then: completion)
     }
 
-    /// Proposes as many moves as may run at once; a refused move does not fail the others.
+    /// Proposes partition moves, up to the limit on concurrent reassignments.
+    ///
+    /// If one move is refused, the other moves still start.
     private func offer(_ moves: [BalancePlan.Move], then completion: @escaping Completion<Int>) {
         var count = 0
         proposals.offer { state throws(Fault) in

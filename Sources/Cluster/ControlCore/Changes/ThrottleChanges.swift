@@ -5,7 +5,8 @@ package import Completions
 internal import Faults
 internal import HostCore
 
-/// Sets replication throttles, and passes the resulting copy rate to this server's replicas.
+/// Sets replication throttles, and tells this server's replicas the resulting limit on their copy
+/// rate.
 package final class ThrottleChanges {
     /// The range to which a throttle is clamped, in bytes a second.
     ///
@@ -15,9 +16,9 @@ package final class ThrottleChanges {
     private let context: ControlContext
     private let proposals: Proposals
     private let gate: FeatureGate
-    /// The rate in the server's settings, in bytes a second.
+    /// The limit on the copy rate in the server's settings, in bytes a second.
     private var configuredRate: Int
-    /// The rate that was last sent to the replicas.
+    /// The limit on the copy rate that was last sent to the local replicas, in bytes a second.
     private var effectiveRate: Int
 
     init(_ context: ControlContext, _ proposals: Proposals, _ gate: FeatureGate) {
@@ -28,7 +29,9 @@ package final class ThrottleChanges {
         effectiveRate = configuredRate
     }
 
-    /// Sets throttles; a change without a rate removes its throttle.
+    /// Sets or removes replication throttles.
+    ///
+    /// An entry of `changes` without a rate removes the throttle.
     package func set(
         _ changes: [Throttle], validateOnly: Bool, then completion: @escaping Completion<Void>
     ) {
@@ -49,7 +52,7 @@ package final class ThrottleChanges {
         }
     }
 
-    /// Updates the configured rate, which applies unless a throttle is set.
+    /// Updates the configured limit on the copy rate, which applies unless a throttle is set.
     package func configure(bytesPerSecond: Int) {
         configuredRate = bytesPerSecond
         follow()

@@ -13,8 +13,8 @@ internal import Replication
 /// Each operation completes once this server has applied its event. To wait for the other servers
 /// as well, use ``Proposals/awaitEffect(then:)``.
 package final class TopicChanges {
-    /// The topic settings that Kafka does not have, and that a request to replace all settings
-    /// leaves unchanged.
+    /// The topic settings that a request to replace all settings leaves unchanged, because Kafka
+    /// does not have them.
     private static let keptSettings = [ClusterState.Topic.replicasSetting, "durability"]
 
     private let context: ControlContext
@@ -86,8 +86,8 @@ package final class TopicChanges {
         } else {
             partitions = try choose(replicas, count: topic.partitionCount, for: topic.name)
         }
-        // In a cluster of one server, do not record the replication factor: the client had no
-        // choice, so the factor should not limit the topic once the cluster grows.
+        // In a cluster of one server, do not record the replication factor. The client could only
+        // ask for one replica, and that should not limit the topic once the cluster grows.
         let state = context.state
         if replicas != .auto, state.servers.count > 1,
             state.featureLevel >= ClusterState.movingLevel
@@ -100,7 +100,9 @@ package final class TopicChanges {
         return partitions
     }
 
-    /// Chooses the servers of `count` new partitions by load; throws if a server has no room.
+    /// Chooses servers for `count` new partitions, according to the servers' load.
+    ///
+    /// Throws if the new replicas would exceed a server's open file limit.
     private func choose(
         _ replicas: ReplicaCount, count: Int, for name: String
     ) throws(Fault) -> [ReplicaSet] {
@@ -198,8 +200,9 @@ package final class TopicChanges {
             .run(then: completion)
     }
 
-    /// Checks topic settings against this server's limits, and returns them in the normalized form
-    /// that every release can parse.
+    /// Checks topic settings against this server's limits.
+    ///
+    /// - Returns: The settings in the normalized form that every release can parse.
     private func checked(_ changes: [TopicOverride]) throws(Fault) -> [TopicOverride] {
         let changes = TopicSettingDefinition.normalized(changes)
         try checks.checkLimits(of: changes)

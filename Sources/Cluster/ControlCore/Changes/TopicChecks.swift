@@ -32,6 +32,8 @@ struct TopicChecks {
     }
 
     /// Throws unless a server may get a new replica.
+    ///
+    /// - Parameter mayBeSilent: Whether an unreachable server is acceptable.
     func checkTakesReplicas(_ number: UInt32, mayBeSilent: Bool) throws(Fault) {
         guard let load = context.view.loads.first(where: { $0.number == number }) else {
             throw ClusterState.noServer(number)
@@ -44,8 +46,9 @@ struct TopicChecks {
         }
     }
 
-    /// Throws unless a client's manual replica assignment is valid, and the controller's automatic
-    /// placement would not move the replicas afterwards.
+    /// Throws if a client's manual replica assignment is invalid.
+    ///
+    /// Also throws if the controller's automatic placement would move the replicas afterwards.
     ///
     /// - Parameter count: The number of replicas that each partition must have.
     func checkAssigned(_ partitions: [ReplicaSet], of name: String, count: Int) throws(Fault) {
@@ -66,7 +69,7 @@ struct TopicChecks {
         try checkFit(partitions, of: name, on: loads)
     }
 
-    /// Throws if an override exceeds this server's limits.
+    /// Throws if a topic's `max.message.bytes` exceeds this server's limit.
     func checkLimits(of overrides: [TopicOverride]) throws(Fault) {
         let limit = context.settings.messageBytesLimit
         for override in overrides where override.name == "max.message.bytes" {
@@ -112,8 +115,10 @@ struct TopicChecks {
         try Self.check(topic.overrides, voterCount: count)
     }
 
-    /// Whether the controller must validate an event again, because the proposing server may have
-    /// missed other changes of the topic's settings.
+    /// Whether the controller must validate a change of topic settings again before committing it.
+    ///
+    /// The validity of some settings depends on the topic's other settings. The proposing server
+    /// may have missed a change of those.
     static func needsReview(_ event: ClusterEvent) -> Bool {
         guard case .topic(.configure(_, let set, let reset)) = event else { return false }
         return (set.map(\.name) + reset).contains(where: SettingsVerdict.dependsOnOthers)
@@ -141,8 +146,10 @@ struct TopicChecks {
             "max.compaction.lag.ms cannot be \(most): min.compaction.lag.ms is \(least)")
     }
 
-    /// Throws if `min.insync.replicas` exceeds a majority of the voters, which is the number of
-    /// replicas that acknowledge each record.
+    /// Throws if `min.insync.replicas` exceeds a majority of the voters.
+    ///
+    /// A record is acknowledged as soon as a majority has it, so a higher value could not be
+    /// honored.
     static func check(_ overrides: [TopicOverride], voterCount: Int) throws(Fault) {
         let majority = voterCount / 2 + 1
         for override in overrides where override.name == "min.insync.replicas" {

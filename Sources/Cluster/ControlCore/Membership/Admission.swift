@@ -6,7 +6,9 @@ internal import Faults
 internal import HostCore
 internal import Replication
 
-/// Admits new servers to the cluster; any member accepts their requests.
+/// Admits new servers to the cluster.
+///
+/// A new server may send its admission request to any member.
 struct Admission {
     /// Milliseconds for which a server must be unreachable before a new server may take its name.
     ///
@@ -46,8 +48,9 @@ struct Admission {
     /// Commits the admission, and passes the new server's number to `completion`.
     private func assignNumber(_ call: AdmitCall, then completion: @escaping Completion<UInt32>) {
         proposals.submit { state throws(Fault) in
-            // Check the feature level before admitting: otherwise the server would stay a member
-            // although the cluster then refuses to record its start.
+            // Check the feature level before admitting the server. Otherwise a server whose level
+            // is too low would become a member, but the cluster would refuse the event with its
+            // addresses.
             guard call.start.featureLevel >= state.featureLevel else {
                 throw Fault(
                     .unsupportedFormat,
@@ -67,8 +70,7 @@ struct Admission {
         }
     }
 
-    /// Records the admitted server's start, with its addresses and feature level, in the metadata
-    /// log.
+    /// Commits the admitted server's `start` event, which has its addresses and feature level.
     private func recordStart(
         of number: UInt32, _ call: AdmitCall, then completion: @escaping Completion<Void>
     ) {
@@ -80,10 +82,11 @@ struct Admission {
         .run(then: completion)
     }
 
-    /// Throws if an admission would replace a server that may come back or is still needed.
+    /// Throws if a new server would take the name of an old server that may come back or is still
+    /// needed.
     ///
-    /// The controller runs this check, because the member that received the request may be the only
-    /// server that has lost its connection to the old server.
+    /// The controller runs this check, not the member that received the admission request. That
+    /// member may be the only server that has lost its connection to the old server.
     static func checkTakeover(_ event: ClusterEvent, in context: ControlContext) throws(Fault) {
         guard case .server(.admit(_, let name, let silent?)) = event else { return }
         let view = context.view

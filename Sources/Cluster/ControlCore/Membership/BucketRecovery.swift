@@ -14,10 +14,12 @@ internal import Replication
 /// The part of a majority recovery that restores partitions from the newest restore point.
 ///
 /// A partition is restored from the bucket if the restore point is ahead of every remaining
-/// replica, or if the newest replica's knowledge of its archive is out of date.
+/// replica. It is also restored if the newest replica refers to bucket objects that may have been
+/// deleted since.
 struct BucketRecovery {
-    /// Milliseconds to wait for the replicas to be built from the bucket; shorter than the timeout
-    /// of the operator's request.
+    /// Milliseconds to wait for the replicas to be built from the bucket.
+    ///
+    /// This wait is shorter than the timeout of the operator's request.
     private static let timeout: Int64 = 20_000
 
     let context: ControlContext
@@ -77,8 +79,9 @@ struct BucketRecovery {
         .run(then: completion)
     }
 
-    /// The names of the topics that exist only in the restore point, because they were created
-    /// after the last change that the remaining servers know.
+    /// The names of the topics that the restore point has, but the cluster state lacks.
+    ///
+    /// These topics were created after the last metadata change that the remaining servers know.
     func unknownTopics(in source: RestoreSource?) -> [String] {
         let state = context.state
         // If the cluster state knows this restore point, any topic that the state lacks was deleted
@@ -109,12 +112,12 @@ struct BucketRecovery {
         case .election, .damage: return nil
         case .restoration(let id)
         where replicas.contains { $0.survivor.id == id && source.mayHaveSwept($0) }:
-            // If tiering was turned off, the archive is empty and the replica may have downloaded
-            // all the records, so keep the replica.
+            // If tiered storage was turned off, the bucket has no records of the partition. The
+            // replica may have downloaded them all, so recover from the replica.
             return row.time == .none && row.start == row.end ? nil : row
         case .loss, .restoration:
-            // A replica with a later term has all entries of the restore point, or was recovered
-            // after the restore point.
+            // A replica whose term is later than the restore point's is not behind. Either it has
+            // all log entries of the restore point, or a later recovery has restored it.
             let areBehind = survivors.allSatisfy {
                 $0.lastTerm < row.lastTerm
                     || $0.lastTerm <= row.term && $0.lastIndex < end.index.previous
@@ -142,10 +145,12 @@ struct BucketRecovery {
         .run(then: completion)
     }
 
-    /// Commits the event that starts restoring the `taken` partitions, unless a working restore of
-    /// exactly these partitions is already running.
+    /// Commits the event that starts a restore of partitions from the bucket.
     ///
-    /// - Parameter pending: The partitions of the restore that is already running, if any.
+    /// Commits nothing if a restore of exactly these partitions is in progress and can still
+    /// finish: it has not halted, and its servers are still members.
+    ///
+    /// - Parameter pending: The partitions of the restore that is in progress, if any.
     private func begin(
         restoring taken: [RaftGroupID], from source: RestoreSource,
         _ remains: MajorityRecovery.ReplicasByGroup,
@@ -173,9 +178,9 @@ struct BucketRecovery {
             var restoration = Restoration(
                 source: source.point.cluster, point: source.point.name, importsState: false,
                 seeds: seeds)
-            // Skip the lost records that the recovery has already reported. Damage that is found
-            // only while a replica is built halts one attempt; the next attempt skips the
-            // damaged objects.
+            // Skip the lost records that the recovery has already reported. Other damage may be
+            // found only while a replica is built. Such damage halts this restore attempt, and the
+            // next attempt skips the damaged objects.
             restoration.skipsMissing =
                 state.featureLevel >= ClusterState.lastCopyLevel
                 && (state.remote.restoration?.obstacle != nil
@@ -184,8 +189,9 @@ struct BucketRecovery {
         }
     }
 
-    /// Calls `completion` once the replicas are built from the bucket; fails if the restore halts
-    /// or takes too long.
+    /// Calls `completion` once the restored replicas have been built from the bucket.
+    ///
+    /// Fails if the restore halts or takes too long.
     private func awaitSeeds(count: Int, then completion: @escaping Completion<Void>) {
         context.wait(atMost: Self.timeout) {
             context.state.remote.restoration.map { $0.obstacle != nil } ?? true

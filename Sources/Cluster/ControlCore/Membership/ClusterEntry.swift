@@ -6,7 +6,7 @@ package import Completions
 internal import Faults
 internal import HostCore
 
-/// Joins the server to its cluster after each start.
+/// Joins this server to its cluster each time the server starts.
 package final class ClusterEntry {
     /// Milliseconds for which a removed server stays connected, so that it learns of its removal.
     package static let partingPause = PeerDirectory.partingPause
@@ -15,8 +15,9 @@ package final class ClusterEntry {
     private let proposals: Proposals
     private let gate: FeatureGate
     private let defaults: ConfiguredDefaults
-    /// The description of this server's current start, including all named listeners; `nil` until
-    /// the cluster has recorded the start.
+    /// The addresses, named listeners and other properties with which this server has started.
+    ///
+    /// It is `nil` until the metadata log has the `start` event of this process.
     private var joinedStart: ServerStart?
     /// Whether a proposal that registers the named listeners is in progress.
     private var isRegistering = false
@@ -31,11 +32,11 @@ package final class ClusterEntry {
         self.defaults = defaults
     }
 
-    /// Founds the cluster if necessary, and records this server's start.
+    /// Founds the cluster if necessary, and commits the event that says this server has started.
     ///
-    /// Calls `completion` once this server has the cluster's state, the other servers know of the
-    /// start, and the founding server has created the consumer groups' internal log. May be
-    /// repeated after a failure.
+    /// Calls `completion` once this server has the cluster's state, and the other servers know that
+    /// it has started. The founding server also creates the consumer groups' internal log first.
+    /// The call may be repeated after a failure.
     package func join(_ start: ServerStart, then completion: @escaping Completion<Void>) {
         Steps { [self] next in foundCluster(with: start, then: next) }
             .then { [self] _, next in record(start, then: next) }
@@ -43,8 +44,8 @@ package final class ClusterEntry {
             .then { [self] _, next in completeDefaults(then: next) }
             .then { [self] _, next in initialize(then: next) }
             .then { [self] _, next in registerListeners(then: next) }
-            // Wait for the other servers: a client may ask any of them to put replicas on this
-            // server.
+            // Wait until the other servers know that this server has started. A client may ask any
+            // of those servers to put replicas on this one.
             .then { [proposals] _, next in proposals.awaitEffect(then: next) }
             .then { [self] _, next in createGroupLog(then: next) }
             .run(then: completion)
@@ -61,14 +62,15 @@ package final class ClusterEntry {
     /// Turns on the enforcement of access rules in a new data directory, if the settings ask for
     /// it.
     ///
-    /// This must be the first change in the metadata log, so that no crash leaves a server that
-    /// enforces no rules.
+    /// This must be the first change in the metadata log. Otherwise a crash could leave a data
+    /// directory that is no longer new, and that enforces no rules.
     package func enforceAccessIfNew(then completion: @escaping Completion<Void>) {
         proposals.propose(then: completion, initialAccess)
     }
 
-    /// The event that turns on access enforcement; empty unless the state is new and the settings
-    /// ask for enforcement.
+    /// The event that turns on the enforcement of access rules.
+    ///
+    /// The result is empty unless the cluster state is new and the settings ask for enforcement.
     private func initialAccess(_ state: ClusterState) -> [ClusterEvent] {
         state.revision == 0 && context.settings.enforcesAccessIfNew
             ? [.access(.setMode(.enforce))] : []
@@ -89,8 +91,9 @@ package final class ClusterEntry {
     /// The events that raise a new cluster to the feature level that its founder used as a
     /// standalone server.
     ///
-    /// These events are committed with the founding event, before a server with a lower feature
-    /// level limit can join and copy the newer formats.
+    /// These events are committed together with the event that founds the cluster. Otherwise a
+    /// server that is limited to a lower feature level could join in between, and copy data in
+    /// newer formats.
     private func initialLevel(with start: ServerStart) -> [ClusterEvent] {
         guard gate.markedLevel > ClusterState.accessLevel else { return [] }
         var start = start
@@ -102,7 +105,7 @@ package final class ClusterEntry {
         ]
     }
 
-    /// Records this server's start, with its addresses and feature level, in the metadata log.
+    /// Commits this server's `start` event, which has its addresses and feature level.
     private func record(
         _ start: ServerStart, mayRetry: Bool = true, then completion: @escaping Completion<Void>
     ) {
@@ -129,15 +132,18 @@ package final class ClusterEntry {
         }
     }
 
-    /// Registers the named listeners if they were left out of the recorded start because this
-    /// server did not know the cluster's feature level yet.
+    /// Registers this server's named listeners if its `start` event left them out.
+    ///
+    /// The event leaves them out if the server did not know the cluster's feature level yet.
     private func registerListeners(then completion: @escaping Completion<Void>) {
         guard !registration(context.state).isEmpty else { return completion(.success(())) }
         proposals.propose(then: completion, registration)
     }
 
-    /// The event that adds the named listeners to this server's recorded start; empty if they are
-    /// already recorded, or the feature level is too low.
+    /// A repeat of this server's `start` event, with the named listeners added.
+    ///
+    /// The result is empty if the listeners are already registered, or the feature level is too
+    /// low.
     private func registration(_ state: ClusterState) -> [ClusterEvent] {
         guard state.featureLevel >= ClusterState.listenersLevel, let joinedStart,
             var start = state.server(context.own)?.start, start.id == joinedStart.id,
@@ -166,8 +172,9 @@ package final class ClusterEntry {
         }
     }
 
-    /// If a former standalone server's defaults have changed, commits overrides with the old values
-    /// for its topics.
+    /// On a cluster's only server, finishes a pending change of the configured topic defaults.
+    ///
+    /// Existing topics that must keep an old value get that value as an override.
     private func completeDefaults(then completion: @escaping Completion<Void>) {
         guard context.state.servers.count == 1 else { return completion(.success(())) }
         defaults.complete(then: completion)
@@ -175,8 +182,8 @@ package final class ClusterEntry {
 
     /// Gives a cluster of one server its feature level and topic defaults.
     ///
-    /// The metadata log of a former standalone server may begin with a snapshot, so a server on an
-    /// older release could not join the cluster anyway.
+    /// Raising the level at once may exclude servers on older releases. They could not join anyway,
+    /// since a former standalone server's metadata log may begin with a snapshot.
     private func initialize(then completion: @escaping Completion<Void>) {
         guard context.state.servers.count == 1 else { return completion(.success(())) }
         let defaults = context.settings.topicDefaults.entries

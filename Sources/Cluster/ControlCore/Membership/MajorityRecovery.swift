@@ -18,8 +18,8 @@ internal import Replication
 /// 3. Each partition that cannot elect a leader gets a single voter: its newest replica, or a
 ///    replica that is built from the bucket.
 ///
-/// No Raft group is restored while a remaining server has unopened files of that group, which may
-/// be newer.
+/// A Raft group is not restored while a remaining server has files of that group that are not open.
+/// Those files may have newer records than the open replicas.
 ///
 /// Any remaining server can run the recovery. If it is interrupted, the same command resumes it.
 package final class MajorityRecovery {
@@ -36,17 +36,19 @@ package final class MajorityRecovery {
         /// The newest restore point, if there is one.
         var point: RestoreSource?
 
-        /// The unopened logs that block a recovery even before all servers have the same metadata.
+        /// The unopened logs that block a recovery from its beginning, while the servers' metadata
+        /// may still differ.
         ///
-        /// Until the metadata is the same, a server may have no open replica of a partition only
-        /// because it has not heard of the partition.
+        /// An unconfirmed finding about a partition is left out. The server may lack an open
+        /// replica only because it has not heard of the partition yet.
         var obstacles: [UnopenedLogSearch.Finding] {
             findings.filter { $0.isCertain || $0.log.group == .metadata }
         }
     }
 
-    /// Milliseconds to wait for restored Raft groups to elect a leader; shorter than the caller's
-    /// timeout.
+    /// Milliseconds to wait for restored Raft groups to elect a leader.
+    ///
+    /// This wait is shorter than the timeout of a ``RestoreCall``.
     private static let restorationTimeout: Int64 = 20_000
     /// Milliseconds to wait for a newly admitted server to connect.
     private static let connectionTimeout: Int64 = 10_000
@@ -59,8 +61,10 @@ package final class MajorityRecovery {
     private let context: ControlContext
     private let proposals: Proposals
     private let metadata: MetadataLog
+    /// Knows which servers were declared permanently lost.
     private let peers: PeerDirectory
     private let unopened: UnopenedLogSearch
+    /// Restores partitions from the bucket.
     private let bucket: BucketRecovery
 
     init(
@@ -128,7 +132,8 @@ package final class MajorityRecovery {
 
     /// Restores the metadata log and then the partitions.
     ///
-    /// - Parameter completion: Receives the survey from which the partitions were restored.
+    /// - Parameter completion: Receives the replicas, files and restore point that were found just
+    ///   before the partitions were restored.
     private func restoreAll(
         without lost: Set<UInt32>, _ first: ReplicasByGroup,
         then completion: @escaping Completion<Survey>
@@ -140,8 +145,9 @@ package final class MajorityRecovery {
             .then { [self] _, next in awaitConnections(without: lost, then: next) }
             .then { [self] _, next in awaitMetadata(on: remainingServers(without: lost), then: next)
             }
-            // Survey again: by now the empty replacements of lost replicas are open, and this
-            // server knows the servers that joined while its metadata was out of date.
+            // List the replicas again. By now the empty replicas that replace lost replicas are
+            // open. This server also knows the servers that joined while its metadata was out of
+            // date.
             .then { [self] _, next in survey(without: lost, isFinal: true, then: next) }
             .then { [self] found, next in restorePartitions(found, without: lost, then: next) }
             .run(then: completion)
@@ -156,15 +162,16 @@ package final class MajorityRecovery {
         }
     }
 
-    /// Restores the partitions from the bucket or from their newest replicas, and passes `found` on
-    /// to `completion`.
+    /// Restores each partition from the bucket or from its newest replica.
+    ///
+    /// - Parameter completion: Receives `found` unchanged.
     private func restorePartitions(
         _ found: Survey, without lost: Set<UInt32>, then completion: @escaping Completion<Survey>
     ) {
         let blocked = Set(found.findings.map(\.log.group))
         let groups = partitions(without: lost, found.remains).filter { !blocked.contains($0) }
-        // An empty replica that replaces lost replicas becomes a voter only through this recovery,
-        // so the recovery fails if such a replica is not open.
+        // A partition that has lost all its replicas gets a new, empty replica. Only this recovery
+        // can make that replica a voter, so the recovery fails if the replica is not open.
         let missing = groups.count {
             found.remains[$0] == nil && context.state.placement(of: $0)?.isSettled == false
         }
@@ -219,8 +226,9 @@ package final class MajorityRecovery {
         .run(then: completion)
     }
 
-    /// Completes a survey of the open replicas by searching for unopened files and reading the
-    /// newest restore point.
+    /// Searches for unopened log files and reads the newest restore point.
+    ///
+    /// - Parameter completion: Receives these results together with the open replicas in `remains`.
     private func searchBeyond(
         _ remains: ReplicasByGroup, without lost: Set<UInt32>,
         then completion: @escaping Completion<Survey>
@@ -241,8 +249,9 @@ package final class MajorityRecovery {
     /// Lists the replicas repeatedly, until two consecutive lists agree on every Raft group that
     /// needs to be restored.
     ///
-    /// The servers respond one after another. A group that changes its members meanwhile can appear
-    /// to have no majority, and restoring it would drop records that its leader acknowledges.
+    /// The servers respond one after another, so a Raft group may change its members between two
+    /// responses. Such a group can wrongly appear to have no majority. Restoring it would drop
+    /// records that its leader acknowledges.
     private func listUntilStable(
         without lost: Set<UInt32>, after earlier: ReplicasByGroup, relistings: Int,
         then completion: @escaping Completion<ReplicasByGroup>
@@ -270,8 +279,10 @@ package final class MajorityRecovery {
             .run(then: completion)
     }
 
-    /// The servers that are not lost, including voters and connected servers that this server's
-    /// state does not list yet.
+    /// The servers that are not lost.
+    ///
+    /// They include metadata voters and connected servers that this server's cluster state does not
+    /// list yet.
     private func remainingServers(without lost: Set<UInt32>) -> [UInt32] {
         let view = context.view
         let newer = (view.controllers + view.connections).filter {
@@ -280,7 +291,10 @@ package final class MajorityRecovery {
         return Set(view.others + newer).subtracting(lost).union([view.own]).sorted()
     }
 
-    /// Waits for new servers, which the restored controller admits while the recovery goes on.
+    /// Waits until all remaining servers are connected.
+    ///
+    /// The restored controller may admit new servers during the recovery, and those need time to
+    /// connect.
     ///
     /// A server that does not connect in time is no error here; `listReplicas` reports it.
     private func awaitConnections(
@@ -433,8 +447,7 @@ package final class MajorityRecovery {
         return TermBound.before(placement, of: topic)
     }
 
-    /// Computes from a survey which partitions have lost their majority, and which data each
-    /// partition keeps.
+    /// Computes which partitions have lost their majority, and which records each of them keeps.
     private func losses(without lost: Set<UInt32>, _ survey: Survey) -> ClusterLosses {
         let remains = survey.remains
         let blockers = Dictionary(survey.obstacles.map { ($0.log.group, $0.server) }) { first, _ in
@@ -486,11 +499,11 @@ package final class MajorityRecovery {
 }
 
 extension ClusterLosses {
-    /// Updates these losses from a later survey.
+    /// Corrects this report of losses with a report that was computed later in the recovery.
     ///
-    /// Adds the partitions that were not restored because their newest replica failed after the
-    /// first survey. Also corrects the partitions whose last replica was removed by a reassignment
-    /// that completed after the metadata was restored.
+    /// A partition is marked as damaged if its newest replica failed between the two reports, so
+    /// that it was not restored. A partition is marked as empty if a reassignment removed its last
+    /// replica after the metadata log was restored.
     fileprivate func withDamage(of later: ClusterLosses) -> ClusterLosses {
         var losses = self
         let empty = Set(later.partitions.filter { $0.end == 0 }.map { "\($0.topic)-\($0.number)" })

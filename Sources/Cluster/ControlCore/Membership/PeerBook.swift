@@ -4,15 +4,15 @@ package import ClusterCore
 
 /// Decides which servers to connect to, and at which addresses.
 ///
-/// A server connects to the members in its cluster state, and to all servers that were admitted
-/// after that state: one of the new servers may be the controller, the only source of a newer
-/// state.
+/// A server connects to the members that its cluster state lists. It also connects to all servers
+/// that were admitted later. One of those may be the controller, which is the only source of a
+/// newer cluster state.
 ///
 /// A server's address is the first known value in this list:
 ///
 /// 1. the address that it sent on a connection that is still open;
-/// 2. its address in gossip while it is alive, unless the cluster state records a later start;
-/// 3. the address that the cluster state records for its latest start;
+/// 2. its address in gossip while it is alive, unless the cluster state shows a restart since then;
+/// 3. the address that the cluster state records for its latest startup;
 /// 4. any other address that gossip shows.
 package struct PeerBook: Sendable {
     /// The connected servers that have sent their addresses.
@@ -21,8 +21,9 @@ package struct PeerBook: Sendable {
     private var members: [PeerServer] = []
     /// The highest server number that the cluster had assigned when `members` was set.
     private var lastServer: UInt32 = 0
-    /// The servers that gossip shows as alive; if two have the same data directory id, the later
-    /// entry counts.
+    /// The servers that gossip shows as alive.
+    ///
+    /// If two entries have the same data directory id, the later entry is used.
     private var alive: [PublishedServer] = []
     /// The servers that gossip knows but does not show as alive.
     private var gone: [PublishedServer] = []
@@ -67,6 +68,7 @@ package struct PeerBook: Sendable {
         }
     }
 
+    /// The best known address of a server, in the order of preference that ``PeerBook`` describes.
     private func address(
         of server: PeerServer, alive: [PublishedServer], published: [PublishedServer]
     ) -> String? {

@@ -5,8 +5,10 @@ internal import Faults
 internal import HostCore
 internal import Replication
 
-/// Tracks which servers this server connects to or refuses, and stores the history of its own
-/// starts.
+/// Tracks which servers this server connects to or refuses.
+///
+/// It also stores the ids of this server's recent startups, which prove to other servers that the
+/// data directory is not an old copy.
 final class PeerDirectory {
     /// Milliseconds for which a removed server stays connected, so that it learns of its removal.
     ///
@@ -34,7 +36,8 @@ final class PeerDirectory {
         context.command(.refuse(servers))
     }
 
-    /// Throws unless `store.id` and `cluster.id` belong to the server that wrote the metadata log.
+    /// Throws unless the files `store.id` and `cluster.id` belong to the server that wrote the
+    /// metadata log.
     ///
     /// With a wrong server number, this server would create empty copies of another server's
     /// replicas, and remove its own replicas.
@@ -54,8 +57,9 @@ final class PeerDirectory {
     /// Whether a removed server is still connected.
     var isParting: Bool { disconnectTime != nil }
 
-    /// Updates the connections after events that change the cluster's servers; returns whether
-    /// there were such events.
+    /// Updates the connections if the given metadata events add, change or remove servers.
+    ///
+    /// - Returns: Whether any of the events does so.
     func follow(_ events: [ClusterEvent]) -> Bool {
         var haveServersChanged = false
         var isRemoval = false
@@ -79,14 +83,14 @@ final class PeerDirectory {
         connect()
     }
 
-    /// Tells the network to connect to the servers in the state.
+    /// Tells the network to connect to the servers that the cluster state lists.
     func connect() {
         // Until a new server finds its own admission in the metadata log, it stays connected to the
         // peers that admitted it.
         guard let own = context.state.server(context.own) else { return }
         if let start = own.start {
-            // A failed write is harmless: the membership file then only keeps some old starts that
-            // are no longer needed.
+            // Forget the ids of earlier startups. A failed write is harmless: the membership file
+            // then only keeps some ids that are no longer needed.
             try? changeLineage { $0.lineage.confirm(start.id) }
         }
         let peers = context.state.peers(of: context.settings.identity.store)
@@ -94,14 +98,17 @@ final class PeerDirectory {
         context.outputs.append(.peers(peers, lost: lost, lastServer: context.state.lastServer))
     }
 
-    /// If an event records this server's start, first adds the start to the history of starts in
-    /// the membership file.
+    /// If `event` is this server's `start` event, adds the id of this startup to the membership
+    /// file.
+    ///
+    /// Call this before the event is proposed.
     func noteRecording(of event: ClusterEvent) throws(Fault) {
         guard case .server(.start(context.own, _)) = event else { return }
         try changeLineage { $0.lineage.add($0.start) }
     }
 
-    /// Changes the history of this server's starts, and writes the membership file if it differs.
+    /// Changes the stored ids of this server's startups, and writes the membership file if they
+    /// have changed.
     private func changeLineage(_ change: (inout StoreMembership) -> Void) throws(Fault) {
         guard var changed = membership else { return }
         change(&changed)

@@ -4,10 +4,12 @@ package import ClusterCore
 
 /// Decides which servers may connect, based on this server's knowledge of the cluster's members.
 ///
-/// A copy of a member's data directory has the member's number and store id. There are three cases:
+/// Each startup of a server has its own id, which the cluster state records. A process that runs on
+/// a copy of a member's data directory has the member's number and data directory id. There are
+/// three kinds of copy:
 ///
-/// - An old copy lacks the latest start that the cluster has recorded, so it also lacks Raft votes
-///   and acknowledged records. It is told to stop.
+/// - An old copy was made before the member's latest recorded startup, so it lacks Raft votes and
+///   acknowledged records. It is told to stop.
 /// - A copy with another `cluster.name` is a separate cluster. It is refused, but keeps running.
 /// - Any other copy looks like a restart. It is refused while the member is connected, and told to
 ///   stop if the member stays connected.
@@ -20,17 +22,19 @@ package struct PeerJudge: Sendable {
         package var server: UInt32
         /// The id of the peer's data directory.
         package var store: UInt128
-        /// The id of the peer's current start, which changes with each restart.
+        /// The id of the peer's current startup, which changes with each restart.
         package var start: StartID
-        /// The peer's earlier starts that the cluster may have recorded; empty if the peer runs an
-        /// earlier release.
+        /// The ids of the peer's recent startups; the cluster state may have any of them as the
+        /// latest.
+        ///
+        /// The list is empty if the peer runs an earlier release.
         package var lineage: [StartID] = []
         /// The peer's `node.id`.
         package var name = ""
         /// The peer's `cluster.name`; empty if it runs an earlier release, or did not open the
         /// connection.
         package var clusterName = ""
-        /// The peer's address for other servers; empty whenever ``clusterName`` is.
+        /// The address at which other servers reach the peer; empty if ``clusterName`` is empty.
         package var address = ""
 
         package init(
@@ -63,10 +67,11 @@ package struct PeerJudge: Sendable {
         var lastAttempt: Int64
     }
 
-    /// Milliseconds for which two processes with a member's data directory id must overlap before
-    /// the second counts as a copy, not as a restart.
+    /// Milliseconds for which two processes must use the same data directory id before the second
+    /// process counts as a copy.
     ///
-    /// This is twice the time that the connections of a dead server take to close.
+    /// A shorter overlap may be a restart, since the connections of a dead server take time to
+    /// close. The limit is twice that time.
     ///
     /// The connections that the dead server opened close last, after three times
     /// `PeerSettings.silenceMax`.
@@ -102,8 +107,8 @@ package struct PeerJudge: Sendable {
     package mutating func setMembers(_ members: [PeerServer], lastServer: UInt32) {
         self.members = Dictionary(members.map { ($0.number, $0) }) { $1 }
         self.lastServer = lastServer
-        // Forget a process that now turns out to be an old copy: it may have connected before this
-        // server knew the member's later starts.
+        // Forget a process that now turns out to run on an old copy of a data directory. It may
+        // have connected before this server knew of the member's later startups.
         lastConnected = lastConnected.filter { self.members[$0.key] != nil && !isOldCopy($0.value) }
     }
 
@@ -111,15 +116,16 @@ package struct PeerJudge: Sendable {
 
     /// Records a connection on which both servers have accepted each other.
     ///
-    /// - Returns: Whether two different processes of one server are now connected, in which case
-    ///   all connections must be judged again.
+    /// - Returns: Whether two different processes of one server are now connected. If so, the
+    ///   caller must check again whether each connection is allowed.
     @discardableResult
     package mutating func opened(to other: Peer) -> Bool {
         guard other.server != 0 else { return false }
         connections.append(other)
         if members[other.server] != nil, holder(of: other)?.start == other.start {
             lastConnected[other.server] = other
-            // The supposed copy was a restart that came before the old connections had closed.
+            // If this process was refused as a copy, it was in fact a restart. It had only come
+            // before the connections of the previous process closed.
             copies.removeAll { $0.peer.server == other.server && $0.peer.start == other.start }
         }
         return connections.contains { $0.server == other.server && $0.start != other.start }
@@ -143,10 +149,11 @@ package struct PeerJudge: Sendable {
         return servers.sorted { $0.number < $1.number }
     }
 
-    /// The connected process that counts as the real server with the peer's number and data
+    /// Chooses the real server among the connected processes that have the peer's number and data
     /// directory id.
     ///
-    /// It is the process whose start the cluster has recorded, or else the first to connect.
+    /// The process whose startup id is in the cluster state is preferred. Otherwise the first
+    /// process to connect is chosen.
     private func holder(of other: Peer) -> Peer? {
         let starts = connections.filter {
             $0.server == other.server && $0.store == other.store && dismissal(of: $0) == nil
@@ -154,7 +161,8 @@ package struct PeerJudge: Sendable {
         return starts.first(where: isRecorded) ?? starts.first
     }
 
-    /// Whether the cluster state records the peer's start as that server's latest start.
+    /// Whether the peer's startup id is the latest that the cluster state has for its server
+    /// number.
     private func isRecorded(_ other: Peer) -> Bool { members[other.server]?.start == other.start }
 
     // MARK: Verdicts
@@ -175,13 +183,14 @@ package struct PeerJudge: Sendable {
         guard number != own, members[number].map({ $0.store == other.store }) ?? true else {
             return Refusal(reason: "server \(number) is registered with a different data directory")
         }
-        // Always accept the process whose start the cluster has recorded: while it runs, any later
-        // start comes from a copy.
+        // Always accept the process whose startup id is in the cluster state. While that process
+        // runs, any later process with its server number must run on a copy.
         if isRecorded(other) { return nil }
         if let holder = holder(of: other) {
             return holder.start == other.start ? nil : refuse(other, beside: holder, at: now)
         }
-        // A real restart would have a higher incarnation than the start that connected last.
+        // Each startup raises a server's `incarnation` counter. A real restart would therefore have
+        // a higher counter than the process that connected last.
         if let known = lastConnected[number]?.start, other.start != known,
             other.start.incarnation <= known.incarnation
         {
@@ -195,8 +204,8 @@ package struct PeerJudge: Sendable {
     /// none.
     package func dismissal(of other: Peer) -> Refusal? {
         let number = other.server
-        // Never dismiss a peer with another cluster name: this server may be the copy, and then its
-        // state says nothing about the original.
+        // Never refuse a peer with another cluster name permanently. This server may itself run on
+        // the copied data directory, and then its cluster state says nothing about the peer.
         guard number != 0, !hasAnotherClusterName(other) else { return nil }
         if lost.contains(number) {
             return Refusal(
@@ -226,15 +235,16 @@ package struct PeerJudge: Sendable {
         Refusal(reason: "server \(server) was removed from the cluster", isFinal: true)
     }
 
-    /// Whether a server's data directory lacks the latest start that the cluster state records for
-    /// it.
+    /// Whether a peer runs on an old copy of its data directory.
+    ///
+    /// An old copy does not know the server's latest startup that the cluster state records.
     package func isOldCopy(_ other: Peer) -> Bool {
         guard !hasAnotherClusterName(other), let member = members[other.server],
             member.store == other.store, let recorded = member.start, other.start != recorded
         else { return false }
         guard let lineage = StartLineage(other.lineage) else {
-            // An earlier release does not send its history of starts, so compare incarnations: each
-            // restart has a higher one.
+            // An earlier release does not send the ids of its recent startups. Compare the
+            // `incarnation` counters instead, which each startup raises.
             return other.start.incarnation <= recorded.incarnation
         }
         return !lineage.includes(recorded)
@@ -264,8 +274,8 @@ package struct PeerJudge: Sendable {
 
     /// Refuses a second process of a connected server.
     ///
-    /// The refusal becomes permanent after ``overlapMax``, if the cluster has recorded the start of
-    /// the connected process.
+    /// The refusal becomes permanent after ``overlapMax``, but only if the cluster state has the
+    /// startup id of the connected process.
     private mutating func refuse(_ other: Peer, beside holder: Peer, at now: Int64) -> Refusal {
         let overlap = now - (copy(other)?.firstAttempt ?? now)
         let refusal = Refusal(
@@ -275,6 +285,7 @@ package struct PeerJudge: Sendable {
         return recordCopy(other, refusal, at: now)
     }
 
+    /// Remembers that a process on a copied data directory was refused, and returns `refusal`.
     private mutating func recordCopy(_ other: Peer, _ refusal: Refusal, at now: Int64) -> Refusal {
         let known = copy(other)
         copies.removeAll { $0.peer.server == other.server && $0.peer.start == other.start }

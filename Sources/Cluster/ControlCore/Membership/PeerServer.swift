@@ -9,7 +9,7 @@ public struct PeerServer: Sendable, Equatable {
     public var store: UInt128
     /// The server's address for connections from other servers, as `host:port`.
     public var address: String
-    /// The server's latest start according to the local cluster state; `nil` if none is recorded.
+    /// The id of the server's latest startup in the local cluster state; `nil` if none is recorded.
     public var start: StartID?
 
     /// Creates the description of a peer.

@@ -8,21 +8,24 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// Finds logs on the remaining servers that are not open, and may be newer than the open replicas
-/// that a majority recovery compares.
+/// During a majority recovery, finds log files on the remaining servers that are not open.
+///
+/// Such files may have newer records than the open replicas, among which the recovery chooses.
 ///
 /// A server reports only open replicas. An unreported replica may have any records, unless its
 /// server confirms that the replica has no files.
 ///
-/// A rebuild moves a replica's files aside and begins a new term. A log with an entry of that term
-/// has all committed entries of the old files; any other log may lack some.
+/// Rebuilding a damaged replica moves its old files aside and begins a new Raft term. A log with an
+/// entry of that term has all committed entries of the old files. Any other log may lack some of
+/// those entries.
 final class UnopenedLogSearch {
     /// An unopened log directory on a server, which prevents the restore of a Raft group.
     struct Finding: Equatable {
         var server: UInt32
         var log: UnopenedLog
-        /// Whether the server has confirmed that the files exist; a server on an earlier release
-        /// cannot be asked.
+        /// Whether the server has confirmed that the files exist.
+        ///
+        /// It is `false` for a server on an earlier release, which cannot be asked.
         var isCertain = true
     }
 
@@ -106,7 +109,9 @@ final class UnopenedLogSearch {
         return state.placement(of: group)?.replicas.map { ($0.server, $0.assignment) } ?? []
     }
 
-    /// Throws an error that names the servers, the partitions and the remedy, if there are findings.
+    /// Fails the recovery if any unopened logs were found.
+    ///
+    /// The error names the servers, the partitions and the remedy.
     func refuse(_ findings: [Finding]) throws(Fault) {
         guard let first = findings.first else { return }
         let state = context.state

@@ -15,8 +15,9 @@ package import Replication
 ///                    raises the feature level, and writes snapshots
 /// ```
 final class Controller {
-    /// The state that the controller keeps between ticks, and discards when it stops being the
-    /// controller.
+    /// The state that this server keeps between ticks while it is the controller.
+    ///
+    /// The state is discarded when the server loses that role.
     private struct TermState {
         /// Measures how long each server has been unreachable.
         var silence = SilenceClock()
@@ -34,15 +35,17 @@ final class Controller {
     private let peers: PeerDirectory
     private let defaults: DefaultsChanges
     private let deletions: DeletionConfirmer
+    /// The state that is discarded when this server stops being the controller.
+    private var termState = TermState()
     /// The members that the metadata log's Raft group should have; `nil` unless this server is the
     /// controller.
-    private var termState = TermState()
     private var goal: GroupGoal?
     /// Whether a proposal of maintenance events is in progress.
     private var isTicking = false
     /// Whether a proposal that records completed reassignments is in progress.
     private var isSettling = false
-    /// Whether this server is catching up with the controller, to confirm membership changes.
+    /// Whether this server is catching up with the controller's metadata, so that local leaders may
+    /// then change the members of their Raft groups.
     private var isConfirming = false
 
     init(
@@ -57,7 +60,7 @@ final class Controller {
         deletions = DeletionConfirmer(context, metadata)
     }
 
-    /// Records in the metadata log that Raft groups have reached their assigned members.
+    /// Records in the metadata log that the reassignments of the given Raft groups are complete.
     ///
     /// The leaders of the groups repeat their report until the event is committed.
     func settle(_ groups: [SettledGroup]) {
@@ -81,8 +84,8 @@ final class Controller {
     /// Lets local leaders change the members of their Raft groups, once this server has caught up
     /// with the controller.
     func confirm(_ goals: [UnconfirmedGoal]) {
-        // A running catch-up may predate these leaders' reports and cannot confirm them. The
-        // leaders will report again.
+        // A catch-up that is already running may have begun before these leaders asked, so it could
+        // miss a newer assignment. The leaders will ask again.
         guard !isConfirming else { return }
         isConfirming = true
         proposals.catchUp { [self] result in
@@ -114,8 +117,9 @@ final class Controller {
 
     // MARK: As the controller
 
-    /// Updates the metadata quorum, and returns the events that raise the feature level, move
-    /// replicas and remove replaced servers.
+    /// Chooses the voters of the metadata log, and returns the controller's maintenance events.
+    ///
+    /// The events raise the feature level, move replicas and remove replaced servers.
     private func controllerEvents(_ state: ClusterState) -> [ClusterEvent] {
         guard context.settings.layout.hasPeers, state.clusterID != nil else { return [] }
         let view = context.view
@@ -142,11 +146,12 @@ final class Controller {
         return state.levelRaise + changes.map { .topic($0) } + removeReplaced(in: state)
     }
 
-    /// Returns the events that drain replaced servers, and remove them once they have no replicas
-    /// and no vote in the metadata quorum.
+    /// Returns the events that drain or remove each server that a newer server has replaced.
     ///
-    /// The keys of a replaced server stay accepted: its replacement usually has the same
-    /// certificate.
+    /// A server is removed once it has no replicas and no vote in the metadata quorum.
+    ///
+    /// The cluster keeps accepting a replaced server's keys, because the new server usually has the
+    /// same certificate.
     private func removeReplaced(in state: ClusterState) -> [ClusterEvent] {
         state.servers.compactMap { server -> ClusterEvent? in
             guard context.view.isReplaced(server, at: context.now.milliseconds) else { return nil }
@@ -176,15 +181,17 @@ final class Controller {
             ))
     }
 
-    /// Tells the local metadata replica which members its Raft group should have, if they have
-    /// changed.
+    /// Tells the local replica of the metadata log which members its Raft group should have.
+    ///
+    /// Does nothing if the replica was already told the same members.
     private func setGoal(_ wanted: GroupGoal?) {
         guard wanted != goal else { return }
         goal = wanted
         context.command(.setGoal(wanted, of: .metadata))
     }
 
-    /// Replaces old events by a snapshot of the state, if every server can read one.
+    /// Replaces old metadata events by a snapshot of the cluster state, if every server's release
+    /// can read snapshots.
     private func compact() {
         let state = context.state
         let isReadable =
@@ -212,8 +219,9 @@ extension ClusterView {
 }
 
 extension ClusterState {
-    /// The event that raises the feature level to the highest level that all servers support; empty
-    /// if the cluster already has that level.
+    /// The event that raises the feature level to the highest level that all servers support.
+    ///
+    /// The result is empty if the cluster already has that level.
     var levelRaise: [ClusterEvent] {
         let level = min(servers.map { $0.start?.featureLevel ?? 0 }.min() ?? 0, Self.knownLevel)
         return level > featureLevel ? [.server(.raiseFeatureLevel(to: level))] : []

@@ -18,8 +18,10 @@ final class DeletionConfirmer {
 
     private let context: ControlContext
     private let metadata: MetadataLog
-    /// For each deleted topic that this server has yet to confirm, the offset up to which the
-    /// metadata log was applied when the server first saw the deletion.
+    /// For each deleted topic that this server has yet to confirm, an offset of the metadata log
+    /// after the deletion event.
+    ///
+    /// It is the offset up to which the log was applied when this server first saw the deletion.
     private var firstSeenAt: [TopicID: Offset] = [:]
     /// The offset before which the metadata events are known to be durable on this server.
     private var durableEnd = Offset.zero
@@ -29,10 +31,13 @@ final class DeletionConfirmer {
         self.metadata = metadata
     }
 
-    /// Returns the event that confirms completed deletions, if there are any; called once a second.
+    /// Returns the event that lists the deleted topics whose files are gone from this server, if
+    /// there are any.
+    ///
+    /// This is called once a second.
     func confirm(in state: ClusterState) throws(Fault) -> [ClusterEvent] {
-        // A standalone server stays in format version 1, which lacks this event, until it needs a
-        // snapshot.
+        // A standalone server writes metadata format version 1 until it needs a snapshot. That
+        // version has no event to confirm a deletion.
         guard context.settings.layout.hasPeers || metadata.wantsSnapshot else { return [] }
         let waiting = state.deletions.filter { $0.unconfirmed.contains(context.own) }.map(\.id)
         let durable = filterDurable(waiting)

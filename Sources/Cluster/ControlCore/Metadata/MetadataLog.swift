@@ -13,13 +13,15 @@ final class MetadataLog {
     private let context: ControlContext
     /// Builds the cluster state by applying the log's records in order.
     private var replay: ClusterReplay
-    /// The term in which the local replica leads, and the end offset of the records committed in
-    /// earlier terms; `nil` while the replica does not lead.
+    /// The local replica's leadership of the metadata log; `nil` while the replica does not lead.
+    ///
+    /// `term` is the term in which it leads. `end` is the offset after the records that were
+    /// committed in earlier terms.
     var leadership: (term: Term, end: Offset)?
     private var logStartOffset = Offset.zero
     /// The number of appends that are uncommitted, or committed but not applied yet.
     private var pendingAppendCount = 0
-    /// The error that stopped the last attempt to apply the committed records; `nil` if it
+    /// The error from the last attempt to apply the committed records; `nil` if that attempt
     /// succeeded.
     private var readFailure: Fault?
     /// The timestamp of the last applied record.
@@ -55,8 +57,8 @@ final class MetadataLog {
 
     /// Whether this server appends changes itself, instead of forwarding them to another server.
     ///
-    /// The only voter of the metadata log need not wait for its election: its replica queues
-    /// appends, or fails them with a reason.
+    /// If this server is the only voter of the metadata log, it need not wait to be elected. Its
+    /// replica queues the appends, or fails them with a reason.
     var appendsHere: Bool {
         isControlling || leadership == nil && context.view.controllers == [context.own]
     }
@@ -154,8 +156,8 @@ final class MetadataLog {
     private func finishAppend(_ end: Offset, then completion: @escaping Completion<Offset>)
         throws(Fault)
     {
-        // The control node tries to read committed records before it learns of their commit, so a
-        // read failure is already known here.
+        // The control node tries to read newly committed records before it handles the response to
+        // an append. If reading has failed, `readFailure` is therefore already set.
         if let readFailure, next < end { throw readFailure }
         awaitApplied(end, within: Self.applyTimeout) { completion($0.map { end }) }
     }
@@ -176,7 +178,10 @@ final class MetadataLog {
         context.outputs.append(.metadata(.deleteRecords(before: start)))
     }
 
-    /// Appends a snapshot of the state, unless a pending append would make it outdated.
+    /// Appends a snapshot of the cluster state to the metadata log.
+    ///
+    /// Does nothing while another append is pending, since the snapshot would lack that append's
+    /// events.
     func appendSnapshot() {
         guard pendingAppendCount == 0 else { return }
         guard let snapshot = replay.makeSnapshot(sizeMax: Self.snapshotSizeMax) else {

@@ -20,9 +20,10 @@ internal import Replication
 ///
 /// A proposal computes its events from the cluster state; this is called deciding. A server decides
 /// one proposal at a time, so each proposal sees the outcome of the server's earlier proposals.
+///
 /// Events from other servers may be committed between the decision and the commit. An *exclusive*
-/// proposal rules that out: the controller decides it only after applying its whole log, and
-/// appends its events before any other event.
+/// proposal rules that out. The controller decides such a proposal only after applying its whole
+/// log, and appends the proposal's events before any other event.
 package final class Proposals {
     /// A function that returns the events to commit for the current cluster state, or throws to
     /// refuse the request.
@@ -33,14 +34,17 @@ package final class Proposals {
         var decide: Decision
         /// The time until which the proposal waits for a controller.
         var deadline: Int64
-        /// Milliseconds for which the commit is retried after the decision.
+        /// Milliseconds for which the commit is retried, counted from when `decide` has returned
+        /// the events.
         var timeout: Int64
-        /// Whether no other event may be committed between the decision and its events.
+        /// Whether no other event may be committed between the call of `decide` and the commit of
+        /// the events that it returns.
         var isExclusive: Bool
         var completion: Completion<[ClusterOutcome]>
     }
 
-    /// An event in its stored form, with the request id that makes retries idempotent.
+    /// A metadata event as it is written to the log, with the request id that makes retries
+    /// idempotent.
     private typealias Change = (event: ClusterEvent, request: ClusterEvent.RequestID)
 
     /// Milliseconds that a proposal waits for a controller; also the time limit for retrying its
@@ -48,18 +52,22 @@ package final class Proposals {
     static let timeout: Int64 = 10_000
     /// Milliseconds by which a queued proposal may exceed its deadline before it is dropped.
     ///
-    /// The caller has given up by then, and a topic name in the proposal may refer to a new topic.
+    /// By then the caller has given up. A topic that the proposal names may also have been deleted
+    /// and recreated.
     private static let queueTimeout: Int64 = 20_000
     /// Milliseconds that a controller with a full disk needs to transfer its role to another
     /// server.
     private static let handOverTimeout: Int64 = 3000
-    /// Milliseconds for which the controller waits until the events in its log are applied.
+    /// Milliseconds for which a change waits until the controller has applied the earlier events in
+    /// its log.
     private static let drainTimeout: Int64 = 3000
-    /// The backoff between commit attempts, in milliseconds; a change of controller ends a delay
-    /// early.
+    /// The backoff between commit attempts, in milliseconds.
+    ///
+    /// If the controller changes, the next attempt starts at once.
     private static let retryBackoff = Backoff<Int64>(first: 25, limit: 400)
-    /// The maximum total size, in bytes, up to which the events of a proposal are appended in one
-    /// batch.
+    /// The maximum size, in bytes, of a batch with several events of one proposal.
+    ///
+    /// While the remaining events are larger in total, they are appended one at a time.
     private static let batchSizeMax = 1 << 20
     package static let noController: Fault = Fault(
         .notLeader, "the cluster currently has no controller")
@@ -68,6 +76,7 @@ package final class Proposals {
 
     private let context: ControlContext
     private let metadata: MetadataLog
+    /// Knows the servers that were declared lost, and stores the ids of this server's startups.
     private let peers: PeerDirectory
     private var queue: Deque<Proposal> = []
     /// Whether a proposal is being committed; the next proposal waits in the queue.
@@ -122,8 +131,8 @@ package final class Proposals {
 
     /// Queues a proposal once there is a controller.
     ///
-    /// The wait comes before the queue, so that several proposals wait for a controller at the same
-    /// time.
+    /// A proposal waits for a controller before it enters the queue. Several proposals can thus
+    /// wait at the same time, instead of one after another.
     private func enqueue(_ proposal: Proposal) {
         awaitController(atMost: proposal.deadline - context.now.milliseconds) { [self] result in
             switch result {
@@ -216,7 +225,7 @@ package final class Proposals {
         }
     }
 
-    /// Retries until all changes have an outcome, or the deadline has passed.
+    /// Commits the changes, and retries until each has an outcome or the deadline has passed.
     private func commitWithRetries(
         _ changes: ArraySlice<Change>, after earlier: [ClusterOutcome], until deadline: Int64,
         backoff: Backoff<Int64> = Proposals.retryBackoff,
@@ -254,8 +263,10 @@ package final class Proposals {
         }
     }
 
-    /// Makes one attempt to commit the changes, or only the first change if they cannot share a
-    /// batch.
+    /// Makes one attempt to commit the changes.
+    ///
+    /// Only the first change is committed if the changes are too large for one batch, or must be
+    /// forwarded to the controller.
     ///
     /// - Parameter completion: Receives the outcomes of the committed changes.
     private func attempt(
@@ -284,8 +295,8 @@ package final class Proposals {
         var response: Result<ChangeCall.Response, Fault>?
         context.call(controller, ChangeCall(request: change.request, event: change.event)) {
             response = $0.mapError { fault in
-                // A failure or shutdown of the controller is no fault of this server. Make the
-                // error retryable, since another server will become the controller.
+                // The controller has failed or is shutting down, but this server still works. Make
+                // the error retryable, since another server will become the controller.
                 guard [.storageFailed, .shuttingDown].contains(fault.code) else {
                     return fault
                 }
@@ -294,8 +305,8 @@ package final class Proposals {
                     "the controller, server \(controller), cannot commit changes: \(fault.message)")
             }
         }
-        // Stop waiting if the controller changes: a retry gets the outcome, even if the old
-        // controller committed the change.
+        // Stop waiting for the response if the controller changes. A retry gets the change's
+        // outcome, even if the old controller has committed the change.
         context.wait(atMost: Self.timeout) {
             response != nil || self.context.view.controller != controller
         } then: { [metadata] _ in
@@ -358,7 +369,8 @@ package final class Proposals {
         }
     }
 
-    /// Waits for a controller, and then catches up with it like ``catchUp(then:)``.
+    /// Waits until there is a controller, and then until this server has applied every acknowledged
+    /// change.
     func awaitLatestState(then completion: @escaping Completion<Void>) {
         Steps { [self] next in awaitController(then: next) }
             .then { [self] _, next in catchUp(then: next) }
@@ -413,8 +425,8 @@ package final class Proposals {
 
     /// Whether an event that another server has forwarded may be appended now.
     ///
-    /// The event must neither delay an exclusive proposal, nor be validated against an outdated
-    /// state.
+    /// The event waits while an exclusive proposal is next in the queue. If the controller must
+    /// validate the event again, the event also waits until all earlier events are applied.
     private func mayAppend(forwarded event: ClusterEvent) -> Bool {
         let isExclusiveNext = !isBusy && queue.first?.isExclusive == true
         guard !isExclusiveNext || !metadata.isControlling else { return false }
@@ -426,8 +438,8 @@ package final class Proposals {
         then completion: @escaping Completion<ChangeCall.Response>
     ) throws(Fault) {
         // Only the controller commits changes for other servers, so no two servers wait for each
-        // other. The controller also knows the caller's latest recorded start, and so can detect a
-        // caller that runs on an old copy of its data directory.
+        // other. The controller also knows the id of the caller's latest recorded startup. It can
+        // therefore detect a caller that runs on an old copy of its data directory.
         guard metadata.isControlling || metadata.refusal != nil && metadata.appendsHere else {
             throw Fault(.notLeader, "server \(context.own) is not the controller")
         }

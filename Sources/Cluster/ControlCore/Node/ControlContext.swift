@@ -12,8 +12,8 @@ internal import Replication
 /// The state that all parts of a control plane share: the time, the random number generator, the
 /// view of the cluster and the pending outputs.
 ///
-/// An operation of several steps is a chain of callbacks. Callbacks run synchronously, when an
-/// input arrives or at the end of an event-loop turn, in an order that depends only on the inputs.
+/// An operation of several steps is a chain of callbacks. Callbacks run synchronously, either when
+/// an input arrives or at the end of an event-loop turn. Their order depends only on the inputs.
 final class ControlContext {
     /// A callback that waits for a condition, at most until a deadline.
     private struct Wait {
@@ -30,11 +30,13 @@ final class ControlContext {
     private(set) var view: ClusterView
     /// The actions that the runtime has yet to perform, in order.
     var outputs: [ControlOutput] = []
-    /// The error that has made this server fail; all metadata changes fail with it until a restart.
-    var failure: Fault?
-    /// The term of the last committed metadata record at startup.
+    /// The error that has made this server fail; `nil` if the server works.
     ///
-    /// It stands in for the metadata log's current term until the first election.
+    /// All metadata changes fail with this error until a restart.
+    var failure: Fault?
+    /// The Raft term of the last metadata record that was committed when this server started.
+    ///
+    /// This term is used as the metadata log's current term until the first election.
     var termAtStart = Term.zero
     /// The topic defaults from before a configuration change; `nil` if no change is pending.
     ///
@@ -74,16 +76,19 @@ final class ControlContext {
         TopicDefaults(of: state, configured: heldDefaults ?? settings.topicDefaults)
     }
 
-    /// The id of the cluster; on a standalone server, the id of the cluster that it would found.
+    /// The id of the cluster.
+    ///
+    /// On a standalone server, this is the id that a cluster founded by the server would have.
     var clusterID: StoreID { state.clusterID ?? settings.identity.store }
 
     /// The latest known Raft term of the metadata log.
     var metadataTerm: Term { view.leader(of: .metadata)?.term ?? termAtStart }
 
-    /// Updates the view with a change that the runtime has observed, such as a lost connection.
+    /// Updates the cluster view with a change that the runtime has observed, such as a lost
+    /// connection.
     func observe(_ change: ViewChange) { view.apply(change, at: now.milliseconds) }
 
-    /// Updates the view, and tells the runtime to update the copy that other threads read.
+    /// Updates the cluster view, and tells the runtime to update the copy that other threads read.
     func publish(_ change: ViewChange) {
         observe(change)
         outputs.append(.view(change))
@@ -132,10 +137,10 @@ final class ControlContext {
         wait(atMost: milliseconds, until: { false }, then: { _ in resume() })
     }
 
-    /// The earliest deadline of all waits.
+    /// The earliest deadline of the callbacks that wait for a condition or a delay.
     var nextDeadline: Int64? { waits.lazy.map(\.deadline).min() }
 
-    /// Runs the callback of each wait whose condition holds or whose deadline has passed.
+    /// Runs each waiting callback whose condition holds or whose deadline has passed.
     ///
     /// - Returns: Whether any callback ran.
     func resumeWaits() -> Bool {
@@ -232,7 +237,8 @@ final class ControlContext {
         outputs.append(.metadata(command(ticket)))
     }
 
-    /// Returns a step that runs blocking work on the bucket and the disk, on another thread.
+    /// Returns an asynchronous step that runs `work` on another thread, where it may block on the
+    /// bucket or the disk.
     func inBackground<Value: Sendable>(
         _ work: @escaping @Sendable (any Bucket) throws(Fault) -> Value
     ) -> Steps<Value> {
@@ -249,7 +255,7 @@ final class ControlContext {
         }
     }
 
-    /// Returns a step that sends requests to the bucket, on another thread.
+    /// Returns an asynchronous step that runs the bucket requests in `work` on another thread.
     func inBucket<Value: Sendable>(
         _ work: @escaping @Sendable (any Bucket) throws(BucketError) -> Value
     ) -> Steps<Value> {

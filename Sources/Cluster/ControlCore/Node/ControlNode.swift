@@ -18,13 +18,16 @@ package import Replication
 ///                        └───────────────────────────────┘
 /// ```
 ///
-/// The node makes decisions. The runtime that drives the node does all I/O, except for the small
-/// files of the data directory. In each turn of its event loop, the runtime sets ``now`` and calls
-/// ``follow(_:)``, passes in inputs and requests, and performs the outputs of ``endTurn()`` in
-/// order. The runtime never blocks on another server.
+/// The node only makes decisions. A runtime, which is the server's control thread or the simulator,
+/// drives the node. The runtime does all I/O except for the small files of the data directory, and
+/// never blocks on another server.
+///
+/// In each turn of its event loop, the runtime first sets ``now`` and calls ``follow(_:)``. It then
+/// passes in inputs and requests, and performs the outputs of ``endTurn()`` in order.
 package final class ControlNode {
-    /// An operation that another thread submits to the node, and that reports only success or
-    /// failure.
+    /// An operation that another thread submits to the control node.
+    ///
+    /// The operation reports only success or failure.
     package typealias Operation =
         @Sendable (ControlNode, @escaping Completion<Void>) throws(Fault) -> Void
 
@@ -48,7 +51,7 @@ package final class ControlNode {
     package let leaders: LeaderChanges
     /// Delays this server's shutdown until no Raft majority depends on the server.
     package let stopping: StopGate
-    /// Joins this server to its cluster after each start.
+    /// Joins this server to its cluster each time the server starts.
     package let entry: ClusterEntry
     /// Recovers a cluster that has permanently lost a majority.
     package let recovery: MajorityRecovery
@@ -57,11 +60,11 @@ package final class ControlNode {
     package let proposals: Proposals
     /// Handles an operator's requests to restore data from the bucket.
     package let remote: RemoteChanges
-    /// Verifies the archives in the bucket for an operator.
+    /// Checks the log data in the bucket at an operator's request.
     package let verifier: ArchiveVerifier
     /// Lists the clusters in the bucket and their restore points.
     package let points: PointCatalog
-    /// Handles an operator's requests that concern the folders of other clusters in the bucket.
+    /// Handles an operator's requests that concern the data of other clusters in the same bucket.
     package let folders: FolderChanges
     /// Replaces or abandons a lost bucket.
     package let buckets: BucketChanges
@@ -70,15 +73,19 @@ package final class ControlNode {
 
     private let context: ControlContext
     private let metadata: MetadataLog
+    /// Tracks which servers this server connects to or refuses.
     private let peers: PeerDirectory
     private let featureGate: FeatureGate
     private let configuredDefaults: ConfiguredDefaults
+    /// Opens, configures and removes local replicas so that they match the cluster state.
     private let reconciler: ReplicaReconciler
+    /// Runs periodic cluster maintenance; most of it only while this server is the controller.
     private let controller: Controller
     /// Delays retention and compaction until the topic settings are confirmed as current.
     private let retention: RetentionGate
     /// Decides when a damaged replica may be stopped and rebuilt.
     private let rebuilds: RebuildGate
+    /// Tells other servers of this server's leaderships, disk space and clock.
     private let announcer: Announcer
     /// Learns through other servers which partitions an unreachable server leads.
     private let relay: LeaderRelay
@@ -86,7 +93,9 @@ package final class ControlNode {
     private let bucket: BucketMonitor
     /// Creates restore points periodically.
     private let rounds: RestorePointRounds
+    /// Checks in the background that the bucket still has the uploaded log data.
     private let audit: ArchiveAudit
+    /// Carries out restores from the bucket.
     private let restorer: Restorer
     /// The handlers of calls from servers, by kind of call.
     private var handlers = PeerHandlers()
@@ -205,15 +214,17 @@ package final class ControlNode {
     /// Whether this is the only server, so that no peer can know of newer data.
     package var isAlone: Bool { context.state.servers.count < 2 && !metadata.lacksEvents }
 
-    /// Milliseconds from ``now`` until the next timer is due, for which the runtime may sleep
-    /// unless an input arrives.
+    /// Milliseconds from ``now`` until the next timer is due.
+    ///
+    /// The runtime may sleep for this long unless an input arrives.
     package var idleMilliseconds: Int64 {
         max(0, min(nextTick, context.nextDeadline ?? .max) - now.milliseconds)
     }
 
     // MARK: Inputs
 
-    /// Applies the events that were committed since the last call, and derives their effects.
+    /// Applies the newly committed metadata events, and updates the connections, replicas and other
+    /// parts to match.
     ///
     /// After a read error, which may be transient, the next call tries again.
     package func follow(_ snapshot: LogSnapshot) {
@@ -305,10 +316,11 @@ package final class ControlNode {
 
     /// Begins an event-loop turn by applying the events committed since the previous turn.
     ///
-    /// The runtime performs the returned outputs before it passes in the turn's inputs, so that the
-    /// network checks callers against the latest list of servers. Performing the outputs can be
-    /// slow, so the runtime also passes in the inputs that arrive meanwhile; otherwise a wait could
-    /// time out although its response has arrived.
+    /// The runtime performs the returned outputs before it passes in the turn's inputs. The network
+    /// then checks callers against the latest list of servers.
+    ///
+    /// Performing the outputs can be slow, so the runtime also passes in the inputs that arrive
+    /// meanwhile. Otherwise a request could time out although its response has arrived.
     package func beginTurn(following snapshot: LogSnapshot) -> [ControlOutput] {
         follow(snapshot)
         return takeOutputs()
@@ -320,8 +332,8 @@ package final class ControlNode {
     package func endTurn() -> [ControlOutput] {
         if stopFault == nil {
             if now.milliseconds >= nextTick { tick() }
-            // The loop terminates: each iteration ends a wait or starts a proposal, and only inputs
-            // add more waits and proposals.
+            // The loop terminates. Each iteration runs a waiting callback or starts a queued
+            // proposal, and only inputs add more callbacks and proposals.
             while context.resumeWaits() || proposals.beginNext() {}
             announcer.updatePolicy()
             announcer.announceClockStep()

@@ -9,13 +9,16 @@ package import Records
 
 /// An action that a ``ControlNode`` asks its runtime to perform; the order of actions matters.
 package enum ControlOutput {
-    /// Apply a change to the copy of the view that other threads read.
+    /// Apply a change to the copy of the cluster view that other threads read.
     case view(ViewChange)
-    /// Remove topics from the catalog, and their offsets from the consumer groups.
+    /// Remove deleted topics from the server's topic catalog, and remove their committed offsets
+    /// from the consumer groups.
     case topicsDeleted([ClusterState.Topic])
     /// Send a command to the local replicas.
     case replicas(ReplicaCommand)
-    /// Add or update topics in the catalog; their local replicas are open.
+    /// Add or update topics in the server's topic catalog.
+    ///
+    /// The local replicas of these topics are already open.
     case topicsChanged([AppliedTopic])
     /// Send a request to the local replicas, and return the result as
     /// ``ControlInput/responded(_:_:)``.
@@ -37,7 +40,9 @@ package enum ControlOutput {
     /// The membership file of the data directory was rewritten.
     case membership(StoreMembership)
     case log(ControlNotice)
-    /// Run the callback that answers a request; the request has taken full effect on this server.
+    /// Run the callback that answers a request.
+    ///
+    /// By this point, the request has taken full effect on this server.
     case reply(() -> Void)
 }
 
@@ -65,14 +70,19 @@ package enum ControlInput: Sendable {
     ///
     /// The runtime has already applied the change to its own copy of the cluster view.
     case observed(ViewChange)
+    /// The response to a ``ControlOutput/call(_:_:_:timeout:_:)``.
     case called(CorrelationID, Result<[UInt8], Fault>)
+    /// The local replicas' response to a ``ControlOutput/ask(_:_:)``.
     case responded(CorrelationID, Result<HostResponse, Fault>)
+    /// The offset that results from a command to the local replica of the metadata log.
     case committed(CorrelationID, Result<Offset, Fault>)
+    /// The result of a ``ControlOutput/bucket(_:_:)`` task.
     case stored(CorrelationID, Result<any Sendable, Fault>)
 }
 
-/// Blocking work on the bucket, which runs on another thread and so must share no state with the
-/// control node.
+/// Work that blocks on the bucket.
+///
+/// It runs on another thread, and so must share no state with the control node.
 package typealias BucketTask = @Sendable (any Bucket) -> Result<any Sendable, Fault>
 
 /// An id that pairs an output of the control node with the input that answers it.
@@ -90,9 +100,9 @@ package struct AppliedTopic: Sendable {
 package struct ControlNotice: Sendable {
     package enum Level: Sendable { case debug, notice, warning, error }
 
-    /// A logged occurrence that the runtime can recognize without parsing the message.
+    /// A kind of log line that the runtime can recognize without parsing the message.
     package enum Event: Sendable {
-        /// A standalone server could not store the terms of a topic that it deletes.
+        /// A standalone server could not store the Raft terms of a topic that it deletes.
         case unrecordedDeletion
     }
 

@@ -8,6 +8,7 @@ package struct ControlSettings: Sendable {
     /// The server's name, from `node.id`.
     package var name: String
     package var identity: NodeIdentity
+    /// Whether the server stores its metadata in the standalone format or in the cluster format.
     package var layout: StoreLayout
     /// The topic defaults of the server's configuration.
     package var topicDefaults = TopicDefaults()
@@ -23,7 +24,7 @@ package struct ControlSettings: Sendable {
     package var featureLevelMax = UInt16.max
     /// Whether a new data directory begins with enforced access rules.
     package var enforcesAccessIfNew = false
-    /// Whether the replicas of the consumer groups' internal log stay as they are until
+    /// Whether to postpone reassignments of the consumer groups' internal log until
     /// ``ControlNode/releaseGroupLog()`` is called.
     package var holdsGroupLog = false
     /// The settings of restore points; `nil` for a server without a bucket.
@@ -42,8 +43,9 @@ package struct PointSettings: Sendable, Equatable {
     package var interval: Int64 = 300_000
     /// The number of restore points to retain, from `remote.points`.
     package var count = 288
-    /// The number of restore points between two sweeps, which delete unneeded objects from the
-    /// bucket.
+    /// The number of restore points that are created between two bucket sweeps.
+    ///
+    /// A sweep deletes the objects that are no longer needed.
     package var sweepCount: UInt64 = 12
     /// The minimum time for which the creation of a restore point waits for uploads, in
     /// milliseconds.

@@ -7,8 +7,10 @@ internal import HostCore
 /// Decides whether this server may start writing the data formats of a feature level.
 ///
 /// Invariant: the `store.id` file records a feature level before the server writes a format of that
-/// level, so that an older release refuses the data directory. Decoding is never restricted, since
-/// a follower may receive the data before it learns of the level.
+/// level. An older release then refuses the data directory.
+///
+/// Decoding is never restricted, since a follower may receive data in a new format before it learns
+/// of the new level.
 final class FeatureGate {
     private let context: ControlContext
     /// The feature level that is recorded in the `store.id` file.
@@ -71,7 +73,7 @@ final class FeatureGate {
 
     /// Records a feature level in `store.id`, before the formats of that level are written.
     ///
-    /// A standalone server records a level only on first use.
+    /// A standalone server records a level only when it first uses a feature of that level.
     func mark(_ level: UInt16) throws(Fault) {
         guard level > markedLevel else { return }
         try context.directory.write(featureLevel: level)

@@ -14,7 +14,9 @@ package enum StoreLayout: Sendable {
     /// Whether there are, or can be, other servers.
     package var hasPeers: Bool { self == .clustered }
 
-    /// Converts an event to its stored form; returns `nil` if the event changes nothing.
+    /// Converts a metadata event to the format in which this server stores it.
+    ///
+    /// Returns `nil` if the event would change nothing on a standalone server.
     func stored(_ event: ClusterEvent, in state: ClusterState) throws(Fault) -> ClusterEvent? {
         guard self == .standalone else { return event }
         switch event {
@@ -35,7 +37,10 @@ package enum StoreLayout: Sendable {
         }
     }
 
-    /// Converts the outcome of a stored event to the outcome of the event that was proposed.
+    /// Translates the outcome of an event in its stored format into the outcome that the proposer
+    /// expects.
+    ///
+    /// The two differ only when a standalone server reserves producer ids.
     func outcome(
         of event: ClusterEvent, stored: ClusterEvent, _ outcome: ClusterOutcome
     ) -> ClusterOutcome {

@@ -5,14 +5,17 @@ package import Bytes
 internal import ClusterCore
 package import Completions
 
-/// Asks a server for the restore point entries of the logs that it leads.
+/// Asks a server to describe the logs that it leads, for a new restore point.
+///
+/// The response has one restore point entry for each log that is ready.
 ///
 /// The controller repeats the call until it has an entry for every log. The request has:
 ///
 /// - `round` (u64)
 /// - for each log, its topic id and partition (u32)
 package struct ArchiveCall: PeerCall {
-    /// The restore point entries that are ready, encoded as in a restore point.
+    /// The new restore point's entries for the logs that are ready, encoded as in the restore point
+    /// itself.
     package struct Response: ByteCodable {
         var rows: [PointRow]
     }

@@ -7,11 +7,14 @@ package import Completions
 package import HostCore
 internal import Records
 
-/// Asks a server for the archive state and the local offsets of some of its replicas.
+/// Asks a server which records some of its replicas have on disk, and which they know to be in the
+/// bucket.
 ///
 /// The request has a topic id and a partition (u32) for each log.
 package struct ArchiveStatesCall: PeerCall {
-    /// The archive state and the local offsets of each requested replica that is open.
+    /// For each requested replica that is open, its local offsets and its archive state.
+    ///
+    /// The archive state describes which of the log's records are in the bucket.
     ///
     /// Each entry has:
     ///

@@ -7,7 +7,8 @@ internal import Replication
 
 /// Asks a server which of the listed replica directories contain files.
 ///
-/// The response lists the directories that do. Each entry of the request and the response has:
+/// The response lists the directories that contain files. Each entry of the request and the
+/// response has:
 ///
 /// - the topic id and the partition (u32)
 /// - the replica's assignment number (u32)

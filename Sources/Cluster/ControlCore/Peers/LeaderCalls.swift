@@ -33,7 +33,8 @@ extension TransferCall {
 ///
 /// The request is the list of the unreachable servers' numbers (u32 each).
 package struct LeadersCall: PeerCall {
-    /// The responding server's connections, and the leaderships of the requested servers.
+    /// The servers that the responding server reaches, and the Raft groups that the requested
+    /// servers lead.
     ///
     /// The encoding has:
     ///
@@ -43,8 +44,9 @@ package struct LeadersCall: PeerCall {
     package struct Response: ByteCodable {
         /// The other servers that the responding server reaches.
         var connected: [UInt32]
-        /// For each requested server that the responding server reaches, the Raft groups that it
-        /// leads.
+        /// The Raft groups that each requested server leads.
+        ///
+        /// A server that the responding server cannot reach has no entry.
         var led: [UInt32: [LeaderNote]]
     }
 
@@ -82,7 +84,8 @@ extension LeadersCall.Response {
     }
 }
 
-/// Each ``LeaderNote`` is prefixed with its size, because its last field has no length of its own.
+/// Each ``LeaderNote`` is prefixed with its size, because its list of in-sync servers is encoded
+/// without a count.
 extension LeadersCall.Response.Entry: ByteCodable {
     fileprivate init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         server = try reader.read()

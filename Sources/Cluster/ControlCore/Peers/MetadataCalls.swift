@@ -86,7 +86,9 @@ package struct DefaultsCall: PeerCall {
     package static let kind = PeerCallKind.defaults
     package static let timeout = Duration.seconds(10)
 
+    /// The topic defaults to set.
     var set: [TopicOverride]
+    /// The names of the topic defaults to restore to their built-in values.
     var reset: [String]
 }
 
@@ -121,11 +123,15 @@ package struct AdmitCall: PeerCall {
     }
 
     package static let kind = PeerCallKind.admit
-    /// The timeout of the call, which is longer than the called member waits for a controller.
+    /// The timeout of the call.
+    ///
+    /// It exceeds the time for which the called member waits for a controller.
     package static let timeout = Duration.seconds(15)
 
+    /// The id of the new server's data directory.
     var store: StoreID
     var name: String
+    /// The addresses, feature level and other properties with which the new server has started.
     var start: ServerStart
 
     package init(store: StoreID, name: String, start: ServerStart) {

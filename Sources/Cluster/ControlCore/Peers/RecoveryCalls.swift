@@ -31,7 +31,9 @@ package struct RemainsCall: PeerCall {
 
     /// The servers that are permanently lost; the call fails if one of them is connected.
     var lost: Set<UInt32>
-    /// Whether the called server permanently refuses the lost servers before it lists its replicas.
+    /// Whether the called server must refuse all further messages from the lost servers.
+    ///
+    /// The server begins to refuse them before it lists its replicas.
     var isFinal: Bool
 }
 
@@ -108,7 +110,7 @@ extension RemainingReplica: ByteCodable {
     }
 }
 
-/// Asks a server to restore Raft groups that have lost their majority from its own replicas.
+/// Asks a server to make its replicas the only voters of Raft groups that have lost their majority.
 ///
 /// For each Raft group, the request has:
 ///

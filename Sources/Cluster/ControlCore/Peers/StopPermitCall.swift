@@ -18,12 +18,15 @@ struct StopPermitCall: PeerCall {
     ///
     /// Each entry has the topic id, the partition (u32) and the leader's term (u64).
     struct Response: ByteCodable {
+        /// The leader's permissions to stop, one for each Raft group whose damaged replica may
+        /// stop.
         var permits: [StopPermit]
     }
 
     static let kind = PeerCallKind.stopPermit
     static let timeout = Duration.seconds(2)
 
+    /// The server with the damaged replicas.
     var server: UInt32
     var groups: [RaftGroupID]
 }

@@ -17,7 +17,8 @@ enum StopPhase: UInt8, ByteCodable {
     case serving = 0
     /// The server was asked to stop but is still needed, and will check again before it stops.
     case waiting = 1
-    /// The server is checking whether it can stop, and may do so without asking again.
+    /// The server is checking whether it can stop, and may stop without asking the other servers
+    /// again.
     case checking = 2
     /// The server has decided to stop.
     case leaving = 3

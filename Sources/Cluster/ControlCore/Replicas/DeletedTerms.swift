@@ -5,19 +5,21 @@ internal import Faults
 internal import HostCore
 internal import Records
 
-/// Chooses the initial terms of new partitions above the terms of deleted topics, in the cases
-/// where the metadata log does not record those terms.
+/// Chooses initial Raft terms for new partitions that are above the terms of deleted topics.
 ///
-/// Kafka's clients ignore a leader epoch below the last epoch that they saw for a topic name; with
-/// an equal epoch they keep their position in the deleted topic.
+/// This type covers the cases where the metadata log does not record the terms of a deleted topic.
+///
+/// The term is Kafka's leader epoch. Kafka's clients ignore a leader epoch below the last epoch
+/// that they saw for a topic name. With an equal epoch, they keep their position in the deleted
+/// topic.
 ///
 /// Three values set a lower bound for new terms, and each is part of a stored format:
 /// ``ClusterCore/ClusterState/termFloor``, the term of the metadata log, and the `termFloor` in a
 /// standalone server's ``HostCore/DeletionCount``.
 ///
-/// Invariant: each start of a standalone server raises all terms by one, so no term exceeds the
-/// metadata log's term plus the number of deletions. If the server founds a cluster, its metadata
-/// log continues above the deleted terms.
+/// Invariant: on a standalone server, no term exceeds the metadata log's term plus the number of
+/// topic deletions. This holds because each restart raises all terms by one. If the server founds a
+/// cluster, the metadata log continues with a term above those of the deleted topics.
 struct DeletedTerms {
     private let directory: DataDirectory
     private let isStandalone: Bool
@@ -47,8 +49,8 @@ struct DeletedTerms {
 
     /// Makes new partitions start above the last term of a deleted partition.
     ///
-    /// The deletion count alone is not enough: a log that was reopened has had more elections than
-    /// the server has had starts.
+    /// Counting deletions is not enough. A log that was reopened while the server ran has had extra
+    /// elections, so its term has risen by more than one per restart.
     mutating func noteDeletion(inTerm term: Term) {
         deletions.termFloor = max(deletions.termFloor, term.rawValue + 1)
     }

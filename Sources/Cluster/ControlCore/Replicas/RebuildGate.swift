@@ -10,24 +10,28 @@ internal import Replication
 /// Stops a damaged replica and rebuilds it from its leader, but only while its Raft group has a
 /// majority without the replica.
 ///
-/// The replica needs permission from the group's leader to stop, and the leader never permits two
-/// stops that together break the majority. The replica's files are moved aside only once the leader
-/// counts the replica as absent and a majority as in sync, so that two replicas that fail together
-/// do not rely on each other.
+/// The damaged replica needs permission from the group's leader to stop. The leader never permits
+/// two stops that together break the majority.
 ///
-/// A replica whose storage fails, or whose server runs an earlier release, stops without
-/// permission. While other servers report failures in the group, the servers therefore ask for
-/// permission one after another, in the order of their numbers.
+/// The replica's files are moved aside only once the leader reports the replica as out of sync, and
+/// a majority as in sync. Two replicas that fail together therefore do not rely on each other.
 ///
-/// Followers that lack an entry which their leader cannot read never get in sync. A damaged leader
-/// that cannot commit therefore stops once the healthy replicas form a majority; that majority has
-/// every committed entry.
+/// A replica stops without permission if its storage fails, or if its server runs an earlier
+/// release. To allow for that, servers that see other failures in the same Raft group ask for
+/// permission one after another. They take turns in the order of their server numbers.
+///
+/// If a leader cannot read a log entry, followers that lack the entry never get in sync. A damaged
+/// leader that cannot commit therefore stops once the healthy replicas form a majority. That
+/// majority has every committed entry.
 final class RebuildGate {
     private let context: ControlContext
-    /// Milliseconds after which a replica that is not reported again counts as healthy.
+    /// Milliseconds after which a damaged replica counts as healthy, unless its damage is reported
+    /// again.
     private static let reportAge: Int64 = 3000
-    /// Milliseconds between the stop requests of servers that take turns; long enough for a leader
-    /// to notice that a replica has stopped.
+    /// Milliseconds between the turns in which servers ask to stop their damaged replicas of one
+    /// Raft group.
+    ///
+    /// This is long enough for the leader to notice that a replica has stopped.
     private static let turnLength: Int64 = 4000
     /// Milliseconds for which a damaged leader that cannot commit waits for its followers to catch
     /// up.
@@ -46,8 +50,9 @@ final class RebuildGate {
 
     /// The damaged replicas, merged from the separate reports of all shards.
     private var unsound: [RaftGroupID: ReportHistory] = [:]
-    /// For each server, the Raft groups whose replicas have failed there, and when the server was
-    /// asked.
+    /// For each server, the Raft groups whose replicas have failed on that server.
+    ///
+    /// `time` is when the server was asked for its status report.
     private var failures: [UInt32: (groups: Set<RaftGroupID>, time: Int64)] = [:]
     /// The servers that were asked for a status report and have not responded yet.
     private var asked: Set<UInt32> = []
@@ -65,7 +70,7 @@ final class RebuildGate {
     /// Records reports of damaged local replicas, and asks the servers of their Raft groups for
     /// status reports.
     ///
-    /// Replicas repeat the report until they are rebuilt.
+    /// A damaged replica is reported repeatedly until it is rebuilt.
     func submit(_ replicas: [UnsoundReplica]) {
         let now = context.now.milliseconds
         unsound = unsound.filter { now - $0.value.time < Self.reportAge }
@@ -111,8 +116,10 @@ final class RebuildGate {
         return replica.stalledVoters.allSatisfy { 2 * $0.count(where: isSound) > $0.count }
     }
 
-    /// Decides from a leader's status report which damaged local replicas ask to stop, and which
-    /// stopped replicas are rebuilt.
+    /// Uses a leader's status report to advance the repair of damaged local replicas.
+    ///
+    /// If a majority is in sync without the replica, a running replica asks for permission to stop.
+    /// A stopped replica is rebuilt once the leader reports it as out of sync.
     private func decide(by report: ServerReport, of leader: UInt32) {
         let own = context.own
         var stopping: [StopPermit] = []
@@ -141,7 +148,7 @@ final class RebuildGate {
 
     /// Asks a leader for permission to stop replicas, and stops the permitted replicas.
     ///
-    /// The request for a refused replica is repeated later.
+    /// If the leader refuses to let a replica stop, this server asks again later.
     private func request(_ wanted: [StopPermit], from leader: UInt32) {
         let call = StopPermitCall(server: context.own, groups: wanted.map(\.group))
         context.call(leader, call) { [context] result in
@@ -156,8 +163,10 @@ final class RebuildGate {
         }
     }
 
-    /// Milliseconds that a damaged replica waits before it asks to stop, in case other damaged
-    /// replicas stop without permission.
+    /// Milliseconds that a damaged replica waits before it asks for permission to stop.
+    ///
+    /// The delay allows for other damaged replicas of the Raft group, which may stop without
+    /// permission.
     ///
     /// Each server reports its own failure before it asks for the reports of other servers. If two
     /// replicas are damaged together, at least one of their servers therefore sees both failures.

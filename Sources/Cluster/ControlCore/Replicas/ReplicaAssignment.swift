@@ -12,8 +12,9 @@ struct ReplicaAssignment {
     private let state: ClusterState
     private let identity: NodeIdentity
     private let hasPeers: Bool
-    /// The term of a new partition's first leader, above the terms of the deleted topics that this
-    /// server knows.
+    /// The Raft term of a new partition's first leader.
+    ///
+    /// It is above the terms of all deleted topics that this server knows.
     private let firstTerm: UInt64
 
     init(_ context: ControlContext) {
@@ -23,7 +24,7 @@ struct ReplicaAssignment {
         firstTerm = context.deletedTerms.firstTerm(metadataTerm: context.metadataTerm)
     }
 
-    /// This server's replica in a placement, including a replica that is being moved away.
+    /// This server's replica of a partition, even if the replica is being moved to another server.
     private func replica(in placement: Placement) -> Placement.Replica? {
         placement.replicas.first { $0.server == identity.server }
     }
@@ -50,11 +51,13 @@ struct ReplicaAssignment {
         return spec
     }
 
-    /// The term before a partition's first election, chosen so that the first leader's term is
-    /// above the terms of deleted topics.
+    /// The Raft term that a partition has before its first election.
     ///
-    /// The bound from ``DeletedTerms`` also applies to partitions that are added to a former
-    /// standalone server's topics after the server has founded a cluster.
+    /// It is chosen so that the first leader's term is above the terms of deleted topics.
+    ///
+    /// On a standalone server, ``DeletedTerms`` gives a lower bound for this term. After the server
+    /// has founded a cluster, the bound still applies to partitions that are added to its earlier
+    /// topics.
     private func initialTerm(of folder: ReplicaFolder, _ topic: ClusterState.Topic) -> UInt64 {
         let mayPredateCluster =
             folder.assignment == 1 && topic.placements[0].first.servers == [ClusterState.founder]

@@ -7,18 +7,18 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// Compares the committed state with this server's replicas, and issues commands for the
+/// Makes this server's replicas match the committed cluster state, by issuing commands for the
 /// differences.
 ///
-/// No other type opens, configures, releases or removes replicas. The reconciler checks the topics
-/// that new events name; after a snapshot, or a change of servers or topic defaults, it checks all
-/// topics.
+/// No other type opens, configures, closes or removes replicas. The reconciler normally checks only
+/// the topics that new events name. It checks all topics after a snapshot, or after a change of
+/// servers or topic defaults.
 ///
-/// Invariant: a replica's directory is removed only if its topic is deleted, if an aborted restore
-/// built the directory, or if an assignment at least as new as the directory's has no replica on
-/// this server.
+/// Invariant: a replica's directory is removed in only three cases. Its topic is deleted; or an
+/// aborted restore built the directory; or the partition's replica assignment no longer includes
+/// the replica. That assignment must be at least as new as the one that created the directory.
 final class ReplicaReconciler {
-    /// The state of a topic for which commands were last issued.
+    /// A topic's state at the time when the local replicas were last updated to match it.
     private struct Entry {
         var applied: AppliedTopic
         /// The directory of the local replica, by partition number; `nil` if there is no local
@@ -29,7 +29,7 @@ final class ReplicaReconciler {
         var goals: [GroupGoal?]
     }
 
-    /// The changes to the local replicas that a comparison of several topics has found.
+    /// The changes that the local replicas need in order to match the cluster state.
     private struct Plan {
         /// The replicas to close and remove.
         var leaving: [ReplicaFolder] = []
@@ -45,7 +45,8 @@ final class ReplicaReconciler {
     ///
     /// They are kept on disk because this server's cluster state may be older than the directories.
     private var unopenedFolders: [ReplicaFolder] = []
-    /// Whether the replicas of the consumer groups' internal log must stay as they are for now.
+    /// Whether reassignments of the consumer groups' internal log are postponed until
+    /// ``releaseGroupLog()`` is called.
     private var holdsGroupLog: Bool
 
     init(_ context: ControlContext) {
@@ -66,8 +67,8 @@ final class ReplicaReconciler {
         reconcile(context.state.topics, areNew: false)
         for folder in unopenedFolders where entries[folder.topic] == nil {
             let fields: KeyValuePairs = ["folder": context.directory.path(of: folder)]
-            // After a crash, a member may know the topic only once the controller confirms that the
-            // latest events are committed.
+            // After a crash, a cluster member may not know the topic yet. It learns of the topic
+            // once the controller confirms that the latest events are committed.
             if context.settings.layout.hasPeers {
                 context.log(
                     .notice, "keeping a partition directory whose topic is not known yet", fields)

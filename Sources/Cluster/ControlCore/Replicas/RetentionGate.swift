@@ -7,7 +7,8 @@ internal import Replication
 /// Lets a cluster member delete records by retention or compaction only after it has caught up with
 /// the controller's metadata.
 ///
-/// A server that was down or cut off can lead a partition before it learns that retention was raised.
+/// A server that was down or cut off can lead a partition before it learns that the topic's
+/// retention was extended.
 final class RetentionGate {
     /// The number of consecutive failures to catch up with the controller before a warning is
     /// logged.
@@ -19,11 +20,14 @@ final class RetentionGate {
     private let proposals: Proposals
     /// Whether a catch-up with the controller is in progress.
     private var isWaiting = false
-    /// The expired records that wait for the next catch-up with the controller.
+    /// The expired records to delete once this server has next caught up with the controller's
+    /// metadata.
     ///
-    /// A catch-up that is already running began before their report, and so does not count.
+    /// A catch-up that is already running is not enough, because it began before these records were
+    /// reported.
     private var submitted: [RaftGroupID: ExpiredRecords] = [:]
-    /// The planned compactions that wait for the next catch-up with the controller.
+    /// The planned compactions to run once this server has next caught up with the controller's
+    /// metadata.
     private var passes: [RaftGroupID: PlannedPass] = [:]
     private var failureCount = 0
 

@@ -3,28 +3,32 @@
 internal import ClusterCore
 internal import Records
 
-/// Derives an upper bound on a partition's terms from the cluster state alone, for when no replica
-/// can be asked.
+/// Derives an upper bound on a partition's Raft terms from the cluster state alone.
 ///
-/// Each recovery from a lost majority raises the partition's assignment number, and resumes at a
-/// term at most slightly above the bound of the earlier assignments. A restore into a new cluster
-/// keeps the terms but resets the assignment number, so the bound does not cover recoveries before
-/// that restore.
+/// The bound is used when no replica can be asked for its term.
+///
+/// The bound grows with the partition's assignment number, which counts the changes of its
+/// replicas. Each recovery from a lost majority raises that number. The recovered partition resumes
+/// at a term that is at most slightly above the bound for the earlier assignments.
+///
+/// A restore into a new cluster keeps the terms but resets the assignment number. The bound
+/// therefore does not cover recoveries before such a restore.
 enum TermBound {
-    /// The maximum number of terms that a partition is assumed to use in one replica assignment.
+    /// The maximum number of Raft terms that a partition is assumed to use between two changes of
+    /// its replica assignment.
     private static let termsPerAssignment: UInt64 = 1 << 16
-    /// The number of replica assignments that one recovery uses.
+    /// The number of times that one majority recovery changes a partition's replica assignment.
     ///
-    /// One assignment adds an empty replica, and another removes the lost replicas.
+    /// One change adds an empty replica, and another removes the lost replicas.
     private static let assignmentsPerRecovery: UInt64 = 2
 
-    /// A term above all terms of a partition's earlier assignments.
+    /// A Raft term above all terms that a partition used before its current replica assignment.
     static func before(_ placement: Placement, of topic: ClusterState.Topic) -> Term {
         bound(UInt64(placement.assignment), topic)
     }
 
-    /// A term above all terms of a partition, even after a recovery that the placement does not
-    /// show yet.
+    /// A Raft term above all terms of a partition, even after a majority recovery that `placement`
+    /// does not show yet.
     static func after(_ placement: Placement, of topic: ClusterState.Topic) -> Term {
         bound(UInt64(placement.assignment) + assignmentsPerRecovery + 1, topic)
     }

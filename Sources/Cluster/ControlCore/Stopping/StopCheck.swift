@@ -16,8 +16,9 @@ struct StopCheck {
     /// For each Raft group, the servers that report a failed or damaged replica.
     private var failures: [RaftGroupID: Set<UInt32>] = [:]
 
-    /// Evaluates the servers' responses; a server that has not sent its shutdown phase counts as
-    /// absent.
+    /// Creates the check from the servers' shutdown phases and status reports.
+    ///
+    /// No Raft group may rely on another server that has not sent its shutdown phase.
     init(_ view: ClusterView, phases: [UInt32: StopPhase], reports: [UInt32: ServerReport]) {
         self.view = view
         self.phases = phases
@@ -34,8 +35,10 @@ struct StopCheck {
         }
     }
 
-    /// Whether a server reports that it is the controller, or the last known controller is running
-    /// but has not responded.
+    /// Whether the cluster seems to have a controller.
+    ///
+    /// This is true if a server reports that it is the controller. It is also true if the last
+    /// known controller is running but has sent no status report.
     var hasController: Bool {
         if leaders[.metadata] != nil { return true }
         guard let known = view.controller else { return false }

@@ -14,9 +14,10 @@ internal import Replication
 ///            waiting
 /// ```
 ///
-/// A server enters `checking` before it asks, and counts other servers in `checking` or `leaving`
-/// as absent. If two servers check at once, at least one therefore sees the other. Each server
-/// stores only its own shutdown phase, so a change of controller loses nothing.
+/// A server enters `checking` before it asks the others. It treats other servers in `checking` or
+/// `leaving` as already stopped. If two servers check at once, at least one of them therefore sees
+/// that the other is stopping. Each server stores only its own shutdown phase, so a change of
+/// controller loses nothing.
 package final class StopGate {
     /// The reason why the wait before a shutdown has ended.
     package enum Outcome: Sendable {
@@ -31,19 +32,20 @@ package final class StopGate {
     private static let responseTimeout = Int64(StopPhaseCall.timeout / .milliseconds(1))
     /// The minimum delay between two checks of whether the server may stop, in milliseconds.
     private static let pauseMin: Int64 = 400
-    /// The minimum milliseconds between two "shutdown delayed" log lines.
+    /// The minimum time between two "shutdown delayed" log lines, in milliseconds.
     ///
     /// `changed` applies if the reason for the delay has changed, and `same` if it has not.
     private static let logPauses: (changed: Int64, same: Int64) = (2000, 30_000)
 
     private let context: ControlContext
     private var phase = StopPhase.serving
+    /// Why the wait before the shutdown has ended; `nil` until it ends.
     private var outcome: Outcome?
     /// The latest reason why the server may not stop yet.
     private var obstacle = "the other servers have not responded yet"
-    /// The reason that was last logged, and when.
+    /// The last logged reason for delaying the shutdown, and when it was logged.
     private var logged: (obstacle: String, time: Int64)?
-    /// The time since which every check has found no controller.
+    /// Since when the cluster has had no controller; `nil` if the latest shutdown check found one.
     private var controllerLossTime: Int64?
 
     init(_ context: ControlContext) { self.context = context }
@@ -52,8 +54,9 @@ package final class StopGate {
         handlers.add(StopPhaseCall.self) { [self] _, _, completion in completion(.success(phase)) }
     }
 
-    /// Calls `completion` when the server should stop; other servers count it as absent from then
-    /// on.
+    /// Calls `completion` when this server should stop.
+    ///
+    /// From then on, other servers that want to stop treat this server as already stopped.
     package func wait(atMost milliseconds: Int64, then completion: @escaping Completion<Outcome>) {
         if phase == .serving { check() }
         context.wait(atMost: milliseconds) { [self] in
@@ -68,7 +71,8 @@ package final class StopGate {
     /// Records that the server stops now, whether or not it has waited for a safe moment.
     func leave() { finish(.overridden) }
 
-    /// Checks that the shutdown phase is `leaving` exactly when the wait has ended.
+    /// Checks that the shutdown phase is `leaving` if and only if the wait before the shutdown has
+    /// ended.
     func checkInvariants() {
         precondition(
             (phase == .leaving) == (outcome != nil),
@@ -115,6 +119,9 @@ package final class StopGate {
         }
     }
 
+    /// Lets this server stop, or schedules another check if a Raft group still needs the server.
+    ///
+    /// - Parameter start: When the completed check began.
     private func decide(by result: StopCheck, begun start: Int64) {
         guard outcome == nil else { return }
         guard let found = result.obstacle else { return finish(.safe) }
@@ -126,8 +133,8 @@ package final class StopGate {
         }
         phase = .waiting
         logObstacle(at: now)
-        // Wait for a random time, so that servers that block each other do not check together
-        // again. The slower the check was, the wider the range.
+        // Wait for a random time, so that two servers that delay each other's shutdown do not check
+        // at the same moment again. The longer this check took, the wider the range of the delay.
         let spread = UInt64(Self.pauseMin + 4 * min(now - start, Self.responseTimeout))
         context.after(
             milliseconds: Self.pauseMin + Int64(context.random.next() % spread), then: check)
@@ -142,6 +149,7 @@ package final class StopGate {
         context.log(.notice, "shutdown delayed", ["reason": obstacle])
     }
 
+    /// Ends the wait before the shutdown and logs the reason, unless the wait has already ended.
     private func finish(_ result: Outcome) {
         guard outcome == nil else { return }
         let hasWaited = phase != .serving

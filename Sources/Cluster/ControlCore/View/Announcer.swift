@@ -9,19 +9,18 @@ internal import Replication
 ///
 /// It also tells the local replicas which servers are eligible to lead partitions.
 ///
-/// A leader notifies all servers, since a server without a replica cannot learn the leader from
-/// Raft.
+/// A new leader announces itself to all servers, since a server without a replica cannot learn the
+/// leader from Raft.
 final class Announcer {
     private let context: ControlContext
-    /// The leader policy that was last sent to the local replicas.
+    /// The conditions for leadership transfers, as they were last sent to the local replicas.
     private var policy: LeaderPolicy?
     /// When this server next sends its wall-clock time to the other servers.
     private var nextClockNote: Int64
-    /// For each server, including this one, its wall-clock time at the zero of the local monotonic
-    /// clock.
+    /// For each server, including this one, its wall-clock time minus the local monotonic time.
     ///
-    /// A change of this ``Replication/NodeTime/machineOrigin`` shows that the server's clock has
-    /// jumped.
+    /// This difference stays the same unless the server's wall clock jumps. See
+    /// ``Replication/NodeTime/machineOrigin``.
     private var clockOrigins: [UInt32: Timestamp] = [:]
 
     /// Milliseconds between two messages that send this server's time to the other servers.
@@ -35,8 +34,9 @@ final class Announcer {
         nextClockNote = context.now.milliseconds
     }
 
-    /// Tells other servers of a change that concerns them; must be called before the view applies
-    /// the change.
+    /// Sends other servers the messages that a change of the cluster view calls for.
+    ///
+    /// This must be called before the change is applied to the view.
     func announce(_ change: ViewChange) {
         switch change {
         case .connected(let server): greet(server)
@@ -82,7 +82,8 @@ final class Announcer {
     func tick() {
         guard context.now.milliseconds >= nextClockNote else { return }
         nextClockNote = context.now.milliseconds + Self.clockInterval
-        // Repeat the capacity: its last change reached only the servers that were known then.
+        // Send the capacity again even if it is unchanged. The last message about it reached only
+        // the servers that were known at that time.
         tellCapacityAndTime(to: context.view.others)
     }
 
@@ -99,7 +100,9 @@ final class Announcer {
         tellTime(to: context.view.connections)
     }
 
-    /// Records a server's clock; returns whether it has jumped since the last call.
+    /// Records the difference between a server's wall clock and the local monotonic clock.
+    ///
+    /// - Returns: Whether the server's wall clock has jumped since the last call.
     private func noteClock(of server: UInt32, origin: Timestamp) -> Bool {
         clockOrigins.updateValue(origin, forKey: server).map { PeerClocks.differ($0, origin) }
             ?? false
@@ -107,14 +110,16 @@ final class Announcer {
 
     /// Sends the machine's uncorrected wall-clock time to the given servers.
     ///
-    /// If servers sent the time as corrected by their peers, a majority with a wrong time would
-    /// keep confirming that time.
+    /// Each server corrects its time by comparing it with the times of other servers. If servers
+    /// sent the corrected time, a majority with a wrong time would keep confirming that time.
     private func tellTime(to servers: [UInt32]) {
         tell(.clock(context.now.machineWall), to: servers)
     }
 
-    /// Sends a one-way message; by default to every connected server, even one that the cluster
-    /// state does not list yet.
+    /// Sends a one-way message to other servers.
+    ///
+    /// By default the message goes to every connected server, even one that the cluster state does
+    /// not list yet.
     private func tell(_ note: PeerNote, to servers: [UInt32]? = nil) {
         let servers = servers ?? context.view.connections
         if !servers.isEmpty { context.outputs.append(.tell(servers, note)) }

@@ -27,8 +27,9 @@ package enum ViewChange: Sendable {
     /// The servers that this server cannot reach but another server can, each with the Raft groups
     /// that it leads.
     case relayed([UInt32: [LeaderNote]])
-    /// A new server has asked to join the cluster; `refusal` is the error if it was refused
-    /// permanently.
+    /// A new server has asked to join the cluster.
+    ///
+    /// `refusal` is the error if the server was refused permanently, and `nil` if it was admitted.
     case admission(StoreID, name: String, refusal: Fault?)
     /// This server has applied all changes that were made before it started.
     case joined
@@ -90,8 +91,9 @@ package struct ClusterView: Sendable {
     /// Servers that refuse records because their disks are full.
     private var full: Set<UInt32> = []
     private var leaders: [RaftGroupID: Leader] = [:]
-    /// The last known leader on another server, for each Raft group whose local replica currently
-    /// knows no leader.
+    /// For each Raft group whose local replica currently knows no leader, the last known leader.
+    ///
+    /// Only leaders on other servers are stored.
     private var unconfirmedLeaders: [RaftGroupID: Leader] = [:]
     /// The in-sync replicas of each Raft group, as its latest leader has reported them.
     private var inSync: [RaftGroupID: [UInt32]] = [:]
@@ -155,8 +157,9 @@ package struct ClusterView: Sendable {
     private mutating func apply(_ report: ReplicaReport, at now: Int64) {
         switch report {
         case .leader(let group, let server, let term):
-            // A former local replica of the group may have left a higher term here that no other
-            // replica knows. Lower the term, so that the new leader is not ignored.
+            // An earlier local replica of the Raft group may have stored a higher term in
+            // `leaders`, which no other replica knows. Lower that term, so that the new leader is
+            // not ignored.
             if server != nil, leaders[group]?.server == nil,
                 term >= unconfirmedLeaders[group]?.term ?? .zero
             {
@@ -208,8 +211,9 @@ package struct ClusterView: Sendable {
         if leader.server == nil, known?.server != nil { lastLoss = now }
     }
 
-    /// Replaces the leaderships of unreachable servers that this server knows through other
-    /// servers.
+    /// Stores which Raft groups the unreachable servers lead, as other servers have reported it.
+    ///
+    /// The new reports replace all earlier reports.
     private mutating func relay(_ notes: [UInt32: [LeaderNote]]) {
         relayedServers = Set(notes.keys).subtracting(connected)
         relayed = [:]
@@ -268,8 +272,10 @@ package struct ClusterView: Sendable {
         controllers.isEmpty || 2 * controllers.count(where: isConnected) > controllers.count
     }
 
-    /// The load of each server; before a cluster is founded, only the load of this server as the
-    /// future founder.
+    /// The load of each server.
+    ///
+    /// Before a cluster is founded, the list has only this server, under the number that it will
+    /// have as the founder.
     package var loads: [ServerLoad] {
         guard state.servers.isEmpty else {
             return state.loads(silent: silent, capacities: capacities)
@@ -290,7 +296,9 @@ package struct ClusterView: Sendable {
         }
     }
 
-    /// The servers that may lead partitions now, and whether a running reassignment delays
+    /// The current conditions for leadership transfers.
+    ///
+    /// They say which servers may lead partitions, and whether a running reassignment delays
     /// transfers to preferred leaders.
     var leaderPolicy: LeaderPolicy {
         let open = state.servers.filter { $0.mode == .open }.map(\.number)
@@ -307,17 +315,20 @@ package struct ClusterView: Sendable {
             ?? directLeader(of: group)
     }
 
-    /// The leader of a Raft group as this server knows it first-hand, and reports it to other
+    /// The leader of a Raft group, ignoring what third servers have reported about unreachable
     /// servers.
+    ///
+    /// This server passes only this first-hand knowledge on to other servers.
     private func directLeader(of group: RaftGroupID) -> Leader? {
         unconfirmedLeader(of: group) ?? leaders[group]
     }
 
-    /// The last known leader of a Raft group, if its server is still connected but the local
-    /// non-voting replica no longer hears from it.
+    /// The last known leader of a Raft group whose local replica no longer hears from that leader.
     ///
-    /// No election follows in this case: the local replica was removed from its group, or the group
-    /// is idle.
+    /// Returns `nil` if the leader's server is disconnected, or the local replica is a voter.
+    ///
+    /// A non-voting replica may hear nothing although the leader is healthy: the replica was
+    /// removed from its group, or the group is idle. No election follows in that case.
     private func unconfirmedLeader(of group: RaftGroupID) -> Leader? {
         guard !unconfirmedLeaders.isEmpty, let leader = unconfirmedLeaders[group],
             leader.server.map(isConnected) == true
@@ -348,8 +359,8 @@ package struct ClusterView: Sendable {
 
     /// The message that announces a Raft group's latest leader to other servers.
     ///
-    /// - Parameter voters: The in-sync servers to assume if no leader has reported any: the
-    ///   replicas of a new partition have nothing to fetch yet.
+    /// - Parameter voters: The servers to list as in sync if no leader has reported any. All voters
+    ///   of a new partition are in sync, since they have nothing to fetch yet.
     func note(of group: RaftGroupID, voters: [UInt32]? = nil) -> LeaderNote {
         let wanted = { () -> [UInt32] in
             let placements = state.topic(id: group.topic)?.placements ?? []

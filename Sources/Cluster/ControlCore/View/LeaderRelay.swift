@@ -18,20 +18,23 @@ final class LeaderRelay {
     private let metadata: MetadataLog
     /// The servers that, when last asked, could reach a server that is unreachable from here.
     private var relays: [UInt32] = []
-    /// Whether a poll of other servers is in progress.
+    /// Whether this server is currently asking other servers about the servers that it cannot
+    /// reach.
     private var isAsking = false
-    /// The number of polls so far, which selects the additional server to ask.
+    /// How often this server has asked about unreachable servers.
+    ///
+    /// The count selects one more server to ask each time, in rotation.
     private var round = 0
-    /// The number of consecutive polls in which another metadata voter reached more servers than
-    /// this controller.
+    /// How many times in a row another metadata voter has reported that it reaches more servers
+    /// than this controller.
     private var roundsWithBetterVoter = 0
 
     /// Milliseconds for which a server must be unreachable before other servers are asked about it.
     ///
-    /// If the server has crashed, the other servers have noticed that by then too.
+    /// After this delay, the other servers have also noticed if the server has crashed.
     private static let silenceMin: Int64 = 1000
-    /// The number of consecutive polls that must find a better connected voter before the
-    /// controller transfers its role.
+    /// How many times in a row another metadata voter must reach more servers before the controller
+    /// transfers its role.
     private static let roundsBeforeHandOver = 3
 
     init(_ context: ControlContext, _ metadata: MetadataLog) {
@@ -70,12 +73,14 @@ final class LeaderRelay {
         }
     }
 
+    /// Records which servers reach the unreachable servers, and which Raft groups the unreachable
+    /// servers lead.
     private func updateRelays(_ responses: [UInt32: LeadersCall.Response]) {
         let hadRelays = !relays.isEmpty
         var led: [UInt32: [LeaderNote]] = [:]
         relays = []
-        // Keep asking a metadata voter that reaches an unreachable server, even if it adds no news:
-        // it may become the controller.
+        // Keep asking a metadata voter that reaches an unreachable server, even if another response
+        // has the same information. That voter may become the controller.
         let voters = context.view.controllers
         for (server, response) in responses.sorted(by: { $0.key < $1.key }) {
             let isNews = response.led.keys.contains { led[$0] == nil }

@@ -3,8 +3,10 @@
 package import ClusterCore
 internal import Faults
 
-/// The new servers whose admission was refused permanently, and the members that were refused
-/// because they run on old copies of their data directories.
+/// The servers that this server has recently refused.
+///
+/// They are new servers whose admission was refused permanently, and members that run on old copies
+/// of their data directories.
 package struct RefusedServers: Sendable {
     /// The refusal of one new server, and when it happened.
     private struct Entry {
@@ -14,10 +16,12 @@ package struct RefusedServers: Sendable {
 
     /// Milliseconds for which a refusal is reported.
     ///
-    /// A server whose name is taken cannot ask again and so renew the entry, since gossip has
-    /// excluded the server too.
+    /// A server that was refused because its name is taken is excluded from gossip too. It cannot
+    /// ask again, so nothing renews the record of its refusal.
     private static let retentionTime: Int64 = 600_000
-    /// The maximum number of remembered refusals, a limit needed because any host may ask to join.
+    /// The maximum number of remembered refusals.
+    ///
+    /// The limit is needed because any host may ask to join.
     private static let countMax = 16
 
     private var entries: [StoreID: Entry] = [:]

@@ -17,8 +17,10 @@ public struct ServerDescription: Sendable, Equatable {
     public var kafkaAddress: String
     /// Whether the local server is connected to the described server; always `true` for itself.
     public var isConnected: Bool
-    /// Whether the local server or a server connected to it reaches the described server, so that
-    /// clients may reach it too.
+    /// Whether the local server reaches the described server, or is connected to a server that
+    /// does.
+    ///
+    /// If so, clients may reach the described server too.
     public var isReachable: Bool
     /// The named Kafka listeners.
     public var namedListeners: [NamedListener] = []
