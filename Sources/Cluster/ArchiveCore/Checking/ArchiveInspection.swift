@@ -5,7 +5,7 @@ package import ClusterCore
 package import CommitLog
 package import Records
 
-/// Checks that the bucket has all objects of a log's archive state.
+/// Checks that the bucket has all objects that make up a log's archive.
 ///
 /// ```
 /// read the manifest and its pages ─▶ list the log's objects ─▶ add objects that the manifest lacks
@@ -18,7 +18,8 @@ package struct ArchiveInspection: Sendable {
     /// Selects the objects whose content is read and verified in full.
     package struct Reading: Sendable {
         package var offsets: Range<Offset>
-        /// The inspection starts reading no further object after this many bytes.
+        /// The number of bytes after which verification stops, once it has finished its current
+        /// object.
         package var sizeMax: UInt64
 
         package init(_ offsets: Range<Offset>, sizeMax: UInt64 = .max) {
@@ -30,20 +31,22 @@ package struct ArchiveInspection: Sendable {
             self.init(offset..<max(offset, Offset(.max)), sizeMax: sizeMax)
         }
 
+        /// Whether the row's object has any of the offsets to verify.
         func includes(_ row: Manifest.Row) -> Bool {
             offsets.contains(row.first.offset)
                 || offsets.overlaps(row.first.offset..<row.end.offset)
         }
     }
 
-    /// A manifest entry whose object is missing or damaged, with the error message.
+    /// A manifest row whose object is missing or damaged, with the error message.
     private typealias LostRow = (row: Manifest.Row, reason: String)
 
-    /// The number of blocks in one request to the bucket.
+    /// The number of an object's blocks that one request to the bucket reads.
     private static let blockCount = 4
 
     private let log: LogID
     private let state: ArchiveState
+    /// The clusters whose bucket folders may contain the log's objects.
     private let clusters: [StoreID]
     private let now: Timestamp
     /// The objects to read and verify in full; `nil` to check only that the objects exist.
@@ -54,7 +57,7 @@ package struct ArchiveInspection: Sendable {
     /// Prepares the inspection of one log's archive.
     ///
     /// - Parameters:
-    ///   - state: The archive state; records before its start are not checked.
+    ///   - state: The archive to check; records before `state.start` are not checked.
     ///   - clusters: The clusters whose bucket folders may contain the objects: the log's cluster,
     ///     and the clusters that it was restored from.
     package init(of log: LogID, _ state: ArchiveState, in clusters: [StoreID], now: Timestamp) {
@@ -80,8 +83,8 @@ package struct ArchiveInspection: Sendable {
             for row in try salvage.substitutes(for: lost.map(\.row), among: manifest.rows) {
                 inventory.manifest.rows.insertReplacingOverlaps(row)
             }
-            // Drop lost objects that hold no records: no reader needs them, and it is possible that
-            // no replica still has their entries.
+            // Drop lost objects that hold no records. No reader needs them, and perhaps no replica
+            // could upload their log entries again.
             let objects = Set(lost.map(\.row.object))
             inventory.manifest.rows.removeAll {
                 $0.first.offset == $0.end.offset && objects.contains($0.object)
@@ -98,8 +101,10 @@ package struct ArchiveInspection: Sendable {
         return inventory
     }
 
-    /// The ranges of entries that are in lost objects or in no listed object, ascending; offsets
-    /// before `start` are left out.
+    /// Returns the ranges of log entries that no intact object contains, ascending.
+    ///
+    /// Such entries are in a lost object, or in no object of the manifest. Offsets before `start`
+    /// are left out.
     private func gaps(
         in rows: [Manifest.Row], _ lost: [LostRow], _ holes: [Range<LogPosition>],
         from start: Offset
@@ -121,8 +126,9 @@ package struct ArchiveInspection: Sendable {
         return gaps.sorted { $0.entries.lowerBound < $1.entries.lowerBound }
     }
 
-    /// Reads the object lists of the manifest and of its pages into the inventory; a lost manifest
-    /// or page is noted and skipped.
+    /// Reads the manifest and its pages into the inventory.
+    ///
+    /// A lost manifest or page is skipped, and recorded in `inventory.manifestDefect`.
     private func readManifest(into inventory: inout ArchiveInventory, from bucket: any Bucket)
         throws(BucketError)
     {
@@ -157,8 +163,9 @@ package struct ArchiveInspection: Sendable {
                 Int($0.block)
             }
             let isRead = admitToReading(of: row, &inventory) || damagedBlock != nil
-            // Lifecycle rules and retired KMS keys affect the oldest objects first, and no listing
-            // shows their effect. So open the oldest object, and each successor of a lost one.
+            // Always open the oldest object, and keep opening objects until one is intact.
+            // Lifecycle rules and retired KMS keys make the oldest objects unreadable first, and a
+            // bucket listing does not show that.
             guard isRead || isProbed || !listing.has(row) else { continue }
             isProbed = false
             do throws(BucketError) {
@@ -169,7 +176,8 @@ package struct ArchiveInspection: Sendable {
             } catch  where error.isLoss {
                 lost.append((row, error.description))
                 isProbed = true
-                // The listing has this object, so only its entry here makes later checks read it.
+                // The object looks intact in the bucket listing. Record it as damaged, or later
+                // checks would not read it.
                 if listing.has(row), inventory.damaged.last?.random != row.object.random {
                     inventory.damaged.append(.init(random: row.object.random, block: 0))
                 }
@@ -178,8 +186,10 @@ package struct ArchiveInspection: Sendable {
         return lost
     }
 
-    /// Returns whether to verify an object in full; once the byte limit is reached, records the
-    /// offset at which verification stopped.
+    /// Returns whether to read and verify all of an object.
+    ///
+    /// Once the byte limit is reached, it returns `false` and records the offset at which
+    /// verification stopped.
     private func admitToReading(of row: Manifest.Row, _ inventory: inout ArchiveInventory) -> Bool {
         guard let reading, reading.includes(row), inventory.unreadStart == nil else { return false }
         guard inventory.readSize >= reading.sizeMax, row.first.offset > reading.offsets.lowerBound
@@ -188,7 +198,9 @@ package struct ArchiveInspection: Sendable {
         return false
     }
 
-    /// Verifies all blocks of an object, starting with a block that was damaged before, to fail early.
+    /// Reads and verifies all blocks of an object.
+    ///
+    /// A block that was damaged before is read first, so that the check fails early.
     private func read(
         _ file: ObjectFile, of row: Manifest.Row, first damagedBlock: Int?, in bucket: any Bucket,
         into inventory: inout ArchiveInventory

@@ -4,7 +4,7 @@ package import ClusterCore
 package import CommitLog
 package import Records
 
-/// The result of an ``ArchiveInspection``: the intact and the lost objects of an archive state.
+/// The result of an ``ArchiveInspection``: which objects of a log's archive are intact or lost.
 package struct ArchiveInventory: Sendable {
     /// A range of log entries that no intact object contains.
     package struct Gap: Sendable, Equatable {
@@ -18,15 +18,17 @@ package struct ArchiveInventory: Sendable {
     }
 
     package let log: LogID
+    /// The archive state that was inspected, which names the manifest and the archived offsets.
     package let state: ArchiveState
-    /// All known objects, including lost objects; each manifest page is replaced by the objects
-    /// that it lists.
+    /// All known objects, including lost objects.
+    ///
+    /// This manifest is flat: it has no pages, and lists each segment object directly.
     package internal(set) var manifest = Manifest()
     /// The reason why the stored manifest has to be replaced, whether or not any records are lost.
     package internal(set) var manifestDefect: String?
     /// The retained records that are missing from the segment objects; ascending.
     package internal(set) var segmentGaps: [Gap] = []
-    /// The entries that are missing from the tail objects; ascending.
+    /// The log entries that are missing after the last archived segment; ascending.
     package internal(set) var tailGaps: [Gap] = []
     /// The objects in which a block has failed its verification.
     package internal(set) var damaged: [ArchiveLoss.DamagedObject] = []
@@ -35,7 +37,7 @@ package struct ArchiveInventory: Sendable {
     /// The offset at which verification stopped because of its byte limit; `nil` if it was complete.
     package internal(set) var unreadStart: Offset?
 
-    /// The number of segment objects and tail objects, plus one for the manifest.
+    /// The number of objects with log entries, plus one for the manifest.
     package var objectCount: Int { 1 + manifest.rows.count + manifest.tail.count }
 
     package var gaps: [Gap] { segmentGaps + tailGaps }
@@ -44,8 +46,8 @@ package struct ArchiveInventory: Sendable {
     /// intact.
     package var flaw: String? { manifestDefect ?? gaps.first?.reason }
 
-    /// Checks that the manifest is well formed, and that every range of entries which it does not
-    /// cover is reported as a gap.
+    /// Asserts that the manifest is well formed, and that `gaps` reports all log entries that the
+    /// manifest does not cover.
     package func checkInvariants() {
         manifest.checkInvariants()
         precondition(!manifest.rows.contains(where: \.isPage), "an inventory lists a page")

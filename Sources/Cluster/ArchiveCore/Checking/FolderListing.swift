@@ -6,6 +6,7 @@ internal import CommitLog
 
 /// The objects that the bucket lists for one log, in the folders of one or more clusters.
 struct FolderListing {
+    /// One object in the bucket listing.
     struct Entry {
         /// The object's reference, without the size and checksum of its footer, which a bucket
         /// listing does not include.
@@ -14,7 +15,7 @@ struct FolderListing {
         var size: Int
     }
 
-    /// The entries, indexed by the random number in their keys.
+    /// The listed objects, indexed by the random number in their keys.
     private var entries: [UInt64: Entry] = [:]
 
     /// Lists a log's objects in the bucket folder of each of the given clusters; blocks.
@@ -34,7 +35,7 @@ struct FolderListing {
         entries = found
     }
 
-    /// All entries, the latest upload first.
+    /// All listed objects, the latest upload first.
     var newestFirst: [Entry] {
         entries.values.sorted {
             ($0.object.serial, $0.object.random) > ($1.object.serial, $1.object.random)
@@ -43,8 +44,7 @@ struct FolderListing {
 
     func contains(_ object: ObjectReference) -> Bool { entries[object.random] != nil }
 
-    /// Whether the bucket lists the object of a manifest entry, with the size that the entry
-    /// implies.
+    /// Whether the bucket lists the row's object with the expected size.
     func has(_ row: Manifest.Row) -> Bool {
         entries[row.object.random]?.size == Int(row.size) + row.object.size
     }

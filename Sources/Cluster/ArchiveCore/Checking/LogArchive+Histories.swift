@@ -5,9 +5,9 @@ internal import Bytes
 internal import CommitLog
 internal import Records
 
-// A cluster that was rolled back reuses terms and offsets. Until a sweep has deleted the objects of
-// the abandoned history, only their content distinguishes them from the objects of the current
-// history.
+// Compares objects by content. A cluster that was rolled back reuses terms and offsets, so objects
+// from before and after the rollback can cover the same entries. Until the older objects are
+// deleted, only their content tells the two apart.
 extension LogArchive {
     /// A summary of the entries that an object has in a given range, for comparing two objects.
     private enum Content: Equatable {
@@ -19,7 +19,7 @@ extension LogArchive {
         case unknown
     }
 
-    /// Whether two objects have different entries at the same indexes; blocks.
+    /// Whether two objects have different log entries at the same indexes; blocks on the bucket.
     func contradict(_ left: Manifest.Row, _ right: Manifest.Row, as kind: ObjectKeys.Kind)
         throws(BucketError) -> Bool
     {
@@ -34,6 +34,7 @@ extension LogArchive {
             && (contents[0] != contents[1] || contents[0] == .mismatch)
     }
 
+    /// Reads a range of log entries from an object, and summarizes them for comparison.
     private func content(
         of row: Manifest.Row, _ kind: ObjectKeys.Kind, in entries: Range<LogPosition>
     )

@@ -8,15 +8,17 @@ internal import Records
 /// Finds objects in the bucket for the log entries that a manifest does not cover, for example
 /// because the manifest is lost.
 ///
-/// Objects contain only committed entries and describe themselves, so any object of the log's
-/// history can fill such a hole. A ``Sweep`` deletes no object of a log while its manifest has
-/// holes.
+/// Objects contain only committed entries, and each object's footer says which. So any object from
+/// the log's current history can fill a hole in the manifest. A ``Sweep`` deletes no object of a
+/// log while the log's manifest has holes.
 struct ObjectSalvage {
     /// How many bytes to read from the end of an object to find its footer; each size is tried in
     /// turn.
     private static let footerSizes = [1 << 17, 1 << 22, ObjectReference.sizeMax]
-    /// The number of Raft terms that a restore or a recovery skips; terms this far apart belong to
-    /// different histories of the log.
+    /// The number of Raft terms that a restore or a recovery skips.
+    ///
+    /// If two terms are at least this far apart, a restore or a recovery is assumed to lie between
+    /// them.
     private static let termGap: UInt64 = 1000
     /// The largest clock error in milliseconds; object stores reject requests with a larger error.
     private static let clockErrorMax: Int64 = 86_400_000
@@ -38,7 +40,8 @@ struct ObjectSalvage {
         self.now = now
     }
 
-    /// Adds objects from the bucket to a manifest, for the entries that it does not cover; blocks.
+    /// Completes a manifest with objects from the bucket that hold the log entries it lacks;
+    /// blocks.
     func fillHoles(of manifest: inout Manifest) throws(BucketError) {
         try fillHoles(of: &manifest.rows, as: .segment) {
             Manifest(rows: $0).segmentHoles(in: state)
@@ -46,7 +49,7 @@ struct ObjectSalvage {
         try fillHoles(of: &manifest.tail, as: .tail) { Manifest(tail: $0).tailHoles(in: state) }
     }
 
-    /// Adds objects of one kind to `rows`, for the entries that `rows` does not cover.
+    /// Completes `rows` with objects of one kind that hold the missing log entries.
     ///
     /// If two objects have different entries at the same index, neither is added, since either may
     /// date from before a rollback of the cluster.
@@ -71,17 +74,20 @@ struct ObjectSalvage {
         }
     }
 
-    /// Whether two objects may have different entries at the same index: the same cluster wrote
-    /// both, with no restore or recovery between their terms.
+    /// Whether two objects may have different log entries at the same index.
+    ///
+    /// That is possible if the same cluster wrote both, with no restore or recovery between their
+    /// terms.
     private static func mayConflict(_ left: ObjectReference, _ right: ObjectReference) -> Bool {
         let terms = [left.serial.term.rawValue, right.serial.term.rawValue].sorted()
         return left != right && left.cluster == right.cluster && terms[1] - terms[0] < termGap
     }
 
-    /// Returns manifest entries for objects that can replace lost segment objects; blocks.
+    /// Finds objects in the bucket that can replace lost segment objects; blocks.
     ///
-    /// A replacement was either uploaded by a follower to rescue the lost records, or was left by a
-    /// failed attempt of the original upload and has the same footer.
+    /// There are two kinds of replacement. A follower may have uploaded its own copy of the lost
+    /// records. Or a failed attempt of the original upload may have left an object with the same
+    /// footer.
     func substitutes(for lost: [Manifest.Row], among rows: [Manifest.Row]) throws(BucketError)
         -> [Manifest.Row]
     {
@@ -102,8 +108,9 @@ struct ObjectSalvage {
         return filled.filter { !known.contains($0.object) }
     }
 
-    /// The objects in the bucket that `rows` does not list, and that may belong to the log's
-    /// current history; newest first.
+    /// Returns the objects in the bucket that `rows` does not list, newest first.
+    ///
+    /// Objects that are too new to belong to the inspected archive are left out.
     private func unreferencedObjects(_ kind: ObjectKeys.Kind, besides rows: [Manifest.Row])
         -> [FolderListing
         .Entry]
@@ -119,7 +126,7 @@ struct ObjectSalvage {
         }
     }
 
-    /// Adds candidates to `rows` until all entries are covered, or no candidate is left.
+    /// Adds candidate objects to `rows` until no log entries are missing, or no candidate is left.
     private func fill(
         _ rows: inout [Manifest.Row], from candidates: [Manifest.Row],
         holes: ([Manifest.Row]) -> [Range<LogPosition>]
@@ -145,11 +152,10 @@ struct ObjectSalvage {
         }
     }
 
-    /// Trims an object's manifest entry to a range that the manifest does not cover; `nil` if the
-    /// object fits no such range.
+    /// Trims a row to the log entries that the manifest lacks; `nil` if the row fills no hole.
     ///
     /// An object from before a restore or a recovery may end with entries that the log has since
-    /// abandoned. It is used only if the next object begins exactly at its end.
+    /// discarded. Such an object is used only if it ends exactly where the next object begins.
     private func part(
         of row: Manifest.Row, in holes: [Range<LogPosition>], between rows: [Manifest.Row]
     ) -> Manifest.Row? {
@@ -167,8 +173,8 @@ struct ObjectSalvage {
         return fits ? part : nil
     }
 
-    /// Rebuilds an object's manifest entry from its footer and last frames; `nil` if the object is
-    /// damaged or missing.
+    /// Rebuilds an object's manifest row from the end of the object; `nil` if the object is damaged
+    /// or missing.
     private func rebuildRow(of entry: FolderListing.Entry) throws(BucketError) -> Manifest.Row? {
         let key = ObjectKeys.key(of: entry.object, entry.kind, in: log)
         do throws(BucketError) {
@@ -182,9 +188,9 @@ struct ObjectSalvage {
             guard extent.first < extent.end, size <= UInt32.max else { return nil }
             var object = entry.object
             object.describe(bytes)
-            // The upload time is unknown, so use the highest record timestamp. Trust timestamps in
-            // the near future too: this clock may be behind, and an earlier time would let
-            // retention delete the records too soon.
+            // Retention needs the object's age, but the upload time is unknown. Use the highest
+            // record timestamp, even if it is slightly in the future: this server's clock may be
+            // behind, and an earlier time would let retention delete the records too soon.
             let isDated =
                 extent.maxTimestamp > .none
                 && extent.maxTimestamp.milliseconds(since: now) <= Self.clockErrorMax
@@ -197,6 +203,7 @@ struct ObjectSalvage {
         }
     }
 
+    /// Finds the footer at the end of an object, and returns it both decoded and as bytes.
     private func footer(of key: String, size: Int) throws(BucketError) -> (SliceFooter, [UInt8]) {
         for count in Self.footerSizes where size > 0 {
             let bytes = try bucket.get(key, range: max(0, size - count)..<size)

@@ -23,6 +23,7 @@ package final class Download: @unchecked Sendable {
         case listing
         /// The objects that remain to be copied; the next step opens the first object.
         case opening(ArraySlice<Manifest.Row>)
+        /// An object is being copied; `then` holds the objects that follow it.
         case copying(SliceEntries, ObjectFile, then: ArraySlice<Manifest.Row>)
         case finished
     }
@@ -30,6 +31,7 @@ package final class Download: @unchecked Sendable {
     /// One step of the download ends after copying this many bytes.
     private static let stepSize = 8 << 20
 
+    /// The local segment that the download fills.
     package private(set) var segment: SegmentDownload
     private let archive: LogArchive
     private let source: ReadAheadSource
@@ -65,8 +67,9 @@ package final class Download: @unchecked Sendable {
         }
     }
 
-    /// Finds the objects to download: the objects just before the local log, back to and including
-    /// the first that has records; ascending.
+    /// Finds the objects that come just before the start of the local log, ascending.
+    ///
+    /// The search goes backwards, and ends with the first object that has records.
     private func findObjects() throws(BucketError) -> [Manifest.Row] {
         var found = [Manifest.Row]()
         var next = segment.end
@@ -103,10 +106,12 @@ package final class Download: @unchecked Sendable {
         return .copying(reader, file, then: rows.dropFirst())
     }
 
+    /// Runs a bucket operation, and wraps its error in a `Failure`.
     private func inBucket<Value>(_ body: () throws(BucketError) -> Value) throws(Failure) -> Value {
         try Result(catching: body).mapError(Failure.bucket).get()
     }
 
+    /// Runs a write to the local segment; invalid entries are reported as a damaged object.
     private func write(_ body: () throws(LogError) -> Void) throws(Failure) {
         do throws(LogError) {
             try body()

@@ -8,7 +8,7 @@ struct ReadAheadSource: ObjectSource {
     private struct State {
         /// The blocks of the object that is being read.
         var blocks: [ObjectPart] = []
-        /// The blocks of the last request.
+        /// The blocks that the last request to the bucket has fetched.
         var loaded: [ObjectPart: Result<[UInt8], BucketError>] = [:]
     }
 

@@ -6,10 +6,12 @@ package import ClusterCore
 package import CommitLog
 package import Records
 
-/// The objects of one log in one archive state; all methods block on the object source.
+/// A reader of one log's objects in the bucket; all methods block.
 package struct LogArchive: Sendable {
     package let log: LogID
+    /// Names the manifest, and bounds the offsets that count as archived.
     package let state: ArchiveState
+    /// The bucket, or a cache in front of it.
     let source: any ObjectSource
 
     package init(of log: LogID, _ state: ArchiveState, from source: any ObjectSource) {
@@ -18,15 +20,15 @@ package struct LogArchive: Sendable {
         self.source = source
     }
 
-    /// Reads the manifest, without the objects that lie outside the archive state's offsets.
+    /// Reads the manifest, and leaves out the objects that lie outside the offsets of `state`.
     package func manifest() throws(BucketError) -> Manifest {
         let stored: Manifest = try source.description(
             ObjectPart(state.manifest, .manifest, in: log))
         return stored.clipped(by: state)
     }
 
-    /// Reads the entries of the manifest page that `row` refers to; returns `[row]` if it refers to
-    /// any other object.
+    /// Expands a manifest row: returns the rows of the page that it refers to, or `[row]` if it is
+    /// not a page.
     package func rows(of row: Manifest.Row) throws(BucketError) -> [Manifest.Row] {
         guard row.isPage else { return [row] }
         let part = row.description(as: .page, in: log)
@@ -37,7 +39,7 @@ package struct LogArchive: Sendable {
         return page.rows.clipped(from: state.start, to: row.end)
     }
 
-    /// Opens a segment or tail object.
+    /// Opens an object with log entries, for reading as a file.
     package func open(_ row: Manifest.Row, as kind: ObjectKeys.Kind) throws(BucketError)
         -> ObjectFile
     {
@@ -64,8 +66,7 @@ package struct LogArchive: Sendable {
         throw BucketError(.missingObject, "the manifest lists no object with offset \(next)")
     }
 
-    /// Passes each object that the archive state needs to `body`: the manifest, its pages, the
-    /// segment objects and the tail objects.
+    /// Passes each object of the archive to `body`, including the manifest and its pages.
     package func forEachObject(
         _ body: (ObjectReference, ObjectKeys.Kind) throws(BucketError) -> Void
     ) throws(BucketError) {

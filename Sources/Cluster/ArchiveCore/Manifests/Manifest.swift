@@ -7,9 +7,12 @@ package import Records
 
 /// The list of a log's objects in the bucket, in log order, with one row for each object.
 ///
-/// Older segment objects are listed in pages, which are separate objects in the format of a
-/// manifest without tail objects. So uploads and readers handle only a few hundred rows, however
-/// long the log is.
+/// A segment object holds entries of a closed segment. A tail object holds entries that come after
+/// the last segment object.
+///
+/// The rows of older segments move to pages. A page is stored separately, in the same format, and
+/// has no tail rows. So uploads and readers handle only a few hundred rows, however long the log
+/// is.
 ///
 /// ```
 /// position  size  field of the manifest
@@ -29,15 +32,17 @@ package import Records
 ///      105     8  time from which retention measures the age
 /// ```
 package struct Manifest: ObjectDescription, Equatable, ByteCodable {
-    /// One entry of a manifest, which refers to a segment object, a tail object or a manifest page.
+    /// The description of one object in a manifest: which log entries it covers, and their size.
     package struct Row: Sendable, Equatable {
-        /// Whether the object is a manifest page, which lists older segment objects.
+        /// Whether the object is a page, which holds the manifest rows of older segments.
         package var isPage = false
         package var object: ObjectReference
         /// The object's size in bytes without its footer; for a manifest page, the total size of
         /// the objects that it lists.
         package var size: UInt64
+        /// The index and the offset of the object's first log entry.
         package var first: LogPosition
+        /// The index and the offset after the object's last log entry.
         package var end: LogPosition
         /// The term of the last record before `end`.
         package var lastTerm: Term
@@ -49,9 +54,9 @@ package struct Manifest: ObjectDescription, Equatable, ByteCodable {
     private static let magicValue: UInt32 = 0x4357_4d46
     private static let versionValue: UInt32 = 1
 
-    /// The manifest pages, followed by the segment objects that no page lists yet.
+    /// The rows for closed segments: first the pages, then the segments that no page lists yet.
     package var rows: [Row] = []
-    /// The tail objects, which hold the log entries after the last segment object.
+    /// The rows for tail objects, which hold the log entries after the last archived segment.
     package var tail: [Row] = []
 
     package init(rows: [Row] = [], tail: [Row] = []) {
@@ -59,11 +64,10 @@ package struct Manifest: ObjectDescription, Equatable, ByteCodable {
         self.tail = tail
     }
 
-    /// The ranges of retained log entries that should be in segment objects, but that the manifest
-    /// does not cover.
+    /// The ranges of retained log entries that are missing from the manifest's segment objects.
     ///
-    /// A range at the log start begins at index 1, because the archive state stores only the offset
-    /// of the log start.
+    /// `state` gives the log start only as an offset, not as an index. So a range at the log start
+    /// begins at index 1.
     func segmentHoles(in state: ArchiveState) -> [Range<LogPosition>] {
         let start = LogPosition(index: LogIndex(1), offset: state.start)
         return rows.holes(from: start, to: state.end).filter {
@@ -71,13 +75,13 @@ package struct Manifest: ObjectDescription, Equatable, ByteCodable {
         }
     }
 
-    /// The ranges of log entries that should be in tail objects, but that the manifest does not
-    /// cover.
+    /// The ranges of log entries after the last archived segment that `state` counts as uploaded,
+    /// but that the manifest lacks.
     func tailHoles(in state: ArchiveState) -> [Range<LogPosition>] {
         tail.holes(from: state.end, to: state.tailEnd)
     }
 
-    /// Returns the manifest without the objects that lie outside an archive state's bounds.
+    /// Returns the manifest without the objects that lie outside the offsets of `state`.
     func clipped(by state: ArchiveState) -> Manifest {
         var manifest = Manifest(rows: rows.clipped(from: state.start, to: state.end))
         manifest.tail = tail.clipped(from: .zero, to: state.tailEnd).filter { $0.end > state.end }
@@ -133,7 +137,7 @@ package struct Manifest: ObjectDescription, Equatable, ByteCodable {
 }
 
 extension Manifest.Row {
-    /// Creates the manifest entry for a page object that lists `rows`, which must not be empty.
+    /// Creates the manifest row for a page that lists `rows`, which must not be empty.
     init(page object: ObjectReference, of rows: [Manifest.Row]) {
         self = rows[rows.count - 1]
         isPage = true
@@ -146,8 +150,9 @@ extension Manifest.Row {
         }
     }
 
-    /// The byte range of the object's metadata: the footer of a segment or tail object, or the
-    /// whole of a manifest page.
+    /// The byte range of the object's metadata.
+    ///
+    /// That is the footer of an object with log entries, or the whole of a manifest page.
     func description(as kind: ObjectKeys.Kind, in log: LogID) -> ObjectPart {
         ObjectPart(object, kind, in: log, at: isPage ? 0 : Int(size))
     }
@@ -181,7 +186,7 @@ extension Manifest.Row: ByteCodable {
 }
 
 extension [Manifest.Row] {
-    /// Inserts a manifest entry in log order, and trims or removes the entries that it overlaps.
+    /// Inserts a row in log order, and trims or removes the rows that it overlaps.
     mutating func insertReplacingOverlaps(_ row: Manifest.Row) {
         let first = partitionPoint { $0.end <= row.first }
         let indices = first..<Swift.max(first, partitionPoint { $0.first < row.end })
@@ -198,8 +203,9 @@ extension [Manifest.Row] {
         zip([start] + map(\.end), map(\.first) + [end]).filter { $0 < $1 }.map { $0..<$1 }
     }
 
-    /// The objects that have records from `start` up to `end`; if `start` is 0, also the leading
-    /// objects without records.
+    /// Returns the rows for the part of the log from `start` up to `end`.
+    ///
+    /// Rows without records at the beginning are kept only if `start` is 0.
     func clipped(from start: Offset, to end: LogPosition) -> [Manifest.Row] {
         var rows = filter { ($0.end.offset > start || start == .zero) && $0.first < end }
         if let last = rows.indices.last { rows[last].end = Swift.min(rows[last].end, end) }
@@ -208,7 +214,9 @@ extension [Manifest.Row] {
 }
 
 extension ObjectPart {
-    /// Creates the byte range of an object's manifest data or footer, which begins at `position`.
+    /// Creates the byte range of an object's metadata, which begins at `position`.
+    ///
+    /// The metadata is a footer, or the whole of a manifest or a manifest page.
     init(_ object: ObjectReference, _ kind: ObjectKeys.Kind, in log: LogID, at position: Int = 0) {
         self.init(
             key: ObjectKeys.key(of: object, kind, in: log),

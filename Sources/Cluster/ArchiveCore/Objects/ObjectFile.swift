@@ -18,8 +18,11 @@ package final class ObjectFile: File {
         var failure: BucketError?
     }
 
+    /// The object's key in the bucket.
     package let path: String
+    /// The object's index and block checksums.
     package let footer: SliceFooter
+    /// The object's size in bytes, without its footer.
     package let length: Int
     private let source: any ObjectSource
     private let state = Shared(State()) { nil }
@@ -50,8 +53,9 @@ package final class ObjectFile: File {
     /// The error of the last block that could not be read.
     var failure: BucketError? { state.with { $0.failure } }
 
-    /// Returns the bucket error that caused a failed read of this file, or else an error that
-    /// reports the object as damaged.
+    /// Converts the error of a failed read to a bucket error.
+    ///
+    /// If the bucket did not cause the failure, the result reports the object as damaged.
     package func cause(of error: LogError) -> BucketError {
         failure ?? .damaged(path, "\(error)")
     }

@@ -27,6 +27,7 @@ package struct ObjectKeys: Sendable {
 
     package init(of cluster: StoreID) { self.cluster = cluster }
 
+    /// The key prefix of all the cluster's objects.
     var root: String { "\(cluster.text)/" }
     /// The key of the object with the cluster's name and restore point interval.
     package var label: String { "\(cluster.text)/label" }
@@ -36,19 +37,23 @@ package struct ObjectKeys: Sendable {
     package var points: String { "\(cluster.text)/points/" }
     /// The key prefix of the markers by which clusters say that they need this cluster's objects.
     package var heirs: String { "\(cluster.text)/heirs/" }
+    /// The key prefix of the objects of all logs.
     package var logs: String { "\(cluster.text)/logs/" }
 
     /// The key of the object by which the cluster recognizes its bucket.
     ///
-    /// The key includes the random token, so that a deposed controller overwrites nothing.
+    /// The key includes a random token, so that a deposed controller cannot overwrite the current
+    /// object.
     package func identity(_ token: UInt64) -> String {
         "\(cluster.text)/identity-\(Hexadecimal.text(token, digits: 16))"
     }
 
+    /// Whether a key names an identity object of this cluster, with any token.
     func isIdentity(_ key: String) -> Bool {
         UInt64(key.suffix(16), radix: 16).map(identity) == key
     }
 
+    /// The key of another cluster's ownership claim on this cluster's folder.
     func key(of claim: ClusterFolder.Claim) -> String {
         claims + claim.owner.text + "-" + Self.decimal(claim.lastNumber, digits: 20)
     }
@@ -75,8 +80,8 @@ package struct ObjectKeys: Sendable {
     /// Parses the key of a restore point; `nil` for any other key.
     package func pointName(in key: String) -> PointName? {
         let parts = key.dropFirst(points.count).split(separator: "-")
-        // Limit the number: a cluster may continue numbering from a restore point that it finds in
-        // the bucket, and must not overflow.
+        // Reject huge numbers. A cluster may continue counting from a restore point that it finds
+        // in the bucket, and its counter must not overflow.
         guard parts.count == 2, let number = UInt64(parts[0]), number < 1 << 62,
             let random = UInt64(parts[1], radix: 16)
         else { return nil }
@@ -107,6 +112,7 @@ package struct ObjectKeys: Sendable {
         return Self.key(of: object, kind, in: log) == key ? object : nil
     }
 
+    /// Formats a number with leading zeros, to at least `digits` digits.
     private static func decimal(_ number: UInt64, digits: Int) -> String {
         String(repeating: "0", count: max(0, digits - "\(number)".count)) + "\(number)"
     }

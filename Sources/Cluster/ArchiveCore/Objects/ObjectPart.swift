@@ -3,14 +3,15 @@
 package import Buckets
 package import Bytes
 
-/// A byte range of an object with a known checksum: the unit in which an archive is read and
-/// cached.
+/// A byte range of an object, with its expected checksum.
+///
+/// Archives are read and cached in these units.
 package struct ObjectPart: Sendable, Hashable {
     package let key: String
     package let range: Range<Int>
     let checksum: UInt32
 
-    /// Reads and checks the bytes; blocks.
+    /// Reads the byte range from the bucket, and verifies its checksum; blocks.
     package func read(from bucket: any Bucket) throws(BucketError) -> [UInt8] {
         try checked(bucket.get(key, range: range))
     }
@@ -31,6 +32,7 @@ package struct ObjectPart: Sendable, Hashable {
         }
     }
 
+    /// Returns the bytes if their length and checksum are right, and throws otherwise.
     private func checked(_ bytes: [UInt8]) throws(BucketError) -> [UInt8] {
         guard bytes.count == range.count else { throw .damaged(key, "it is too short") }
         guard CRC32C.checksum(bytes) == checksum else {
@@ -49,8 +51,8 @@ package struct ObjectPart: Sendable, Hashable {
     }
 }
 
-/// Metadata that is decoded from an object: a manifest, a manifest page, or the footer of a segment
-/// or tail object.
+/// Metadata that is decoded from an object: a manifest, a manifest page, or the footer of an object
+/// with log entries.
 package protocol ObjectDescription: Sendable {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed)
 }
@@ -63,7 +65,8 @@ extension BucketError {
     /// Whether the object is missing or damaged.
     package var isDestruction: Bool { reason == .missingObject || reason == .damagedObject }
 
-    /// Whether the object is missing, damaged or unreadable, so that retries fail until it is
-    /// uploaded again or an operator acts.
+    /// Whether the object is missing, damaged or unreadable.
+    ///
+    /// Retries fail until the object is uploaded again or an operator acts.
     package var isLoss: Bool { isDestruction || reason == .unreadableObject }
 }

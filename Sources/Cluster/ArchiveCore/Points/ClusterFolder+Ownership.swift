@@ -3,15 +3,17 @@
 package import Buckets
 package import ClusterCore
 
-// The label of a cluster's bucket folder, other clusters' ownership claims on it, and its deletion.
+// Reads who owns a cluster's bucket folder and which clusters have claimed it. Also lists the
+// folder's content, and deletes the folder.
 extension ClusterFolder {
     /// An object by which another cluster takes ownership of this folder, with
     /// `cordwood remote adopt` or `cordwood remote release`.
     package struct Claim: Sendable, Equatable {
         /// The cluster that has written the claim.
         package var owner: StoreID
-        /// The number of the folder's newest restore point at the time of the claim; a later
-        /// restore point voids the claim.
+        /// The number of the folder's newest restore point when the claim was written.
+        ///
+        /// A later restore point shows that the folder's cluster still runs, and voids the claim.
         package var lastNumber: UInt64
 
         package init(owner: StoreID, lastNumber: UInt64) {
@@ -20,7 +22,7 @@ extension ClusterFolder {
         }
     }
 
-    // MARK: Label
+    // MARK: Published name and interval
 
     /// Reads the cluster's published name and restore point interval; `nil` if that object is
     /// missing or damaged, or if the cluster ran an earlier Cordwood version.
@@ -32,6 +34,7 @@ extension ClusterFolder {
         }
     }
 
+    /// Publishes the cluster's name and restore point interval in its folder.
     package func write(_ label: ClusterLabel) throws(BucketError) {
         try bucket.put(keys.label, ObjectContent(label.encoded))
     }
@@ -44,29 +47,34 @@ extension ClusterFolder {
             .sorted { ($0.lastNumber, $0.owner) < ($1.lastNumber, $1.owner) }
     }
 
-    /// Claims ownership of a stopped cluster's folder, and removes the marker by which that cluster
-    /// may have disputed an earlier claim.
+    /// Claims ownership of a stopped cluster's folder.
+    ///
+    /// If that cluster has contested an earlier claim by writing a marker, the marker is removed.
     package func add(_ claim: Claim) throws(BucketError) {
         try bucket.put(keys.key(of: claim), ObjectContent(Array("cordwood-claim-1\n".utf8)))
         try remove(heir: keys.cluster)
     }
 
+    /// Deletes all ownership claims that other clusters have written into the folder.
     package func removeClaims() throws(BucketError) {
         for claim in try claims() { try bucket.delete(keys.key(of: claim)) }
     }
 
     /// Whether the folder's cluster has been inactive since the cluster `owner` claimed the folder.
     ///
-    /// A running cluster disputes a claim by writing an heir marker for itself. A cluster that runs
-    /// an earlier Cordwood version ignores claims, but keeps writing restore points.
+    /// There are two signs of activity. A running cluster contests a claim by writing a marker that
+    /// says that it needs its own objects. An earlier Cordwood version ignores claims, but keeps
+    /// writing restore points.
     package func yields(to owner: StoreID) throws(BucketError) -> Bool {
         let lastNumber = try claims().last { $0.owner == owner }?.lastNumber ?? 0
         guard try points().allSatisfy({ $0.number <= lastNumber }) else { return false }
         return try !heirs().contains(keys.cluster)
     }
 
-    /// Writes the marker that says that the cluster `heir` needs the folder's objects, unless the
-    /// marker exists or the folder has been deleted.
+    /// Protects the folder's objects for the cluster `heir`, by writing a marker that forbids their
+    /// deletion.
+    ///
+    /// Does nothing if the marker exists, or if the folder has been deleted.
     package func keep(for heir: StoreID) throws(BucketError) {
         guard try !heirs().contains(heir), try exists() else { return }
         try add(heir: heir)
@@ -117,13 +125,13 @@ extension ClusterFolder {
 
     // MARK: Removal
 
-    /// Deletes all of the cluster's objects, and keeps any objects that other programs have put
-    /// into its folder.
+    /// Deletes all of the cluster's objects; objects of other programs stay in the folder.
     ///
-    /// A restore writes an heir marker, which says that it needs the objects, before it reads a
-    /// restore point. The folder's own cluster does so too if it restarts. So the markers are
-    /// checked again before each log. The ownership claims are deleted last, so that an interrupted
-    /// deletion can be resumed.
+    /// A cluster can write a marker at any time to say that it needs the objects. A restore does so
+    /// before it relies on a restore point, and the folder's own cluster does so if it restarts. So
+    /// the deletion looks for markers again before each log.
+    ///
+    /// The ownership claims are deleted last, so that an interrupted deletion can be resumed.
     ///
     /// - Returns: `false` if the deletion has stopped because a cluster needs the folder's objects.
     package func remove() throws(BucketError) -> Bool {

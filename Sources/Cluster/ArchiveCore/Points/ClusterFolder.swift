@@ -5,8 +5,9 @@ package import ClusterCore
 
 /// A cluster's folder in a bucket, which is the key prefix of all its objects; all methods block.
 ///
-/// Besides the logs, the folder holds the cluster's identity object, its restore points, and an
-/// heir marker for each cluster that needs the folder's objects.
+/// Besides the logs, the folder holds the cluster's identity object and its restore points. Each
+/// cluster that needs the folder's objects (an heir) also writes a marker there, which forbids
+/// their deletion.
 package struct ClusterFolder: Sendable {
     package let keys: ObjectKeys
     let bucket: any Bucket
@@ -26,6 +27,7 @@ package struct ClusterFolder: Sendable {
     /// The content of the identity object, by which the cluster recognizes its bucket.
     private var identity: [UInt8] { Array("cordwood-bucket-1\n\(keys.cluster.text)\n".utf8) }
 
+    /// Writes the identity object, by which the cluster recognizes its bucket.
     package func writeIdentity(token: UInt64) throws(BucketError) {
         try bucket.put(keys.identity(token), ObjectContent(identity))
     }
@@ -37,7 +39,7 @@ package struct ClusterFolder: Sendable {
         do throws(BucketError) {
             guard try bucket.get(keys.identity(token), range: 0..<1024) != identity else { return }
         } catch  where error.reason == .missingObject {
-            // Reported below, like an object with the wrong content.
+            // The error below covers both a missing object and an object with the wrong content.
         } catch  where error.reason == .bucket {
             cause = error.description
         }
@@ -45,7 +47,7 @@ package struct ClusterFolder: Sendable {
             .bucket, "\(BucketReport.identityMissing) \(keys.identity(token)): \(cause)")
     }
 
-    // MARK: Points and heirs
+    // MARK: Restore points, and clusters that need the objects
 
     /// The names of the stored restore points, ascending.
     package func points() throws(BucketError) -> [PointName] {
@@ -53,6 +55,7 @@ package struct ClusterFolder: Sendable {
             .sorted { ($0.number, $0.random) < ($1.number, $1.random) }
     }
 
+    /// Deletes restore points from the bucket.
     package func delete(_ points: [PointName]) throws(BucketError) {
         for name in points { try bucket.delete(keys.point(name)) }
     }
@@ -60,8 +63,8 @@ package struct ClusterFolder: Sendable {
     /// The clusters that have written a marker to say that they need the folder's objects,
     /// ascending.
     ///
-    /// These are usually clusters that were restored from the folder. The folder's own cluster is
-    /// listed while it disputes the folder with another cluster or with a running copy of itself.
+    /// These are usually clusters that were restored from the folder. The folder's own cluster
+    /// writes a marker too, if another cluster or a copy of itself has used or claimed the folder.
     package func heirs() throws(BucketError) -> [StoreID] {
         try bucket.names(in: keys.heirs, folders: false) {
             StoreID(text: String($0.dropFirst(keys.heirs.count)))

@@ -7,8 +7,11 @@ package struct ClusterLabel: Sendable, Equatable {
     /// The time between two restore points (`remote.point.interval`), in milliseconds.
     package var interval: Int64
 
-    /// The accepted intervals, a superset of the values that `remote.point.interval` allows.
+    /// The restore point intervals that parsing accepts, in milliseconds.
+    ///
+    /// The range includes every value that `remote.point.interval` allows.
     package static let intervals: ClosedRange<Int64> = 1...(7 * 86_400_000)
+    /// The first line of the encoded object, which names its format.
     private static let header = "cordwood-label-1"
 
     package init(name: String, interval: Int64) {

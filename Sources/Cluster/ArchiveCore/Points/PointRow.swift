@@ -10,7 +10,7 @@ package struct PointRow: Sendable, Equatable {
     package var log: LogID
     /// The state of the log's archive; `nil` if the log has no archive.
     package var state: ArchiveState?
-    /// The log start offset, which may have risen since the archive state was appended to the log.
+    /// The log start offset, which may be higher than the older value in `state`.
     package var start = Offset.zero
     /// The highest known term of the log's Raft group.
     package var term: Term
@@ -32,7 +32,7 @@ package struct PointRow: Sendable, Equatable {
     package var end: Offset { state?.tailEnd.offset ?? .zero }
 }
 
-/// The bytes of the state of one log.
+/// The binary encoding of a log's state in a restore point.
 ///
 /// The fields, in order:
 /// - the topic id, and the partition (u32)

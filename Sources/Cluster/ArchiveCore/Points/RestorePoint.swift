@@ -5,7 +5,9 @@ internal import Bytes
 package import ClusterCore
 package import Records
 
-/// A snapshot of a cluster's metadata and archive states, from which a new cluster can be restored.
+/// A snapshot from which a new cluster can be restored.
+///
+/// It holds the cluster's metadata, and says which objects in the bucket make up each log.
 ///
 /// ```
 /// position  size  field
@@ -36,11 +38,13 @@ package struct RestorePoint: Sendable, Equatable {
     package var time: Timestamp
     /// The states of the consumer group logs, from which committed offsets are restored.
     package var offsets: [PointRow] = []
-    /// The states of the consumer group logs, captured again after `offsets`, from which the
-    /// transactions that were being committed or aborted are restored.
+    /// The states of the consumer group logs, captured a second time after `offsets`.
+    ///
+    /// A restore takes from them the transactions that were being committed or aborted.
     package var transactions: [PointRow] = []
     /// The states of the partitions of all user topics, captured after `transactions`.
     package var partitions: [PointRow] = []
+    /// The cluster's metadata, such as its topics.
     package var state = ClusterState()
 
     package init(of cluster: StoreID, name: PointName, time: Timestamp) {
@@ -52,7 +56,7 @@ package struct RestorePoint: Sendable, Equatable {
     /// All log states in the restore point, in the order in which they were captured.
     package var rows: [PointRow] { offsets + transactions + partitions }
 
-    /// The summary that the metadata log stores.
+    /// The restore point's name and times, as the metadata log stores them.
     package var summary: RemoteState.Point {
         let oldest = rows.map(\.time).filter { $0 != .none }.reduce(time, min)
         return RemoteState.Point(name: name, time: time.rawValue, oldestTime: oldest.rawValue)
@@ -114,6 +118,7 @@ package struct RestorePoint: Sendable, Equatable {
         return try header(in: bytes, name, of: cluster)
     }
 
+    /// Decodes a restore point's header, and checks that it has the expected cluster and name.
     private static func header(in bytes: [UInt8], _ name: PointName, of cluster: StoreID)
         throws(BucketError) -> RemoteState.Point
     {

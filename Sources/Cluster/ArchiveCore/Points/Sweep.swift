@@ -5,28 +5,36 @@ package import ClusterCore
 package import CommitLog
 internal import Records
 
-/// Deletes the objects that no retained restore point references, and that no later restore point
-/// can reference.
+/// One run of the bucket's garbage collection.
+///
+/// It deletes the objects that no retained restore point references, and that no later restore
+/// point can reference.
 ///
 /// A missing object never causes a deletion. The list of restore points comes from the metadata
-/// log, and an unreadable restore point or manifest stops the deletions that depend on it.
+/// log, not from the bucket. An unreadable restore point or manifest stops the deletions that
+/// depend on it.
 package struct Sweep: Sendable {
-    /// The oldest and the newest archive state of one log among the retained restore points, by
-    /// manifest serial.
+    /// The oldest and the newest version of one log's archive among the retained restore points.
     package struct Bounds: Sendable, Equatable {
+        /// The archive state whose manifest was uploaded first.
         package var lowest: ArchiveState
+        /// The archive state whose manifest was uploaded last.
         var highest: ArchiveState
-        /// The lowest log start offset in the restore points; it may be higher than the start in
-        /// the archive states.
+        /// The lowest log start offset in the restore points.
+        ///
+        /// It may be higher than `lowest.start` and `highest.start`.
         var start: Offset
     }
 
-    /// The clusters in whose bucket folders objects are deleted: this cluster first, then the
-    /// clusters that it was restored from, if it has taken over their folders.
+    /// The clusters in whose bucket folders the sweep deletes objects.
+    ///
+    /// This cluster is first. The clusters that it was restored from follow, if it has taken over
+    /// their folders.
     package let clusters: [StoreID]
     /// This cluster and all clusters that it was restored from.
     ///
-    /// The markers by which these clusters need each other's objects do not stop the sweep.
+    /// A marker from any other cluster stops the sweep, since it says that the objects are needed.
+    /// The markers that these clusters have left in each other's folders are ignored.
     private let lineage: [StoreID]
     /// The retained restore points, oldest first.
     private let points: [PointName]
@@ -53,9 +61,10 @@ package struct Sweep: Sendable {
     /// Deletes the restore points that are no longer retained, unless other clusters need objects
     /// in the swept folders.
     ///
-    /// A cluster that needs the objects has written an heir marker. The markers are listed before
-    /// and after the deletion. A restore writes its marker before it reads a restore point, so it
-    /// either finds the restore point deleted or appears in the second listing.
+    /// A cluster that needs the objects says so with a marker in the folder. This method lists the
+    /// markers before and after the deletion. A restore writes its marker and then reads the
+    /// restore point. So either the restore finds the restore point deleted, or the second listing
+    /// finds the marker.
     ///
     /// - Returns: The clusters that need the objects; the sweep must end if there are any.
     package func expirePoints(in bucket: any Bucket) throws(BucketError) -> [StoreID] {
@@ -68,7 +77,8 @@ package struct Sweep: Sendable {
             try folder.delete(
                 folder.points().filter { name in
                     cluster != clusters[0] || name.number < oldest.number
-                        // A controller uploaded this restore point, but failed before recording it.
+                        // Also delete restore points that a controller uploaded but failed to
+                        // record.
                         || name.number < newest && !kept.contains(name)
                 })
         }
@@ -118,14 +128,17 @@ package struct Sweep: Sendable {
         return logs.sorted()
     }
 
-    /// Deletes a log's unreferenced objects that are no newer than its oldest retained manifest.
+    /// Deletes a log's objects that no retained restore point needs.
     ///
-    /// The objects of the newest retained manifest are kept too: after `cluster recover`, that
-    /// manifest may descend from a manifest older than the oldest retained. Nothing is deleted
-    /// while an object of the newest manifest is missing, or while either manifest has a hole in
-    /// its offsets, because an unreferenced object may then be the last copy of some records.
+    /// An object is deleted only if it is no newer than the log's oldest retained manifest, and
+    /// neither that manifest nor the newest lists it. The newest manifest matters because
+    /// `cluster recover` can bring back objects from before the oldest manifest.
     ///
-    /// - Returns: The number of deleted objects; `nil` if a missing object or a hole prevents
+    /// Nothing is deleted while an object of the newest manifest is missing, or while either
+    /// manifest lacks some offsets. An unreferenced object may then be the last copy of some
+    /// records.
+    ///
+    /// - Returns: The number of deleted objects; `nil` if missing objects or offsets prevent
     ///   deletion.
     package func clean(_ log: LogID, in bucket: any Bucket) throws(BucketError) -> Int? {
         guard let bounds = bounds[log] else { return 0 }
@@ -147,7 +160,7 @@ package struct Sweep: Sendable {
         return garbage.count
     }
 
-    /// The objects that an archive state references; `nil` if its manifest has a hole in the
+    /// Returns all objects of one version of a log's archive; `nil` if its manifest lacks some
     /// offsets at or after `start`.
     private func objects(
         of log: LogID, _ state: ArchiveState, from start: Offset, in bucket: any Bucket

@@ -5,15 +5,20 @@ internal import ClusterCore
 package import CommitLog
 internal import Records
 
-/// Reads the entries in an archive's tail objects, for a restore; blocks.
+/// Reads the archived log entries that come after the last archived segment; blocks.
 ///
-/// Lost objects before the last intact object are replaced by skip entries, which cover their
-/// offsets but hold no records.
+/// A restore copies these entries, which are stored in tail objects, into the new log. If a lost
+/// object precedes an intact one, the reader returns skip entries in its place. A skip entry covers
+/// offsets but holds no records.
 package struct TailReader {
     private let archive: LogArchive
+    /// The intact objects that have not been opened yet.
     private var rows: ArraySlice<Manifest.Row>
+    /// The object that is being read, and the reader of its entries.
     private var current: (entries: SliceEntries, file: ObjectFile)?
+    /// The index and the offset of the next entry.
     private var position: LogPosition
+    /// The term of the last entry that was read.
     private var term = Term.zero
 
     package init(_ inventory: ArchiveInventory, in bucket: any Bucket) {
@@ -45,6 +50,7 @@ package struct TailReader {
         }
     }
 
+    /// Returns entries without records to cover any lost entries before the row's object.
     private mutating func skips(before row: Manifest.Row) throws(BucketError) -> [LogEntry] {
         guard position < row.first else { return [] }
         guard let slice = EmptySlice(over: position..<row.first, term: term) else { throw mismatch }
@@ -52,6 +58,7 @@ package struct TailReader {
         return slice.entries
     }
 
+    /// The error for an object that does not continue the log at the expected position.
     private var mismatch: BucketError {
         BucketError(
             .damagedObject, "the tail of \(archive.log.text) does not continue at \(position.index)"

@@ -7,11 +7,13 @@ package import Records
 extension WholeLog {
     /// A segment on the disk or in the bucket.
     private struct Segment {
+        /// Where a segment is; an `evicted` segment exists only in the bucket.
         enum Location { case evicted, closed, active }
 
         var location: Location
         var end: Offset
         var size: UInt64
+        /// The time from which retention measures the segment's age.
         var newestTime: Timestamp
     }
 

@@ -6,11 +6,12 @@ package import ClusterCore
 package import CommitLog
 package import Records
 
-/// A snapshot of a log together with its archive, which answers queries for all retained records.
+/// A read-only view of all of a log's retained records, on the disk and in the bucket.
 ///
 /// The methods mirror those of ``CommitLog/LogSnapshot``. They block on the bucket only if they
 /// need records that were evicted from the disk, and they read one object at a time.
 package struct WholeLog: Sendable {
+    /// The offset and the timestamp of a record that a search by timestamp has found.
     package typealias Match = (offset: Offset, timestamp: Timestamp)
 
     /// The smallest read that triggers prefetching, in bytes; smaller reads are assumed to be
@@ -19,6 +20,7 @@ package struct WholeLog: Sendable {
 
     package private(set) var snapshot: LogSnapshot
     private let log: LogID
+    /// The bucket, or a cache in front of it; `nil` if reads from the bucket must fail.
     private let source: (any ObjectSource)?
 
     /// Combines a snapshot of the local log with the source of its archived objects.
@@ -30,6 +32,7 @@ package struct WholeLog: Sendable {
         self.source = source
     }
 
+    /// Whether this view can read from the bucket.
     package var hasSource: Bool { source != nil }
     package var logStartOffset: Offset { snapshot.logStartOffset }
     package var highWatermark: Offset { snapshot.highWatermark }
@@ -51,10 +54,11 @@ package struct WholeLog: Sendable {
             let row = try row(of: next)
             let found = try query(row) { part, file throws(LogError) in
                 if bytesMax >= Self.sequentialSize { prefetch(after: next, in: row, file) }
-                // Skip the batches' checksums: the blocks were already verified.
+                // Skip the batches' checksums: the object's block checksums have covered these
+                // bytes.
                 return try part.read(from: next, bytesMax: bytesMax, verifying: false).batches
             }
-            // Compaction or a repair may have left an object without records.
+            // Go on to the next object if compaction or a repair has left no records here.
             guard found.isEmpty, found.nextOffset > next else { return found }
             next = found.nextOffset
         }
@@ -63,6 +67,7 @@ package struct WholeLog: Sendable {
         }
     }
 
+    /// Begins to load the blocks after an offset, continuing into the next object if necessary.
     private func prefetch(after offset: Offset, in row: Manifest.Row, _ file: ObjectFile) {
         guard let source else { return }
         let first = file.footer.block(of: offset.rawValue)
@@ -71,7 +76,7 @@ package struct WholeLog: Sendable {
         let step = max(1, count / 4)
         source.prefetch(blocks: file.blocks(first..<max(first, (first + count) / step * step)))
         let rest = (first + count - file.footer.blockChecksums.count) / step * step
-        // Errors can be dropped: the reader gets them when it reaches the next object.
+        // Ignore prefetch errors: the reader gets the same error when it reaches the next object.
         guard rest > 0, let next = try? firstRow(from: row.end.offset, where: { _ in true }),
             case let part = next.description(as: .segment, in: log),
             let footer: SliceFooter = source.prefetch(description: part),
@@ -83,7 +88,8 @@ package struct WholeLog: Sendable {
 
     // MARK: Lookups
 
-    /// An upper bound of the timestamps of the evicted records; `nil` if there are no such records.
+    /// An upper bound of the timestamps of the records that exist only in the bucket; `nil` if
+    /// there are no such records.
     private var evictedTimestampMax: Timestamp? {
         snapshot.isArchived(logStartOffset) ? snapshot.archive?.maxTimestamp : nil
     }
@@ -110,6 +116,7 @@ package struct WholeLog: Sendable {
         var best = try onDisk { () throws(LogError) in
             try snapshot.recordWithMaxTimestamp(inflatedSizeMax: inflatedSizeMax)
         }
+        // Whether a record has a higher timestamp than `best`, or an equal one at a lower offset.
         func mayBeBest(_ offset: Offset, _ time: Timestamp) -> Bool {
             best.map { time > $0.timestamp || time == $0.timestamp && offset < $0.offset } ?? true
         }
@@ -148,7 +155,8 @@ package struct WholeLog: Sendable {
         }
     }
 
-    /// The highest term up to `term` that has records, and the offset after its records.
+    /// Returns the highest term that has records and is at most `term`, with that term's end
+    /// offset.
     package func endOffset(ofTerm term: Term) throws(WholeLogError) -> (term: Term, offset: Offset)
     {
         let start = logStartOffset
@@ -171,8 +179,7 @@ package struct WholeLog: Sendable {
 
     // MARK: Objects
 
-    /// The segment objects with records that are still retained but were evicted from the disk;
-    /// ascending.
+    /// The segment objects whose retained records exist only in the bucket, ascending.
     func evictedObjects() throws(WholeLogError) -> [Manifest.Row] {
         guard snapshot.isArchived(logStartOffset) else { return [] }
         let isEvicted = { (row: Manifest.Row) in
@@ -184,7 +191,7 @@ package struct WholeLog: Sendable {
         return objects
     }
 
-    /// The manifest entry of the segment object that contains an evicted offset.
+    /// The manifest row of the object that contains an offset which is no longer on the disk.
     private func row(of offset: Offset) throws(WholeLogError) -> Manifest.Row {
         let row = try firstListedRow(from: offset) { _ in true }
         if let row, row.first.offset <= offset { return row }
@@ -193,6 +200,7 @@ package struct WholeLog: Sendable {
             at: offset..<min(row?.first.offset ?? snapshot.localStart, snapshot.localStart))
     }
 
+    /// Like `firstListedRow(from:where:)`, but ignores objects whose records are still on the disk.
     private func firstRow(from offset: Offset, where matches: (Manifest.Row) -> Bool)
         throws(WholeLogError) -> Manifest.Row?
     {
@@ -218,8 +226,9 @@ package struct WholeLog: Sendable {
         return nil
     }
 
-    /// Reads the entries of a manifest page; if the page is lost, the error names only the offsets
-    /// that it covers.
+    /// Expands a manifest row: returns the rows of its page, or `[row]` if it is not a page.
+    ///
+    /// If the page is lost, the error names only the offsets that the page covers.
     private func rows(of row: Manifest.Row) throws(WholeLogError) -> [Manifest.Row] {
         try inArchive(max(row.first.offset, logStartOffset)..<row.end.offset) {
             archive throws(BucketError) in try archive.rows(of: row)
@@ -244,6 +253,7 @@ package struct WholeLog: Sendable {
         }
     }
 
+    /// Runs an operation on the log's archive; if an object is lost, the error names `offsets`.
     private func inArchive<Value>(
         _ offsets: Range<Offset>? = nil, _ body: (LogArchive) throws(BucketError) -> Value
     ) throws(WholeLogError) -> Value {
@@ -256,11 +266,13 @@ package struct WholeLog: Sendable {
         }
     }
 
+    /// Runs an operation on the local log, and wraps its error in a `WholeLogError`.
     private func onDisk<Value>(_ body: () throws(LogError) -> Value) throws(WholeLogError) -> Value
     {
         try Result(catching: body).mapError(WholeLogError.local).get()
     }
 
+    /// Converts a bucket error, and names the unreadable offsets if an object is lost.
     private static func error(_ error: BucketError, at offsets: Range<Offset>) -> WholeLogError {
         guard error.isLoss else { return .bucketUnavailable(reason: "cannot be read: \(error)") }
         let damage = Damage(

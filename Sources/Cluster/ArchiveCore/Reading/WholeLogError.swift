@@ -7,7 +7,7 @@ package import CommitLog
 package enum WholeLogError: Error, Equatable {
     /// The local log has failed, or has refused the request.
     case local(LogError)
-    /// The call needs evicted records, but the log was created without an object source.
+    /// The call needs records that exist only in the bucket, but no bucket was provided.
     case needsBucket
     /// The bucket cannot be used at present; a retry may succeed.
     ///
@@ -15,8 +15,8 @@ package enum WholeLogError: Error, Equatable {
     case bucketUnavailable(reason: String)
     /// An object is missing or damaged; the associated value names the offsets that cannot be read.
     case objectLost(Damage)
-    /// The store refuses to read an object; a retry succeeds once an operator has restored the
-    /// object or its KMS key.
+    /// The object store refuses to read an object; a retry succeeds once an operator has restored
+    /// the object or its KMS key.
     case objectUnreadable(Damage)
 
     /// The reason why the bucket could not be read; `nil` for a local error or a lost object.
@@ -29,6 +29,7 @@ package enum WholeLogError: Error, Equatable {
         }
     }
 
+    /// The end of the error message "the bucket …" for a server without a bucket.
     private static let missingBucketReason = "has these records, but remote.bucket is not set"
 }
 

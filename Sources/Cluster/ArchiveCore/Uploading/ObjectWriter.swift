@@ -9,11 +9,14 @@ internal import Records
 /// Names and writes the objects of one upload; all methods block.
 struct ObjectWriter: Sendable {
     let log: LogID
+    /// The cluster into whose bucket folder the objects are written.
     let cluster: StoreID
     /// The term and the sequence number of the upload, which appear in the keys of its objects.
     let serial: ObjectReference.Serial
+    /// The generator of the random numbers in the objects' keys.
     var random: SplitMix64
 
+    /// Uploads a manifest or a manifest page, and returns the reference to it.
     mutating func put(_ manifest: Manifest, _ kind: ObjectKeys.Kind, in bucket: any Bucket)
         throws(BucketError) -> ObjectReference
     {
@@ -21,7 +24,7 @@ struct ObjectWriter: Sendable {
         return try put(ObjectContent(bytes), kind, describedBy: bytes, in: bucket)
     }
 
-    /// Uploads a slice of the local log as one object, and returns its manifest entry.
+    /// Uploads a range of the local log as one object, and returns its manifest row.
     ///
     /// - Parameter term: The last term of the preceding object.
     mutating func put(
@@ -46,8 +49,9 @@ struct ObjectWriter: Sendable {
             newestTime: slice.newestTime)
     }
 
-    /// Uploads a segment object that covers a range of entries but holds no records, and returns
-    /// its manifest entry.
+    /// Uploads a placeholder object for a range of lost log entries, and returns its manifest row.
+    ///
+    /// The object covers the entries' indexes and offsets, but holds no records.
     mutating func putEmpty(_ entries: Range<LogPosition>, after term: Term, in bucket: any Bucket)
         throws(BucketError) -> Manifest.Row
     {
@@ -65,6 +69,10 @@ struct ObjectWriter: Sendable {
             end: entries.upperBound, lastTerm: term, maxTimestamp: .none, newestTime: .none)
     }
 
+    /// Uploads an object under a new key, and returns the reference to it.
+    ///
+    /// - Parameter bytes: The object's footer, or the whole of a manifest. The reference stores
+    ///   their size and checksum.
     private mutating func put(
         _ content: ObjectContent, _ kind: ObjectKeys.Kind, describedBy bytes: [UInt8],
         in bucket: any Bucket

@@ -14,9 +14,9 @@ internal import Records
 /// ```
 ///
 /// Invariant: the new manifest lists only objects of the previous manifest, objects of this upload,
-/// and replacements for lost objects. So once a manifest without lost objects is committed, any
-/// object that it does not list, and whose serial is no higher than its own, will never be
-/// referenced again.
+/// and replacements for lost objects. This makes deletion safe. Once a manifest without lost
+/// objects is committed, no later manifest lists an object that it omits, unless that object has a
+/// higher serial (upload number).
 package struct Upload: Sendable {
     /// The reason for a failed step.
     package enum Failure: Error {
@@ -24,17 +24,17 @@ package struct Upload: Sendable {
         case bucket(BucketError)
     }
 
-    /// The reason for an upload, which decides the objects that the new manifest lists at first.
+    /// The reason for an upload, which decides what the new manifest is based on.
     package enum Purpose: Sendable {
-        /// Starts with the previous manifest, and appends the plan's entries.
+        /// A normal upload: adds the plan's log entries to the previous manifest.
         case continuing
-        /// Inspects the existing archive, and replaces its lost objects with the plan's entries.
+        /// A repair: inspects the archive, and uploads the entries of lost objects again.
         case mending(ArchiveInspection)
-        /// Starts with an inventory of the existing archive, and replaces its lost segment objects
-        /// with empty objects.
+        /// Gives up lost records: replaces the inventory's lost segment objects with empty objects.
         case skipping(ArchiveInventory)
-        /// Writes a follower's segments without a manifest; the leader finds them when it next
-        /// replaces lost objects.
+        /// A follower's upload of segments that the bucket has lost.
+        ///
+        /// It writes no manifest. The leader finds the objects during its next repair.
         case rescuing
     }
 
@@ -42,8 +42,10 @@ package struct Upload: Sendable {
         case running
         /// The upload is complete; the leader appends this state to its log.
         case done(ArchiveState)
-        /// The upload is complete without a new archive state: a follower has uploaded segments for
-        /// the leader to find, or no lost object was found.
+        /// The upload is complete, and wrote no manifest.
+        ///
+        /// Either a follower has uploaded segments for the leader to find, or a repair has found no
+        /// lost object.
         case unchanged
     }
 
@@ -52,11 +54,13 @@ package struct Upload: Sendable {
 
     package let log: LogID
     package let purpose: Purpose
+    /// The parts of the local log to upload.
     package private(set) var plan: UploadPlan
     package private(set) var progress = Progress.running
     /// Whether an upload that replaces lost objects has reached its size limit, so that another
     /// upload must follow.
     package private(set) var isPartial = false
+    /// The number of segment objects that one manifest page lists.
     private let pageCount: Int
     private var writer: ObjectWriter
     /// The new manifest so far; `nil` until the previous manifest has been read.
@@ -65,7 +69,7 @@ package struct Upload: Sendable {
     private var gaps: ArraySlice<Range<LogPosition>> = []
     /// The slices of the log that still have to be uploaded as segment objects.
     private var segments: ArraySlice<StoreSlice> = []
-    /// The slices of the log that still have to be uploaded as tail objects.
+    /// The slices after the last closed segment that still have to be uploaded, as tail objects.
     private var tail: ArraySlice<StoreSlice> = []
 
     /// Creates an upload in the Raft term `term`.
@@ -87,7 +91,7 @@ package struct Upload: Sendable {
         if case .continuing = purpose, !plan.needsManifest { begin(with: Manifest()) }
     }
 
-    /// Whether a follower uploads its own copy of records that the bucket has lost.
+    /// Whether this is a follower's upload of records that the bucket has lost.
     package var isRescue: Bool { writer.serial.isRescue }
 
     /// Runs the next step; blocks on the disk and on the bucket.
@@ -122,8 +126,9 @@ package struct Upload: Sendable {
             begin(with: try LogArchive(of: log, base, from: UncachedSource(bucket)).manifest())
         case .mending(let inspection):
             let inventory = try inspection.run(bucket)
-            // If the manifest is lost, upload the tail again too: the tail may have been longer
-            // than the objects that were found.
+            // Tail objects hold the entries after the last uploaded segment. Without an intact
+            // manifest we cannot tell whether the last of them are missing, so upload those entries
+            // again.
             let replacesTail = !inventory.tailGaps.isEmpty || inventory.manifestDefect != nil
             isPartial = plan.narrow(
                 to: inventory.segmentGaps.map(\.entries), replacesTail: replacesTail)
@@ -136,6 +141,7 @@ package struct Upload: Sendable {
         }
     }
 
+    /// Starts the new manifest from `base`, and queues the plan's parts of the log for upload.
     private mutating func begin(with base: Manifest) {
         let kept = base.tail.filter {
             plan.keepsTail && $0.end > plan.end && $0.first < plan.tailEnd
@@ -145,8 +151,10 @@ package struct Upload: Sendable {
         tail = plan.tail[...]
     }
 
-    /// Writes the next object that holds no records: an empty object in place of lost entries, a
-    /// full manifest page, or finally the manifest.
+    /// Writes the next object that holds no records.
+    ///
+    /// First come the placeholders for lost entries, then any full manifest pages, and finally the
+    /// manifest.
     private mutating func putDescription(of manifest: inout Manifest, in bucket: any Bucket)
         throws(BucketError)
     {
@@ -164,6 +172,7 @@ package struct Upload: Sendable {
         }
     }
 
+    /// Uploads the new manifest, and returns the archive state that refers to it.
     private mutating func finish(_ manifest: Manifest, in bucket: any Bucket) throws(BucketError)
         -> ArchiveState
     {
@@ -177,15 +186,17 @@ package struct Upload: Sendable {
         do throws(BucketError) {
             rows = try LogArchive(of: log, state, from: UncachedSource(bucket)).rows(of: first)
         } catch  where error.isLoss {
-            // Go on without the list in the lost manifest page; retention then deletes the page's
-            // objects all at once.
+            // The oldest manifest page is lost, so treat its objects as one. Retention then deletes
+            // them all at once.
         }
         state.prefixes = Self.prefixes(of: rows + manifest.rows.dropFirst())
         return state
     }
 
-    /// Summarizes the first 1, 4, 16… objects and all objects, so that retention can advance the
-    /// log start to any offset within a few uploads.
+    /// Sums up the size and the age of the oldest 1, 4, 16… objects, and of all objects.
+    ///
+    /// Retention uses these sums instead of reading the manifest. With them, it can advance the log
+    /// start to any offset within a few uploads.
     private static func prefixes(of rows: [Manifest.Row]) -> [ArchiveState.Prefix] {
         var prefixes: [ArchiveState.Prefix] = []
         var sum = ArchiveState.Prefix(end: .zero, newestTime: .none, size: 0)
@@ -202,6 +213,7 @@ package struct Upload: Sendable {
         return prefixes
     }
 
+    /// Runs a bucket operation, and wraps its error in a `Failure`.
     static func inBucket<Value>(_ body: () throws(BucketError) -> Value) throws(Failure) -> Value {
         try Result(catching: body).mapError(Failure.bucket).get()
     }
@@ -233,6 +245,8 @@ package struct Upload: Sendable {
 }
 
 extension [Manifest.Row] {
+    /// The term of the last record in the rows that end at or before `position`; zero if there is
+    /// none.
     fileprivate func lastTerm(before position: LogPosition) -> Term {
         last { $0.end <= position }?.lastTerm ?? .zero
     }

@@ -8,8 +8,9 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// Schedules the checks for objects that are missing from the bucket, and tells the replicas about
-/// the losses that the metadata log has recorded.
+/// Schedules the checks for objects that are missing from the bucket.
+///
+/// It also tells this server's replicas about the losses that the metadata log has recorded.
 ///
 /// The controller checks all logs as often as it deletes unreferenced objects, and after any sign
 /// that the bucket has lost many objects. It rechecks a log with a recorded loss until the loss is
@@ -21,6 +22,7 @@ final class ArchiveAudit {
         let token: UInt64?
         /// The number of retained restore points.
         let pointCount: Int
+        /// Whether a restore is in progress.
         let isRestoring: Bool
 
         init(_ remote: RemoteState) {
@@ -39,7 +41,8 @@ final class ArchiveAudit {
 
     /// A replica's report that objects of its log are missing or damaged.
     private struct Suspicion {
-        /// The offsets whose objects the check must read; `nil` if a listing is enough.
+        /// The offsets whose objects must be read to find the damage; `nil` if listing the bucket
+        /// is enough.
         var offsets: Range<Offset>?
     }
 
@@ -50,12 +53,14 @@ final class ArchiveAudit {
     private let metadata: MetadataLog
     private let monitor: BucketMonitor
     private let checks: ArchiveChecks
+    /// The cluster state's `AuditTriggers` at the last call of `follow()`, for detecting changes.
     private var lastTriggers: AuditTriggers?
     /// The lost objects that this server's replicas were last told about.
     private var reportedLosses = KnownLosses()
-    /// The losses in the cluster state when `follow()` last saw them change.
+    /// A copy of the cluster state's list of lost objects, by which `follow()` detects changes.
     private var recordedLosses: [ArchiveLoss] = []
-    /// The losses that cannot be committed because the cluster's feature level is too low.
+    /// The description of each loss that was found but cannot be committed, because the cluster's
+    /// feature level is too low.
     private var unrecorded: [LogID: String] = [:]
     /// The logs to check by listing their objects; the next log is the last element.
     private var queue: [LogID] = []
@@ -64,11 +69,13 @@ final class ArchiveAudit {
     private var postponed: Set<LogID> = []
     /// The logs in which a replica has reported a lost object; they are checked before the queue.
     private var suspects: [LogID: Suspicion] = [:]
+    /// Whether a check is in progress.
     private var isRunning = false
     /// When all logs are checked next, in milliseconds of the monotonic clock.
     private var nextAudit: Int64
     /// When the logs with a recorded loss and the postponed logs are checked again.
     private var nextRepetition: Int64
+    /// The growing delay before logs with a recorded loss and postponed logs are checked again.
     private var backoff: Backoff<Int64>
 
     init(
@@ -87,7 +94,8 @@ final class ArchiveAudit {
             limit: min(max(interval, Self.pauses.lowerBound), Self.pauses.upperBound))
     }
 
-    /// Schedules checks and informs the replicas after a change of the cluster state.
+    /// Reacts to a change of the cluster state: schedules checks, and tells the replicas about lost
+    /// objects.
     func follow() {
         let remote = context.state.remote
         let now = context.now.milliseconds
@@ -119,7 +127,7 @@ final class ArchiveAudit {
         checkNext()
     }
 
-    /// Queues the checks that are due.
+    /// Queues the logs that are due to be checked for lost objects.
     func tick() {
         follow()
         guard let settings = context.settings.remote, !isRunning, queue.isEmpty else {
@@ -150,6 +158,7 @@ final class ArchiveAudit {
             "the queue of the audit is not strictly descending")
     }
 
+    /// Starts checking the next logs for lost objects; logs that a replica has reported come first.
     private func checkNext() {
         guard !isRunning, monitor.isVerified, context.state.remote.restoration == nil else {
             return
@@ -163,8 +172,9 @@ final class ArchiveAudit {
         }
     }
 
-    /// Checks the archives of some logs, then starts the next check; after a failure, postpones all
-    /// queued logs.
+    /// Checks some logs for lost objects, then starts the next check.
+    ///
+    /// If the check fails, these logs and all queued logs are postponed.
     private func check(_ logs: [LogID], reading: ArchiveInspection.Reading?) {
         isRunning = true
         checks.check(logs, reading: reading) { [self] result in
@@ -181,6 +191,8 @@ final class ArchiveAudit {
         }
     }
 
+    /// Handles the results of a check, and postpones the logs that could not be checked or
+    /// recorded.
     private func apply(_ verdicts: [ArchiveChecks.Verdict]) {
         for verdict in verdicts {
             switch verdict.finding {
@@ -197,6 +209,7 @@ final class ArchiveAudit {
         tellReplicas()
     }
 
+    /// Sends the known lost objects to this server's replicas, if they have changed.
     private func tellReplicas() {
         var known = KnownLosses(context.state.remote)
         known.unrecorded = unrecorded.sorted { $0.key < $1.key }.map { log, reason in

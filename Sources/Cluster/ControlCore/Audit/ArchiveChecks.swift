@@ -19,6 +19,7 @@ internal import Replication
 final class ArchiveChecks {
     /// The result of checking one log's archive.
     struct Verdict {
+        /// Whether the log's objects are intact or lost; a log without a leader is not checked.
         enum Finding {
             case noLeader
             case intact
@@ -27,10 +28,12 @@ final class ArchiveChecks {
 
         let log: LogID
         var finding = Finding.noLeader
+        /// The number of objects in the log's archive.
         var objectCount = 0
         /// The number of bytes that the check has read and verified.
         var readSize: UInt64 = 0
-        /// The offset at which the next check must resume reading.
+        /// The offset at which verification stopped because of its byte limit; `nil` if it was
+        /// complete.
         var unreadStart: Offset?
     }
 
@@ -43,6 +46,7 @@ final class ArchiveChecks {
 
     private let context: ControlContext
     private let proposals: Proposals
+    /// Tells which features all servers of the cluster support.
     private let gate: FeatureGate
 
     init(_ context: ControlContext, _ proposals: Proposals, _ gate: FeatureGate) {
@@ -51,6 +55,8 @@ final class ArchiveChecks {
         self.gate = gate
     }
 
+    /// Registers the handler that tells other servers what this server's replicas have on disk and
+    /// in the bucket.
     func register(in handlers: inout PeerHandlers) {
         handlers.add(ArchiveStatesCall.self) { [context] call, _, completion in
             context.ask(.listArchives(call.logs.map(\.group))) {
@@ -59,7 +65,7 @@ final class ArchiveChecks {
         }
     }
 
-    /// Whether the feature level allows findings to be committed.
+    /// Whether the cluster's feature level allows lost objects to be recorded in the metadata log.
     var canRecord: Bool { gate.level >= ClusterState.lastCopyLevel }
 
     /// All logs that may have an archive, ascending.
@@ -67,8 +73,8 @@ final class ArchiveChecks {
         let partitions = context.state.topics.flatMap { topic in
             (0..<UInt32(topic.partitionCount)).map { LogID(topic: topic.id, partition: $0) }
         }
-        // If the directory of the standalone consumer group log cannot be read, include that log;
-        // it is then reported as leaderless.
+        // A standalone server keeps its consumer groups in a separate log. Include that log even if
+        // its directory cannot be read; the check then reports that it has no leader.
         let hasGroupLog =
             !context.settings.layout.hasPeers
             && (try? GroupFolder(in: context.directory).exists()) != false
@@ -123,7 +129,7 @@ final class ArchiveChecks {
         return placement?.replicas.map(\.server).sorted() ?? []
     }
 
-    /// Checks that the bucket has all objects of the leader's archive state.
+    /// Checks that the bucket has all objects that the log's leader believes to be archived.
     private func inspect(
         _ earlier: Verdict, _ copies: LogReplicas, reading: ArchiveInspection.Reading?,
         damaged: [ArchiveLoss.DamagedObject], pass: Int,
@@ -148,10 +154,10 @@ final class ArchiveChecks {
             .run(then: completion)
     }
 
-    /// Reports lost objects only if the inspected archive state is still current, and otherwise
-    /// inspects the log again.
+    /// Confirms that objects are really lost, and were not deleted on purpose during the check.
     ///
-    /// The objects of older archive states may have been deleted on purpose.
+    /// It asks the log's leader for its archive state again. If that state has changed since the
+    /// inspection, the log is inspected again.
     private func confirmFlaw(
         _ inventory: ArchiveInventory, for earlier: Verdict, pass: Int,
         then completion: @escaping Completion<Verdict>
@@ -170,6 +176,8 @@ final class ArchiveChecks {
         }
     }
 
+    /// Commits the results of a check to the metadata log, unless the cluster state already agrees
+    /// with them.
     private func record(
         _ verdicts: [Verdict], since before: RemoteState,
         then completion: @escaping Completion<[Verdict]>
@@ -186,8 +194,8 @@ final class ArchiveChecks {
     /// Returns the event that records the results of a check; `nil` if the cluster state already
     /// agrees with them.
     ///
-    /// A concurrent check may have recorded damage that this check did not look for; that damage is
-    /// kept.
+    /// A concurrent check may have recorded damage that this check did not look for. The event
+    /// keeps that damage on record.
     private static func event(
         for verdicts: [Verdict], since before: RemoteState, in state: ClusterState
     ) -> ClusterEvent? {

@@ -27,6 +27,7 @@ package final class ArchiveVerifier {
         package var objectCount = 0
         /// The number of bytes that this request has read and verified.
         package var readSize: UInt64 = 0
+        /// The lost objects of each affected log, with the log's display name.
         package var losses: [(log: String, loss: ArchiveLoss)] = []
         /// The logs that were not checked, since they have no leader.
         package var leaderless: [String] = []
@@ -36,7 +37,8 @@ package final class ArchiveVerifier {
         package var next: Cursor?
     }
 
-    /// A verification request starts reading no further object after this many bytes.
+    /// The number of bytes after which a verification request stops, once it has finished its
+    /// current object.
     private static let readSizeMax: UInt64 = 256 << 20
 
     private let context: ControlContext
@@ -49,8 +51,9 @@ package final class ArchiveVerifier {
         self.checks = checks
     }
 
-    /// Checks the archives of the logs from `cursor` on, as many as fit into one request, and
-    /// records the findings.
+    /// Verifies the archives of as many logs as fit into one request, beginning at `cursor`.
+    ///
+    /// Lost objects are recorded in the metadata log.
     ///
     /// The last request of a verification of all logs also checks the restore points.
     ///
@@ -87,6 +90,7 @@ package final class ArchiveVerifier {
         .run(then: completion)
     }
 
+    /// Sums up the results for single logs in the report for the operator.
     private func report(of verdicts: [ArchiveChecks.Verdict]) -> Report {
         var report = Report()
         for verdict in verdicts {
@@ -107,8 +111,10 @@ package final class ArchiveVerifier {
         return report
     }
 
-    /// Verifies the newest restore point and any restore point that the bucket's listing lacks; a
-    /// deep verification reads all restore points.
+    /// Reads retained restore points, and adds those that are missing or damaged to the report.
+    ///
+    /// A deep verification reads all of them. Otherwise it reads only the newest, and any that the
+    /// bucket's listing lacks.
     private func checkPoints(
         isDeep: Bool, for earlier: Report, then completion: @escaping Completion<Report>
     ) {
@@ -127,7 +133,7 @@ package final class ArchiveVerifier {
             return flaws
         }
         .map { [context] flaws in
-            // A restore point may have expired meanwhile.
+            // Ignore restore points that have expired during the check.
             let kept = Set(context.state.remote.points.map(\.name))
             var report = earlier
             report.pointFlaws = flaws.filter { kept.contains($0.point) }.map(\.reason)

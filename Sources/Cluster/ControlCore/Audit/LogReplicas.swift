@@ -10,7 +10,7 @@ internal import Records
 struct LogReplicas {
     /// The servers with a replica, ascending.
     let servers: [UInt32]
-    /// The local offsets and the archive state of each replica that has responded, by server.
+    /// The offsets that each responding replica has on its disk and in the bucket, by server.
     var holdings: [UInt32: ArchiveHolding] = [:]
 
     /// The leading replica; if two replicas claim to lead, the replica with the later manifest.
@@ -25,8 +25,9 @@ struct LogReplicas {
         servers.compactMap { server in holdings[server].map { (server, $0) } }
     }
 
-    /// Describes the objects that an inspection of the leader's archive state found lost, and which
-    /// replica still has their records; `nil` if the archive is intact.
+    /// Describes the lost objects that an inspection found; `nil` if the archive is intact.
+    ///
+    /// The description names a replica that still has lost records on its disk, if there is one.
     func loss(in inventory: ArchiveInventory) -> ArchiveLoss? {
         guard let flaw = inventory.flaw, let leader else { return nil }
         var loss = ArchiveLoss(log: inventory.log, reason: String(flaw.prefix(400)))

@@ -11,12 +11,13 @@ internal import Replication
 /// Detects whether other clusters are still running, by watching their folders in the bucket for
 /// new restore points.
 ///
-/// This server measures the time, since another cluster's clock may be wrong. Watching can take
-/// longer than one request, so the next request to this server continues it.
+/// This server measures the time, since another cluster's clock may be wrong. The wait can outlast
+/// one operator request. If the operator repeats the request at this server, the wait continues.
 final class ActivityMonitor {
     /// The newest restore point of a watched cluster, and the time when this server first saw it.
     private struct NewestPoint {
         var newest: PointName?
+        /// When this server first saw the restore point, in milliseconds of the monotonic clock.
         var since: Int64
     }
 
@@ -28,8 +29,9 @@ final class ActivityMonitor {
         var remainingTime: Int64
     }
 
-    /// Milliseconds for which one request watches other clusters; shorter than the caller's
-    /// timeout.
+    /// The longest time for which one request waits for other clusters to stop, in milliseconds.
+    ///
+    /// It is shorter than the caller's timeout.
     private static let timeout: Int64 = 10_000
     /// The longest time between two listings of the bucket, in milliseconds.
     private static let pollInterval: Int64 = 1000
@@ -37,14 +39,15 @@ final class ActivityMonitor {
     private static let clustersMax = 10_000
 
     private let context: ControlContext
+    /// The newest restore point that this server has seen of each watched cluster.
     private var newestPoints: [StoreID: NewestPoint] = [:]
 
     init(_ context: ControlContext) { self.context = context }
 
-    /// Waits until all of the clusters count as stopped; for a preview, only lists their restore
-    /// points once.
+    /// Waits until the clusters have written no restore point for long enough to count as stopped.
     ///
-    /// Fails if a cluster writes a restore point meanwhile, or if the wait outlasts this request.
+    /// Fails if a cluster writes a restore point meanwhile, or if the wait outlasts this request. A
+    /// preview does not wait: it lists the restore points once.
     func watch(
         _ clusters: [StoreID], for consent: Consent, then completion: @escaping Completion<Findings>
     ) {
@@ -57,6 +60,8 @@ final class ActivityMonitor {
             .run(then: completion)
     }
 
+    /// Lists the restore points repeatedly until the watched clusters count as stopped; fails at
+    /// the deadline.
     private func watch(
         after earlier: Findings, until deadline: Int64,
         then completion: @escaping Completion<Findings>
@@ -81,6 +86,7 @@ final class ActivityMonitor {
         .run(then: completion)
     }
 
+    /// Throws if a watched cluster has written a restore point between two listings.
     private static func requireNoNewPoint(in later: Findings, since earlier: Findings) throws(Fault)
     {
         for (before, after) in zip(earlier.activities, later.activities)
@@ -93,6 +99,7 @@ final class ActivityMonitor {
         }
     }
 
+    /// Lists each cluster's restore points once, and works out how long to keep watching.
     private func listFolders(
         at clusters: [StoreID], then completion: @escaping Completion<Findings>
     ) {
@@ -125,8 +132,10 @@ final class ActivityMonitor {
 }
 
 extension ActivityMonitor.Findings {
-    /// The number of restore points to make before deleting anything: at least `count`, and enough
-    /// that a cluster which restarts has time to prevent the deletion.
+    /// Returns the number of restore points by which deletions are delayed.
+    ///
+    /// The delay is at least `count` restore points. It is also long enough for a watched cluster
+    /// that restarts to prevent the deletion.
     func holdCount(atLeast count: Int, _ settings: PointSettings) -> UInt32 {
         let time = activities.map(\.quietTime).max() ?? 0
         return UInt32(

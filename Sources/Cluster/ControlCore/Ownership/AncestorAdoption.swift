@@ -11,6 +11,7 @@ internal import Records
 /// it was restored from.
 struct AncestorAdoption {
     private let request: FolderRequest
+    /// The cluster's bucket state when the request began.
     private let remote: RemoteState
 
     init(_ request: FolderRequest, _ remote: RemoteState) {
@@ -22,8 +23,8 @@ struct AncestorAdoption {
 
     /// Takes over the bucket folders of the clusters that this cluster was restored from.
     ///
-    /// First waits until those clusters have stopped, as well as all other clusters that use their
-    /// objects and that the operator has not released.
+    /// It first waits until those clusters have stopped. It also waits for any other cluster that
+    /// uses their objects, unless the operator has already declared that cluster gone.
     func run(then completion: @escaping Completion<BucketPlan>) {
         let ancestors = remote.ancestors
         let known = ancestors + [context.clusterID] + remote.ownership.releases.map(\.cluster)
@@ -42,8 +43,9 @@ struct AncestorAdoption {
         .run(then: completion)
     }
 
-    /// Finds the records that exist only in the clusters that this cluster was restored from, then
-    /// decides whether to take over their folders.
+    /// Finds the records that taking over the bucket folders would lose, then calls `decide`.
+    ///
+    /// These records exist only in the clusters that this cluster was restored from.
     private func compare(
         after findings: ActivityMonitor.Findings, then completion: @escaping Completion<BucketPlan>
     ) {
@@ -60,11 +62,13 @@ struct AncestorAdoption {
             .run(then: completion)
     }
 
-    /// Returns the records that each earlier cluster received after the restore point from which
-    /// its successor was restored.
+    /// Returns the records that were left behind by the restores that led to this cluster.
     ///
-    /// - Parameter ownEnds: This cluster's uploaded end offsets, used if that restore point is
-    ///   unknown.
+    /// Each restore used a restore point of an earlier cluster. That cluster's records after the
+    /// restore point were left behind.
+    ///
+    /// - Parameter ownEnds: The offsets up to which this cluster has uploaded its logs. They stand
+    ///   in for a restore point that is unknown.
     private static func losses(
         of remote: RemoteState, _ ownEnds: [LogID: Offset], in bucket: any Bucket
     ) throws(BucketError) -> [BucketPlan.Loss] {
@@ -83,8 +87,8 @@ struct AncestorAdoption {
         return losses
     }
 
-    /// Builds the plan for the operator, and takes over the folders if the operator's consent
-    /// covers the plan.
+    /// Builds the preview for the operator, and takes over the bucket folders if the operator has
+    /// confirmed it, including any loss of records.
     private func decide(
         _ findings: ActivityMonitor.Findings, _ losses: [BucketPlan.Loss],
         then completion: @escaping Completion<BucketPlan>

@@ -11,6 +11,7 @@ package import Faults
 package final class BucketChanges {
     private let context: ControlContext
     private let monitor: BucketMonitor
+    /// Commits changes of the bucket to the metadata log.
     private let log: OwnershipProposals
     private let topics: TopicChanges
     private let defaults: DefaultsChanges
@@ -26,6 +27,8 @@ package final class BucketChanges {
         self.defaults = defaults
     }
 
+    /// Registers the handler that tells other servers whether this server can use the cluster's
+    /// bucket.
     func register(in handlers: inout PeerHandlers) {
         handlers.add(BucketUseCall.self) { [monitor] _, _, completion in
             completion(.success(.init(isInUse: monitor.isInUse)))
@@ -34,10 +37,10 @@ package final class BucketChanges {
 
     // MARK: Replacing
 
-    /// Makes the empty bucket in this server's settings the cluster's bucket.
+    /// Replaces the cluster's lost bucket with the empty bucket that is configured on this server.
     ///
-    /// The offsets that existed only in the old bucket stay in their logs, and are reported as lost
-    /// until the caller deletes them.
+    /// Offsets whose records existed only in the old bucket stay in their logs. They are reported
+    /// as lost until the caller deletes them.
     package func replace(_ consent: Consent, then completion: @escaping Completion<BucketPlan>)
         throws(Fault)
     {
@@ -62,7 +65,8 @@ package final class BucketChanges {
             .run(then: completion)
     }
 
-    /// Fails if the bucket has objects of this cluster, since they may hold the missing records.
+    /// Fails if the new bucket already has objects of this cluster, which may hold the lost
+    /// records.
     private func checkIsEmpty(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         context.inBucket { bucket throws(BucketError) in
@@ -106,6 +110,7 @@ package final class BucketChanges {
             .run(then: completion)
     }
 
+    /// Disables tiering everywhere, and then commits that the cluster has no bucket.
     private func commitAbandonment(
         of token: UInt64, _ holdings: ReplicaOffsets, then completion: @escaping Completion<Void>
     ) {
@@ -136,8 +141,9 @@ package final class BucketChanges {
         }
     }
 
-    /// Disables tiering in the cluster's topic defaults; a standalone server's defaults are in its
-    /// configuration.
+    /// Disables tiering in the cluster's topic defaults.
+    ///
+    /// Does nothing on a standalone server, whose defaults come from its configuration.
     private func endTieringByDefault(then completion: @escaping Completion<Void>) throws(Fault) {
         guard context.settings.layout.hasPeers,
             context.state.topicDefaults.contains(TopicOverride(name: Self.off.name, value: "true"))

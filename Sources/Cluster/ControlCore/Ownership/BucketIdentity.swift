@@ -10,10 +10,14 @@ internal import HostCore
 
 /// Writes and checks the identity object, by which a cluster recognizes its bucket.
 ///
-/// If the object has vanished from a location where this server saw it, the bucket was emptied, and
-/// the server writes a new object with a new random token. The new token makes all servers stop
-/// uploading and check their own buckets, so the cluster never uses two buckets. If the object is
-/// missing at any other location, the settings may be wrong, and an operator must decide.
+/// The object's key contains a random number, the token. If the object is missing, there are two
+/// cases.
+///
+/// If this server has seen the object at the same bucket location before, the bucket was emptied.
+/// The server then writes a new object with a new token. The new token makes all servers stop
+/// uploading and check their own buckets, so the cluster never uses two buckets.
+///
+/// At any other location, the settings may be wrong, and an operator must decide.
 final class BucketIdentity {
     /// Whether the bucket had the identity object with a given token when it was checked.
     private enum CheckResult: Equatable {
@@ -22,18 +26,21 @@ final class BucketIdentity {
     }
 
     private let context: ControlContext
+    /// Commits changes of the bucket to the metadata log.
     private let log: OwnershipProposals
     /// The result of the last check; `nil` before the first check.
     private var lastCheck: CheckResult?
-    /// The token and the bucket location of the identity object that this server last saw.
+    /// Where this server last saw the cluster's identity object, and the token in that object's
+    /// key.
     private var sighting: BucketMark.Sighting?
-    /// The content of the bucket marker file in the data directory.
+    /// The content of the local `cluster.bucket` file, which remembers `sighting` across restarts.
     private var mark: BucketMark?
 
     init(_ context: ControlContext, _ log: OwnershipProposals) {
         self.context = context
         self.log = log
-        // Without the file, an emptied bucket looks like wrong settings, which is safe.
+        // Ignore a failed read. The server then treats an emptied bucket like wrong settings, and
+        // waits for an operator, which is safe.
         mark = try? BucketMark.read(in: context.directory.path, on: context.directory.fileSystem)
         sighting = mark?.sighting
     }
@@ -44,12 +51,13 @@ final class BucketIdentity {
     /// Whether the configured bucket has the cluster's current identity object.
     var isFound: Bool { token.map { lastCheck == .found(token: $0) } ?? false }
 
-    /// Updates the bucket marker file in the data directory.
+    /// Saves the bucket's token, and where this server last saw it, in the local `cluster.bucket`
+    /// file.
     func record() {
         guard token != nil || mark != nil else { return }
         let present = BucketMark(of: context.clusterID, context.state.remote, sighting: sighting)
-        // Ignore a failed write: the next call tries again, and other writers report a disk
-        // failure.
+        // Ignore a failed write: the next call tries again. If the disk has failed, other code that
+        // writes to it reports the failure.
         guard present != mark, (try? present.write(in: context.directory)) != nil else { return }
         mark = present
     }
@@ -97,12 +105,13 @@ final class BucketIdentity {
         .run(then: completion)
     }
 
-    /// Writes a new identity object to the configured bucket, and commits its token in place of
-    /// `old`.
+    /// Writes an identity object with a new random token to the configured bucket.
+    ///
+    /// It then commits that the new token replaces the token `old`.
     func renew(_ old: UInt64, then completion: @escaping Completion<Void>) {
         let new = context.random.next()
-        // Delay the deletion of unreferenced objects: the old objects may reappear, if a gateway
-        // has only hidden them.
+        // Delay the deletion of unreferenced objects. A storage gateway may have hidden the old
+        // objects only temporarily, so they may reappear.
         let hold = UInt32(clamping: context.settings.remote?.count ?? 0)
         Steps { [self] next in write(new, then: next) }
             .then { [log] _, next in log.commit(.renew(old: old, new: new, hold: hold), then: next)
@@ -123,8 +132,9 @@ final class BucketIdentity {
             .run(then: completion)
     }
 
-    /// Checks the identity object after this server has proposed a token; another server's proposal
-    /// may have won.
+    /// Checks that the bucket has the identity object for the committed token.
+    ///
+    /// That token differs from `proposed` if another server's proposal has won.
     private func verifyCommitted(_ proposed: UInt64, then completion: @escaping Completion<Void>) {
         if token == proposed { sighting = sighting(of: proposed) }
         verify(then: completion)
@@ -141,6 +151,7 @@ final class BucketIdentity {
         .run(then: completion)
     }
 
+    /// Pairs an identity token with the bucket location that is configured on this server.
     private func sighting(of token: UInt64) -> BucketMark.Sighting {
         .init(token: token, location: context.settings.remote?.location ?? "")
     }

@@ -17,7 +17,7 @@ package enum Consent: Sendable {
 
 /// The preview of a change of the bucket, which an operator sees before confirming it.
 package struct BucketPlan: Sendable, Equatable {
-    /// Offsets of which no other copy is known.
+    /// A range of a partition's offsets that the change would lose, since no other copy is known.
     package struct Loss: Sendable, Equatable {
         package var topic: String
         package var partition: Int
@@ -27,15 +27,17 @@ package struct BucketPlan: Sendable, Equatable {
     /// The maximum number of lost offset ranges that an error message lists.
     private static let lossesMax = 3
 
-    /// Descriptions of the effects; empty if there is nothing to change.
+    /// Sentences that tell the operator what the change does; empty if there is nothing to change.
     package var effects: [String] = []
     package var losses: [Loss] = []
     /// The remaining milliseconds for which other clusters must be watched before they count as
     /// stopped.
     package var watchTime: Int64 = 0
 
-    /// Whether to make the change now; throws if it loses records and the operator has not accepted
-    /// that.
+    /// Returns whether to make the change now.
+    ///
+    /// Throws if the operator has confirmed a change that loses records, but has not accepted the
+    /// loss.
     ///
     /// - Parameter alternative: A hint on how to keep the records.
     func isApproved(by consent: Consent, alternative: String) throws(Fault) -> Bool {
@@ -59,8 +61,10 @@ extension RestorePoint {
         Dictionary(partitions.map { ($0.log, $0.end) }) { _, later in later }
     }
 
-    /// The offset ranges of user topics that the restore point has at or after `ends`, sorted by
-    /// topic and partition.
+    /// Returns, for each partition, the offsets that this restore point has beyond the given end
+    /// offset.
+    ///
+    /// The result is sorted by topic and partition.
     func offsets(beyond ends: [LogID: Offset]) -> [BucketPlan.Loss] {
         let names = Dictionary(state.topics.map { ($0.id, $0.name) }) { first, _ in first }
         return partitions.compactMap { row -> BucketPlan.Loss? in

@@ -4,16 +4,18 @@ internal import ArchiveCore
 internal import Buckets
 internal import ClusterCore
 
-/// The evidence in a cluster's bucket folder of whether that cluster is still running.
+/// The signs in a cluster's bucket folder that show whether the cluster is still running.
 struct ClusterActivity: Sendable, Equatable {
     /// The shortest time without a new restore point after which a cluster counts as stopped, in
     /// milliseconds.
     private static let quietTimeMin: Int64 = 5000
-    /// The maximum skew between two clusters' clocks, in milliseconds; S3 refuses a client whose
-    /// clock is off by more than 15 minutes.
+    /// The largest difference that is assumed between two clusters' clocks, in milliseconds.
+    ///
+    /// The bound is safe because S3 refuses a client whose clock is off by more than 15 minutes.
     private static let skewMax: Int64 = 3_600_000
 
     let cluster: StoreID
+    /// The cluster's `cluster.name` setting; `nil` if the cluster has not stored it in the bucket.
     let name: String?
     /// The cluster's newest restore point; `nil` if it has none.
     let newest: PointName?
@@ -38,8 +40,8 @@ struct ClusterActivity: Sendable, Equatable {
         for name in names.suffix(label == nil ? 4 : 1) {
             if let point = try folder.summary(of: name) { times.append(max(0, point.time)) }
         }
-        // Use the median gap between restore points: the longest gap may be an outage, and the
-        // shortest may precede an unscheduled restore point.
+        // Estimate the interval as the median time between restore points. The longest time may
+        // include an outage, and the shortest may end with an unscheduled restore point.
         let gaps = zip(times.dropFirst(), times).map { $0 - $1 }
             .filter(ClusterLabel.intervals.contains).sorted()
         let interval = label?.interval ?? (gaps.isEmpty ? ownInterval : gaps[gaps.count / 2])
@@ -54,8 +56,10 @@ struct ClusterActivity: Sendable, Equatable {
     /// The cluster's id and name, for messages.
     var text: String { cluster.text + (name.map { " (\($0))" } ?? "") }
 
-    /// Whether the cluster's folder is gone, or its newest restore point is so old that clock skew
-    /// cannot explain it.
+    /// Whether the cluster counts as stopped without being watched.
+    ///
+    /// That is so if its bucket folder is gone, or if its newest restore point is too old for clock
+    /// skew to explain.
     func hasLongStopped(at wallTime: Int64) -> Bool {
         time.map { $0 < wallTime - quietTime - Self.skewMax } ?? !exists
     }

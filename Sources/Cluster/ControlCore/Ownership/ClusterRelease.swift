@@ -10,11 +10,12 @@ internal import Records
 /// Carries out `cordwood remote release`, which declares that another cluster is gone and needs no
 /// objects.
 ///
-/// The released cluster is either an heir, which uses objects of this cluster or of its ancestors
-/// as a restore drill does, or any cluster whose bucket folder nobody needs.
+/// Usually the released cluster was restored from this cluster's objects, for example in a restore
+/// drill. Such a cluster is called an heir. Any other cluster can be released too, if no cluster
+/// needs its bucket folder.
 ///
-/// An heir's folder is deleted if the heir has written no records of its own. Any other folder is
-/// deleted only if the operator accepts the loss.
+/// An heir's folder is deleted if the heir has written no records of its own. In all other cases,
+/// the folder is deleted only if the operator accepts the loss.
 struct ClusterRelease {
     /// How the released cluster shares objects with other clusters.
     private struct Dependencies: Sendable {
@@ -25,8 +26,10 @@ struct ClusterRelease {
         var heirs: [StoreID]
     }
 
+    /// The cluster to release.
     private let cluster: StoreID
     private let request: FolderRequest
+    /// This cluster's bucket state when the request began.
     private let remote: RemoteState
 
     init(of cluster: StoreID, _ request: FolderRequest, _ remote: RemoteState) throws(Fault) {
@@ -47,6 +50,7 @@ struct ClusterRelease {
 
     private var context: ControlContext { request.context }
 
+    /// Previews the release, and commits it if the operator has confirmed it.
     func run(then completion: @escaping Completion<BucketPlan>) {
         let cluster = cluster
         let used = remote.ancestors + [context.clusterID]
@@ -65,8 +69,10 @@ struct ClusterRelease {
         .run(then: completion)
     }
 
-    /// Throws if the released cluster is unrelated to this cluster, and either another cluster
-    /// needs its objects or the operator has confirmed without accepting the loss.
+    /// Throws if it is unsafe to release a cluster that uses none of this cluster's objects.
+    ///
+    /// Releasing such a cluster deletes its bucket folder. So no other cluster may need that
+    /// folder, and the operator must accept the loss.
     private func check(_ dependencies: Dependencies) throws(Fault) {
         let pending = remote.ownership.release(of: cluster)
         guard !dependencies.isHeir, pending == nil else { return }
@@ -95,6 +101,8 @@ struct ClusterRelease {
         .run(then: completion)
     }
 
+    /// Finds the records that deleting the released cluster's bucket folder would lose, then calls
+    /// `decide`.
     private func compare(
         _ dependencies: Dependencies, after findings: ActivityMonitor.Findings,
         then completion: @escaping Completion<BucketPlan>
@@ -133,8 +141,10 @@ struct ClusterRelease {
         return newest.offsets(beyond: restored?.ends ?? [:])
     }
 
-    /// Builds the plan for the operator, and commits the release unless this is a preview or the
-    /// same release is already pending.
+    /// Builds the preview for the operator, and commits the release of the other cluster.
+    ///
+    /// Nothing is committed if the operator has not confirmed, or if the same release is already
+    /// pending.
     private func decide(
         _ dependencies: Dependencies, _ findings: ActivityMonitor.Findings,
         _ own: [BucketPlan.Loss],
@@ -144,8 +154,8 @@ struct ClusterRelease {
         let released = findings.activities[0]
         let isLossless = dependencies.isHeir && own.isEmpty
         let deletesFolder = isLossless || request.consent == .acceptingLoss
-        // This cluster deletes no unreferenced objects until the release takes effect. So releasing
-        // a restore drill waits for fewer restore points than the retained number.
+        // While a restore drill awaits its release, this cluster can delete no unreferenced
+        // objects. So use a short delay, unless the release deletes records.
         let briefCount = min(settings.count, Int(clamping: settings.sweepCount))
         let shortHold = findings.holdCount(atLeast: briefCount, settings)
         let longHold = findings.holdCount(atLeast: settings.count, settings)

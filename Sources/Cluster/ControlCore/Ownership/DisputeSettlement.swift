@@ -10,6 +10,7 @@ internal import Faults
 /// or another cluster has claimed it.
 struct DisputeSettlement {
     private let request: FolderRequest
+    /// The cluster's bucket state when the request began.
     private let remote: RemoteState
 
     init(_ request: FolderRequest, _ remote: RemoteState) {
@@ -19,6 +20,8 @@ struct DisputeSettlement {
 
     private var context: ControlContext { request.context }
 
+    /// Waits until any copy of this cluster has stopped, then previews or carries out the takeover
+    /// of the bucket folder.
     func run(then completion: @escaping Completion<BucketPlan>) {
         let cluster = context.clusterID
         let remote = remote
@@ -33,8 +36,10 @@ struct DisputeSettlement {
         .run(then: completion)
     }
 
-    /// Finds the records that exist only in the newest restore point of the cluster's copy, then
-    /// decides whether to take the folder back.
+    /// Finds the records that taking the bucket folder back would lose, then calls `decide`.
+    ///
+    /// These are the records that only a copy of this cluster has, according to the copy's newest
+    /// restore point.
     private func compare(
         after findings: ActivityMonitor.Findings, then completion: @escaping Completion<BucketPlan>
     ) {
@@ -54,8 +59,8 @@ struct DisputeSettlement {
             .run(then: completion)
     }
 
-    /// Builds the plan for the operator, and takes the folder back if the operator's consent covers
-    /// the plan.
+    /// Builds the preview for the operator, and takes the bucket folder back if the operator has
+    /// confirmed it, including any loss of records.
     private func decide(
         _ findings: ActivityMonitor.Findings, _ losses: [BucketPlan.Loss],
         then completion: @escaping Completion<BucketPlan>
@@ -74,6 +79,9 @@ struct DisputeSettlement {
         settle(.settle(lastNumber: number, hold: hold)) { completion($0.map { plan }) }
     }
 
+    /// Describes to the operator what taking the bucket folder back does.
+    ///
+    /// - Parameter hold: The number of restore points by which deletions are delayed.
     private func effects(hasCopy: Bool, hold: UInt32) -> [String] {
         let span = request.settings.durationText(of: hold)
         guard remote.isDisputed else {
@@ -96,8 +104,8 @@ struct DisputeSettlement {
     /// Removes other clusters' claims on the folder, and commits that this cluster owns the folder
     /// again.
     ///
-    /// The folder's heir marker, which forbids deletions, is removed last: it protects the objects
-    /// until the committed change delays deletions instead.
+    /// During the dispute, a marker in the bucket folder forbids deletions. That marker is removed
+    /// last, because only the committed change delays deletions from then on.
     private func settle(_ change: OwnershipChange, then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         let isDisputed = remote.isDisputed

@@ -14,12 +14,14 @@ package import Faults
 ///   ─▶ write a claim into their folders ─▶ commit ─▶ wait for some restore points ─▶ delete
 /// ```
 ///
-/// A cluster that restarts before the deletion finds the claim and disputes it, so it loses
-/// nothing.
+/// If one of the other clusters restarts before the deletion, it finds the claim and contests it.
+/// The deletion is then called off, so that cluster loses nothing.
 package final class FolderChanges {
     private let context: ControlContext
     private let monitor: BucketMonitor
+    /// Commits changes of folder ownership to the metadata log.
     private let log: OwnershipProposals
+    /// Detects whether other clusters are still running.
     private let activity: ActivityMonitor
 
     init(_ context: ControlContext, _ monitor: BucketMonitor, _ log: OwnershipProposals) {
@@ -29,8 +31,10 @@ package final class FolderChanges {
         activity = ActivityMonitor(context)
     }
 
-    /// Takes back the cluster's own bucket folder if another cluster has used it; otherwise takes
-    /// over the folders of the clusters that it was restored from.
+    /// Carries out `cordwood remote adopt`, which makes this cluster the owner of bucket folders.
+    ///
+    /// If another cluster has used this cluster's own folder, it takes that folder back. Otherwise
+    /// it takes over the folders of the clusters that this cluster was restored from.
     package func adopt(_ consent: Consent, then completion: @escaping Completion<BucketPlan>)
         throws(Fault)
     {
@@ -45,8 +49,8 @@ package final class FolderChanges {
             }
             .then { [context] heirs, next in
                 let remote = context.state.remote
-                // A copy of this cluster that has written no restore point causes no dispute, but
-                // it leaves a marker that forbids deletions.
+                // A copy of this cluster may have left a marker that forbids deletions. If the copy
+                // wrote no restore point, no dispute is recorded, so check for the marker too.
                 if remote.isDisputed || heirs.contains(cluster) {
                     DisputeSettlement(request, remote).run(then: next)
                 } else if !remote.ancestors.isEmpty, !remote.ownsAncestors {
@@ -70,6 +74,7 @@ package final class FolderChanges {
             .run(then: completion)
     }
 
+    /// Checks that the bucket and the feature level allow the request, and returns its context.
     private func request(_ consent: Consent, for feature: String) throws(Fault) -> FolderRequest {
         guard let settings = context.settings.remote else { throw .noBucket }
         try monitor.requireVerified()
@@ -81,9 +86,12 @@ package final class FolderChanges {
 
 /// The context that the steps of one `cordwood remote adopt` or `cordwood remote release` share.
 struct FolderRequest {
+    /// Whether the operator wants a preview, has confirmed, or also accepts a loss of records.
     let consent: Consent
     let context: ControlContext
+    /// Commits changes of folder ownership to the metadata log.
     let log: OwnershipProposals
+    /// Detects whether other clusters are still running.
     let activity: ActivityMonitor
     let settings: PointSettings
 

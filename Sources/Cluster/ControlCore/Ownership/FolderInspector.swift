@@ -6,13 +6,14 @@ internal import ClusterCore
 internal import Completions
 internal import Faults
 
-/// Compares the cluster's bucket folder with the cluster state, and records a dispute if another
-/// cluster uses the folder.
+/// Detects whether another cluster uses this cluster's bucket folder.
 ///
-/// A restore point that the state does not know was written by a copy of this cluster, or before
-/// this cluster was rolled back. An ownership claim was written by a cluster that considers this
-/// cluster lost. A dispute stops uploads.
+/// There are two signs. The first is a restore point that the cluster state does not know: it comes
+/// from a copy of this cluster, or from before a rollback. The second is an ownership claim, which
+/// another cluster writes if it considers this cluster lost. Either sign is recorded as a dispute,
+/// which stops uploads.
 struct FolderInspector {
+    /// The restore points and the latest ownership claim in this cluster's bucket folder.
     private struct Listing: Sendable {
         var points: [PointName]
         /// The cluster that has claimed ownership of this cluster's folder, if any.
@@ -20,6 +21,7 @@ struct FolderInspector {
     }
 
     let context: ControlContext
+    /// Commits changes of folder ownership to the metadata log.
     let log: OwnershipProposals
 
     private var remote: RemoteState { context.state.remote }
@@ -40,14 +42,18 @@ struct FolderInspector {
             log.proposals.catchUp { next($0.map { listing }) }
         }
         .then { listing, next throws(Fault) in
-            // If the dispute has ended meanwhile, `cordwood remote adopt` has removed the listed
-            // claims.
+            // The listing is stale if the dispute has ended meanwhile: `cordwood remote adopt` has
+            // removed the claims that it shows.
             if wasDisputed, !remote.isDisputed { throw .bucketChanged }
             detectDispute(listing, then: next)
         }
         .run(then: completion)
     }
 
+    /// Fails and records a dispute if the listing shows that another cluster uses this cluster's
+    /// bucket folder.
+    ///
+    /// Otherwise passes the listed restore points to `completion`.
     private func detectDispute(
         _ listing: Listing, then completion: @escaping Completion<[PointName]>
     ) {
@@ -78,10 +84,10 @@ struct FolderInspector {
         .run(then: completion)
     }
 
-    /// Fails an inspection that has raced with `cordwood remote adopt`, and removes the heir marker
-    /// that the inspection wrote into the cluster's own folder.
+    /// Fails a check of the bucket folder that ran at the same time as `cordwood remote adopt`.
     ///
-    /// The command may have tried to remove that marker before the inspection wrote it.
+    /// The check has written a marker that forbids deletions in the cluster's own folder. The
+    /// command may have finished its cleanup before that write, so this method removes the marker.
     private func yieldToAdoption(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         context.inBucket { bucket throws(BucketError) in
@@ -98,8 +104,8 @@ struct FolderInspector {
             context.log(
                 .error, "another cluster has claimed the objects of this one; uploads stop",
                 ["cluster": claimant.text])
-            // If `cordwood remote adopt` commits first, it has removed the claim, so skip this
-            // change.
+            // Skip this change if `cordwood remote adopt` ends the dispute first: that command has
+            // removed the other cluster's claim.
             let wasDisputed = remote.isDisputed
             return log.commit(
                 .taken(by: claimant), if: { $0.isDisputed || !wasDisputed }, then: completion)
@@ -124,8 +130,8 @@ struct FolderInspector {
         let unlisted = Array(remote.points.lazy.map(\.name).prefix { !stored.contains($0) })
         guard !unlisted.isEmpty, log.isSupported else { return completion(.success(())) }
         context.inBucket { bucket throws(BucketError) -> UInt64? in
-            // Read each restore point: it may be newer than the listing, or the listing may be
-            // stale.
+            // Confirm each absence with a read: the restore point may be newer than the listing, or
+            // the listing may be stale.
             let folder = ClusterFolder(of: cluster, in: bucket)
             var number: UInt64?
             for name in unlisted {

@@ -8,8 +8,9 @@ internal import Faults
 
 /// The controller's background work on the cluster folders in the bucket.
 ///
-/// It publishes this cluster's name and restore point interval, protects the objects that this
-/// cluster was restored from, and carries out `cordwood remote release` once that is due.
+/// It has three jobs. It publishes this cluster's name and restore point interval. It protects the
+/// objects that this cluster was restored from. And it carries out each pending
+/// `cordwood remote release` once its delay has passed.
 final class FolderMaintenance {
     /// The outcome of an attempt to carry out a pending `cordwood remote release`.
     ///
@@ -20,9 +21,12 @@ final class FolderMaintenance {
     }
 
     private let context: ControlContext
+    /// Commits changes of folder ownership to the metadata log.
     private let log: OwnershipProposals
+    /// Whether a call of `run(after:then:)` is in progress.
     private var isRunning = false
-    /// The identity token of the bucket to which this server has written the cluster's label.
+    /// The token (random id) of the bucket in which this server has published the cluster's name
+    /// and restore point interval.
     private var labeledToken: UInt64?
 
     init(_ context: ControlContext, _ log: OwnershipProposals) {
@@ -36,8 +40,8 @@ final class FolderMaintenance {
     ///
     /// If the previous call is still in progress, returns without calling `completion`.
     ///
-    /// - Parameter points: The restore points in the cluster's bucket folder, which no other
-    ///   cluster may be using.
+    /// - Parameter points: The restore points in the cluster's bucket folder. The caller must have
+    ///   checked that no other cluster uses the folder.
     func run(after points: [PointName], then completion: @escaping Completion<Void>) {
         guard !isRunning else { return }
         isRunning = true
@@ -82,8 +86,9 @@ final class FolderMaintenance {
 
     /// Maintains the bucket folders of the clusters that this cluster was restored from.
     ///
-    /// Rewrites any missing marker that says that this cluster needs their objects. If one of those
-    /// clusters is still running, gives up the ownership of their folders.
+    /// Each folder needs a marker that says that this cluster uses its objects; a missing marker is
+    /// written again. If this cluster has taken over the folders and one of their clusters is still
+    /// running, this cluster gives the folders up.
     private func checkAncestors(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         let ancestors = remote.ancestors
@@ -108,13 +113,16 @@ final class FolderMaintenance {
         .run(then: completion)
     }
 
+    /// Carries out each pending `cordwood remote release` whose delay has passed.
     private func carryOutReleases(then completion: @escaping Completion<Void>) {
         let due = remote.ownership.releases.filter { $0.dueNumber <= remote.lastNumber }
         forEach(due, then: completion, run: carryOut)
     }
 
-    /// Stops keeping objects for a released cluster, and deletes its folder if the release says so;
-    /// does neither if that cluster is still running.
+    /// Stops keeping objects for a cluster that the operator has declared gone.
+    ///
+    /// It also deletes that cluster's bucket folder if the release says so. It does nothing if the
+    /// cluster turns out to be running.
     private func carryOut(_ release: Ownership.Release, then completion: @escaping Completion<Void>)
     {
         let cluster = context.clusterID
@@ -132,8 +140,10 @@ final class FolderMaintenance {
         .run(then: completion)
     }
 
-    /// Removes a pending release from the cluster state once it has taken effect, or the released
-    /// cluster has turned out to be running.
+    /// Removes a pending `cordwood remote release` from the cluster state once it is settled.
+    ///
+    /// It is settled if it has taken effect, or if the released cluster has turned out to be
+    /// running.
     private func record(
         _ progress: Progress, of release: Ownership.Release,
         then completion: @escaping Completion<Void>

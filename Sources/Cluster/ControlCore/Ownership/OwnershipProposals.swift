@@ -7,6 +7,7 @@ internal import Faults
 /// Commits changes to the ownership of bucket folders, if the feature level allows them.
 struct OwnershipProposals {
     let proposals: Proposals
+    /// Tells which features all servers of the cluster support.
     let gate: FeatureGate
 
     /// Whether all servers can apply ownership changes.
@@ -35,6 +36,7 @@ struct OwnershipProposals {
 }
 
 extension Fault {
+    /// The error for a request that has lost a race with another change of the bucket.
     static let bucketChanged = Fault(
         .overloaded, "another change of the bucket came first", hint: "Try again.")
 }

@@ -9,7 +9,7 @@ internal import Faults
 /// The restore points of one cluster in a bucket, and the other clusters that use its objects.
 package struct PointListing: Sendable, Equatable {
     package var cluster: StoreID
-    /// Whether this is the cluster that made the listing.
+    /// Whether `cluster` is the local cluster.
     package var isOwn = false
     /// The cluster's `cluster.name` setting; `nil` if the cluster has not stored it in the bucket.
     package var name: String?
@@ -17,8 +17,9 @@ package struct PointListing: Sendable, Equatable {
     package var count: Int
     /// The newest readable restore points, newest first.
     package var points: [RemoteState.Point] = []
-    /// The clusters that use this cluster's objects, except those for which
-    /// `cordwood remote release` is pending on the cluster that made the listing.
+    /// The other clusters that use the listed cluster's objects.
+    ///
+    /// A cluster is left out if the local cluster has a pending `cordwood remote release` for it.
     package var heirs: [StoreID]
     /// The cluster that has claimed this cluster's folder with `cordwood remote adopt` or
     /// `cordwood remote release`.
@@ -52,6 +53,8 @@ package struct PointCatalog {
         .run(then: completion)
     }
 
+    /// Returns the clusters in the bucket whose id or name is `wanted`; all clusters if it is
+    /// `nil`.
     private static func clusters(_ wanted: String?, in bucket: any Bucket) throws(BucketError)
         -> [StoreID]
     {
@@ -66,6 +69,8 @@ package struct PointCatalog {
         return named
     }
 
+    /// Reads the name, the restore points and the dependent clusters from one cluster's bucket
+    /// folder.
     private static func listing(
         of cluster: StoreID, limit: Int, without released: [StoreID], in bucket: any Bucket
     ) throws(BucketError) -> PointListing {
@@ -76,7 +81,7 @@ package struct PointCatalog {
             heirs: try folder.heirs().filter { !released.contains($0) },
             claimant: try folder.claims().last?.owner)
         for name in names.suffix(max(0, limit)).reversed() {
-            // A restore point may have just expired, or be damaged.
+            // Skip a restore point that has just expired or is damaged.
             if let point = try folder.summary(of: name) { listing.points.append(point) }
         }
         return listing

@@ -12,6 +12,7 @@ struct ReplicaOffsets {
     /// Milliseconds to wait for the servers' responses.
     static let surveyTimeout: Int64 = 5000
 
+    /// For each log, what each responding replica has on its disk and in the bucket.
     private let logs: [LogID: [ArchiveHolding]]
 
     init(_ holdings: [ArchiveHolding]) { logs = Dictionary(grouping: holdings, by: \.log) }
@@ -32,9 +33,9 @@ struct ReplicaOffsets {
 
     /// The offset up to which this cluster has uploaded each log.
     ///
-    /// A cluster stops uploading when it finds another cluster's restore point in its folder, so
-    /// both clusters have the same records before these offsets. Later records can differ at equal
-    /// offsets.
+    /// These offsets bound what this cluster has in common with a copy of itself. A cluster stops
+    /// uploading when it finds the copy's restore point, so both have the same records before these
+    /// offsets. At later offsets, their records can differ.
     var uploadedEnds: [LogID: Offset] {
         logs.compactMapValues { $0.compactMap(\.state?.tailEnd.offset).max() }
     }

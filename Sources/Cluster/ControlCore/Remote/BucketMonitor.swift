@@ -11,19 +11,25 @@ internal import Replication
 /// Decides whether this server may write to its bucket, and tracks the failures of bucket
 /// operations.
 ///
-/// Writing is allowed while the bucket has the cluster's identity object, and no other cluster
-/// writes to this cluster's folder in the bucket or has claimed that folder.
+/// The cluster's identity object, by which it recognizes its bucket, must be in the bucket. Also,
+/// no other cluster may have written to or claimed this cluster's folder in the bucket.
 final class BucketMonitor {
     /// The kinds of bucket operations whose failures are tracked separately.
+    ///
+    /// `point` is the creation of restore points, and `upkeep` is the work of `FolderMaintenance`.
     enum Work: CaseIterable {
         case identity, point, sweep, audit, restore, upkeep
     }
 
-    /// The parts of the cluster state whose change triggers a check of the bucket and a new restore
-    /// point.
+    /// The parts of the cluster state that describe the bucket and this cluster's folder in it.
+    ///
+    /// When they change, the bucket is checked again, and a new restore point may be requested.
     private struct FolderStatus: Equatable {
+        /// The random number that identifies the cluster's bucket; `nil` without a bucket.
         var token: UInt64?
+        /// Whether another cluster has written to or claimed this cluster's folder.
         var isDisputed: Bool
+        /// The restore that filled this cluster, if any.
         var origin: Ownership.Origin?
     }
 
@@ -35,13 +41,16 @@ final class BucketMonitor {
     let identity: BucketIdentity
     private let context: ControlContext
     private let metadata: MetadataLog
+    /// Tells which features all servers of the cluster support.
     private let gate: FeatureGate
     private let inspector: FolderInspector
     private let maintenance: FolderMaintenance
-    /// The bucket's identity token at the last inspection that found no other cluster using this
-    /// cluster's folder.
+    /// The token (random id) of the bucket in which this server last found that no other cluster
+    /// uses this cluster's folder.
     private var inspectedToken: UInt64?
+    /// The folder's status at the last call of `follow()`, for detecting changes.
     private var lastStatus: FolderStatus?
+    /// Whether a periodic check of the bucket is in progress.
     private var isChecking = false
     /// When the bucket is checked next, in milliseconds of the monotonic clock.
     private var nextCheck: Int64
@@ -74,6 +83,7 @@ final class BucketMonitor {
     /// Whether the last check reached the bucket and found the cluster's identity object.
     var isInUse: Bool { isVerified && failures[.identity] == nil }
 
+    /// Whether this server has found that no other cluster uses its folder in the current bucket.
     private var isInspected: Bool { inspectedToken != nil && inspectedToken == remote.token }
 
     /// Throws unless the configured bucket has the cluster's identity object.
@@ -86,12 +96,12 @@ final class BucketMonitor {
             .unreachable, failures[.identity] ?? "the server has not reached its bucket yet")
     }
 
-    /// Returns whether a new restore point is due because the retained restore points may have
-    /// become unusable, and clears that request.
+    /// Returns whether a restore point was requested ahead of schedule, and clears the request.
+    ///
+    /// The request is made when the retained restore points may have become unusable.
     func takePointRequest() -> Bool { exchange(&isPointRequested, with: false) }
 
-    /// Checks that the replicas are allowed to upload only after an inspection has found no other
-    /// cluster using this cluster's folder in the bucket.
+    /// Asserts that replicas may upload only if no other cluster uses this cluster's bucket folder.
     func checkInvariants() {
         guard permit.cluster != nil else { return }
         precondition(!remote.isDisputed, "uploads are permitted although the folder is disputed")
@@ -120,8 +130,9 @@ final class BucketMonitor {
         if isOwn { recordOutcome(fault.message, of: work) }
     }
 
-    /// Decides again whether this server's replicas may upload, and tells them if the decision or
-    /// the list of failures has changed.
+    /// Decides again whether this server's replicas may upload.
+    ///
+    /// The replicas are told if the decision or the list of bucket failures has changed.
     func follow() {
         let present = FolderStatus(
             token: remote.token, isDisputed: remote.isDisputed, origin: remote.ownership.origin)
@@ -151,6 +162,7 @@ final class BucketMonitor {
 
     // MARK: Checking the bucket
 
+    /// Updates the replicas' permission to upload, and begins a check of the bucket if one is due.
     func tick() {
         if !metadata.isControlling {
             for work in [Work.point, .sweep, .upkeep] { failures[work] = nil }
@@ -161,8 +173,8 @@ final class BucketMonitor {
         guard let settings = context.settings.remote, !isChecking, now >= nextCheck else { return }
         let mayFound = metadata.isControlling && gate.level >= ClusterState.objectStorageLevel
         guard remote.token != nil || mayFound else { return }
-        // Ticks are not exactly a second apart, so schedule the check a little early.
         isChecking = true
+        // Ticks are not exactly a second apart, so schedule the check a little early.
         nextCheck = now + min(Self.checkInterval, settings.interval) * 9 / 10
         Steps(identity.establish)
             .then { [self] _, next in inspectIfDue(then: next) }
@@ -176,12 +188,11 @@ final class BucketMonitor {
             }
     }
 
-    /// Checks whether another cluster uses this cluster's folder in the bucket, if such a check is
-    /// due.
+    /// Checks whether another cluster uses this cluster's bucket folder, if that check is due.
     ///
-    /// The check normally runs before each restore point. It is also due before this server's first
-    /// upload, and on the controller while a restore or a dispute over the folder suspends restore
-    /// points.
+    /// Normally the controller checks before each restore point. This method covers the other
+    /// cases: a server checks before its first upload, and the controller keeps checking while it
+    /// makes no restore points because of a restore or a dispute over the folder.
     private func inspectIfDue(then completion: @escaping Completion<Void>) {
         recordOutcome(nil, of: .identity)
         let lacksRounds = remote.isDisputed || remote.restoration != nil
@@ -189,8 +200,10 @@ final class BucketMonitor {
         isDue ? inspect(then: completion) : completion(.success(()))
     }
 
-    /// Succeeds if the bucket has the cluster's identity object, and no other cluster writes to
-    /// this cluster's folder or has claimed it.
+    /// Checks that the cluster may write to its folder in the bucket.
+    ///
+    /// Fails if the bucket lacks the cluster's identity object. Also fails if another cluster has
+    /// written to the folder or has claimed it.
     func checkFolder(then completion: @escaping Completion<Void>) {
         identity.verify { [self] result in
             guard case .failure = result else { return inspect(then: completion) }
@@ -200,8 +213,9 @@ final class BucketMonitor {
         }
     }
 
-    /// Fails if another cluster uses this cluster's folder in the bucket; otherwise allows uploads
-    /// and, on the controller, starts the folder maintenance.
+    /// Allows uploads, or fails if another cluster uses this cluster's folder in the bucket.
+    ///
+    /// After a success, the controller also starts `FolderMaintenance`.
     private func inspect(then completion: @escaping Completion<Void>) {
         let token = remote.token
         Steps(inspector.inspect)
@@ -217,6 +231,7 @@ final class BucketMonitor {
 }
 
 extension Fault {
+    /// The error for a bucket folder that another cluster has written to or has claimed.
     static let disputed = Fault(
         .invalidArgument, "another cluster uses or claims this one's folder")
 }

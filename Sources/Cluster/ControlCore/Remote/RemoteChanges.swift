@@ -19,6 +19,7 @@ package final class RemoteChanges {
     private let context: ControlContext
     private let proposals: Proposals
     private let monitor: BucketMonitor
+    /// Tells which features all servers of the cluster support.
     private let gate: FeatureGate
 
     init(
@@ -33,7 +34,7 @@ package final class RemoteChanges {
 
     /// Previews a restore from a restore point, and begins the restore if the request is confirmed.
     ///
-    /// The state's ``ClusterCore/RemoteState/restoration`` shows the progress.
+    /// The cluster state shows the progress in ``ClusterCore/RemoteState/restoration``.
     package func restore(
         _ request: RestoreRequest, then completion: @escaping Completion<RestorePlan>
     )
@@ -87,10 +88,11 @@ package final class RemoteChanges {
         }
     }
 
-    /// Removes this cluster's heir markers from the bucket folders whose objects it does not need.
+    /// Tells other clusters that this cluster no longer needs their objects for an aborted restore.
     ///
-    /// An heir marker says that this cluster needs a folder's objects. It keeps the folder's own
-    /// cluster from deleting any of them.
+    /// A restore writes a marker object (an heir marker) into each bucket folder that it reads
+    /// from. The marker keeps that folder's cluster from deleting objects. This method removes the
+    /// markers from all folders whose objects this cluster does not need.
     private func removeHeirMarkers(then completion: @escaping Completion<Void>) {
         guard monitor.isVerified else { return completion(.success(())) }
         let heir = context.clusterID
@@ -105,11 +107,11 @@ package final class RemoteChanges {
         .run(then: completion)
     }
 
-    /// Reads the restore point, checks the objects of a limited number of its logs, and builds the
-    /// preview.
+    /// Reads the restore point, and builds the preview of the restore.
     ///
-    /// For a confirmed request, it also protects the restore point's objects from deletion. The
-    /// restore checks each log again when it builds that log.
+    /// One request checks only a limited number of logs for lost objects; the restore checks each
+    /// log again when it builds that log. A confirmed request also protects the restore point's
+    /// objects from deletion.
     private func plan(
         _ request: RestoreRequest,
         then completion: @escaping Completion<(source: RestoreSource, plan: RestorePlan)>
@@ -162,6 +164,7 @@ package final class RemoteChanges {
         }
     }
 
+    /// Reads a cluster's restore point with the given number, or its newest if `number` is `nil`.
     private static func read(_ number: UInt64?, of cluster: StoreID, in bucket: any Bucket)
         throws(Fault) -> RestoreSource
     {
@@ -178,12 +181,12 @@ package final class RemoteChanges {
         }
     }
 
-    /// Writes a marker into every bucket folder with objects of the restore point, to declare that
-    /// the cluster `heir` needs those objects.
+    /// Protects the objects of a restore point from deletion, on behalf of the cluster `heir`.
     ///
-    /// A sweep, which deletes unreferenced objects, first deletes the expired restore points and
-    /// then looks for these markers. So if the restore point still exists after the markers are
-    /// written, every sweep either sees the markers or keeps the restore point's objects.
+    /// It writes a marker into every bucket folder with such objects, and then checks that the
+    /// restore point still exists. Garbage collection (a sweep) works in the opposite order: it
+    /// deletes expired restore points, and then looks for markers. So every sweep either sees the
+    /// markers or keeps the restore point's objects.
     private static func mark(_ source: RestoreSource, for heir: StoreID, in bucket: any Bucket)
         throws(BucketError)
     {
@@ -193,8 +196,10 @@ package final class RemoteChanges {
         _ = try RestorePoint.header(source.point.name, of: source.point.cluster, in: bucket)
     }
 
-    /// Returns the events that begin a restore and spread its partitions over the connected
-    /// servers; empty if the running restore can continue instead.
+    /// Returns the events that begin a restore, with its partitions spread over the connected
+    /// servers.
+    ///
+    /// Returns no events if the same restore is already running and can continue.
     private func begin(_ source: RestoreSource, _ request: RestoreRequest, in state: ClusterState)
         throws(Fault)
         -> [ClusterEvent]
@@ -221,8 +226,8 @@ package final class RemoteChanges {
                 let log = LogID(topic: topic.id, partition: UInt32(number))
                 let known = max(
                     Term(topic.initialTerm), context.view.leader(of: log.group)?.term ?? .zero)
-                // Aborting an earlier restore attempt raises the partition's assignment number to
-                // the number that the attempt had chosen.
+                // Exceed the assignment number that an earlier restore attempt chose: aborting that
+                // attempt gives the partition that number.
                 let last = max(placement.assignment, earlier[log] ?? 0)
                 seeds.append(
                     source.seed(

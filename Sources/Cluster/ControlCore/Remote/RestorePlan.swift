@@ -17,8 +17,10 @@ package struct RestorePlan: Sendable, Equatable {
         package var isUploaded: Bool
         /// The number of offsets that will be restored, over all partitions.
         package var offsetCount: Int64 = 0
-        /// The time up to which all records are restored, in milliseconds since 1970; `nil` if the
-        /// topic was not tiered, and 0 if the first upload of a partition was unfinished.
+        /// The time up to which all records are restored, in milliseconds since 1970.
+        ///
+        /// It is `nil` if the topic was not tiered, and 0 if a partition had not finished its first
+        /// upload.
         package var time: Int64?
     }
 
@@ -28,14 +30,17 @@ package struct RestorePlan: Sendable, Equatable {
         package var log: String
         /// The range from the first to the last lost record.
         package var offsets: Range<Int64>
+        /// The number of lost offsets; intact records may lie between them.
         package var offsetCount: Int64
         package var reason: String
     }
 
-    /// The maximum number of logs that one request checks.
+    /// The maximum number of logs that one restore request checks for lost objects.
     private static let checksMax = 64
 
+    /// The cluster that wrote the restore point.
     package var cluster: StoreID
+    /// The name and the times of the restore point.
     package var point: RemoteState.Point
     package var topics: [Topic]
     /// The empty topics of the new cluster, which the restore deletes.
@@ -45,8 +50,7 @@ package struct RestorePlan: Sendable, Equatable {
     package var lacksDefaults: Bool
     /// The lost records of the logs that were checked.
     package var losses: [Loss] = []
-    /// The index of the log at which the next request resumes checking; `nil` once all logs are
-    /// checked.
+    /// The index of the next log to check for lost objects; `nil` once all logs are checked.
     package var nextCheck: Int?
 
     init(_ source: RestoreSource, replacing state: ClusterState) {
@@ -84,6 +88,7 @@ package struct RestorePlan: Sendable, Equatable {
         }
     }
 
+    /// Throws if any checked log has lost records.
     func requireNoLoss() throws(Fault) {
         guard let loss = losses.first else { return }
         throw Fault(

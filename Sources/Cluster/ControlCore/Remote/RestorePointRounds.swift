@@ -10,10 +10,10 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// Makes restore points on the controller, one in each round.
+/// Makes restore points on the controller; the work for one restore point is called a round.
 ///
-/// A round asks the leaders for one row per log, which holds the state of that log's archive. It
-/// does so in three passes:
+/// In a round, the controller asks each log's leader for the log's archive state, which tells what
+/// is in the bucket. It asks in three passes:
 ///
 /// ```
 /// check the bucket ─▶ pass 1: consumer group logs, for committed offsets
@@ -22,9 +22,9 @@ internal import Replication
 ///                  ─▶ add the cluster state ─▶ commit the number ─▶ upload ─▶ commit as retained
 /// ```
 ///
-/// Each step sees everything that was committed before the step began. A restored transactional
-/// offset therefore comes with the transaction's decision or markers, and with the records that
-/// were written before it.
+/// Each step sees everything that was committed before the step began. So if a restore brings back
+/// an offset that was committed in a transaction, it also brings back the transaction's outcome
+/// (its decision or its markers) and the records written before that offset commit.
 final class RestorePointRounds {
     private enum Phase {
         case idle
@@ -35,9 +35,9 @@ final class RestorePointRounds {
         case awaitingSweep
     }
 
-    /// The delays between two requests for the leaders' archive states, in milliseconds.
+    /// The delays between two polls of the leaders for what they have uploaded, in milliseconds.
     private static let pollBackoff = Backoff<Int64>(first: 20, limit: 1000)
-    /// Milliseconds for which one request for archive states waits for the leaders' responses.
+    /// Milliseconds for which one poll waits for the leaders' responses.
     private static let responseTimeout: Int64 = 1000
     /// Milliseconds for which the controller waits for the leaders of logs that are not tiered.
     private static let localLogTimeout: Int64 = 1000
@@ -47,8 +47,8 @@ final class RestorePointRounds {
     /// The number of restore points that a server makes after startup without deleting any
     /// unreferenced objects.
     ///
-    /// If this cluster is a copy of a running cluster, it finds a restore point of the original in
-    /// that time.
+    /// The delay protects against a cloned cluster: the clone notices a restore point of the
+    /// running original before it deletes anything.
     private static let pointsBeforeSweep = 3
 
     private static let groupsMoving = Fault(.unreachable, "the consumer groups are being moved")
@@ -57,6 +57,7 @@ final class RestorePointRounds {
     private let proposals: Proposals
     private let metadata: MetadataLog
     private let monitor: BucketMonitor
+    /// Deletes unreferenced objects from the bucket, between restore points.
     private let sweeper: Sweeper
     /// When the next restore point is due; `nil` until this server, as the controller, has
     /// scheduled its first restore point.
@@ -64,8 +65,10 @@ final class RestorePointRounds {
     private var phase = Phase.idle
     /// The number of restore points that this server has made since startup.
     private var pointCount = 0
-    /// The newest retained restore point, which supplies the state of any log whose leader does not
-    /// respond in time.
+    /// The newest retained restore point.
+    ///
+    /// If a log's leader does not respond in time, the next restore point copies that log's state
+    /// from here.
     private var lastPoint: RestorePoint?
 
     init(
@@ -79,6 +82,7 @@ final class RestorePointRounds {
         sweeper = Sweeper(context, proposals, monitor)
     }
 
+    /// Registers the handler that tells the controller what this server's replicas have uploaded.
     func register(in handlers: inout PeerHandlers) {
         handlers.add(ArchiveCall.self) { [context] call, _, completion in
             context.ask(.archive(call.logs.map(\.group), round: call.round)) {
@@ -112,8 +116,9 @@ final class RestorePointRounds {
         run(in: term, settings) { [self] result in endRound(with: result, settings) }
     }
 
-    /// Checks that no restore point is being made while a sweep chooses what to delete, and checks
-    /// the sweeper's invariants.
+    /// Asserts that no restore point is being made while the sweeper chooses objects to delete.
+    ///
+    /// Also asserts the sweeper's own invariants.
     func checkInvariants() {
         precondition(
             (phase == .awaitingSweep) == (sweeper.phase == .deciding),
@@ -121,16 +126,19 @@ final class RestorePointRounds {
         sweeper.checkInvariants()
     }
 
-    /// The milliseconds until a new controller makes its first restore point: the remainder of the
-    /// interval that began with the newest restore point.
+    /// The milliseconds until a new controller makes its first restore point.
+    ///
+    /// That restore point is due one interval after the newest existing restore point.
     private func firstDelay(_ settings: PointSettings) -> Int64 {
         guard let newest = context.state.remote.points.last else { return 0 }
         let age = context.now.wall.milliseconds(since: Timestamp(rawValue: newest.time))
         return settings.interval - min(max(0, age), settings.interval)
     }
 
-    /// Schedules a retry if the restore point has failed; otherwise begins deleting unreferenced
-    /// objects if that is due.
+    /// Ends an attempt to make a restore point.
+    ///
+    /// A failure schedules a retry. A success starts the deletion of unreferenced objects, if that
+    /// is due.
     private func endRound(with result: Result<PointName, Fault>, _ settings: PointSettings) {
         monitor.recordOutcome(result, of: .point)
         phase = .idle
@@ -196,8 +204,8 @@ final class RestorePointRounds {
             do throws(BucketError) {
                 return try RestorePoint(name, of: cluster, in: bucket)
             } catch  where error.isLoss {
-                // The sweep reports the lost restore point; new restore points must not depend on
-                // it.
+                // Go on without the previous restore point, so that its loss does not block new
+                // ones. The sweeper reports the loss.
                 return nil
             }
         }
@@ -205,7 +213,7 @@ final class RestorePointRounds {
         .run(then: completion)
     }
 
-    // MARK: Collecting rows
+    // MARK: Collecting the states of the logs
 
     /// The values that stay the same while one restore point is made.
     private struct Round {
@@ -219,35 +227,42 @@ final class RestorePointRounds {
         let timeout: Int64
     }
 
-    /// One of the three passes that make a restore point; each pass collects the archive states of
-    /// a list of logs from their leaders.
+    /// One of the three passes in which the controller collects log states for a restore point.
+    ///
+    /// Each pass polls the leaders of a list of logs.
     private struct Pass {
         /// A random number by which the leaders recognize repeated requests of this pass.
         let id: UInt64
+        /// The values that all three passes of the restore point share.
         let round: Round
+        /// When this pass began, in milliseconds of the monotonic clock.
         let began: Int64
+        /// When this pass stops waiting for leaders, in milliseconds of the monotonic clock.
         let deadline: Int64
-        /// The archive states that have arrived so far.
+        /// The log states that the leaders have reported so far.
         var rows: [LogID: PointRow] = [:]
         var backoff = RestorePointRounds.pollBackoff
+        /// Whether the leaders have been asked at least once in this pass.
         var hasPolled = false
     }
 
-    /// A log to include in the restore point, and whether the controller waits until the log's
-    /// records are uploaded.
+    /// A log to include in the restore point.
+    ///
+    /// If `isUploaded` is true, the controller waits until the log's records are in the bucket.
     private typealias WantedLog = (log: LogID, isUploaded: Bool)
 
     /// Begins one pass of collecting log states for a restore point.
     ///
-    /// Its deadline is `quarters`/4 of `round.timeout` after work on the restore point began.
+    /// The pass must end when the fraction `quarters`/4 of the restore point's timeout has elapsed.
     private func beginPass(of round: Round, endingAfterQuarters quarters: Int64) -> Pass {
         Pass(
             id: context.random.next(), round: round, began: context.now.milliseconds,
             deadline: round.began + round.timeout * quarters / 4)
     }
 
-    /// The logs that store consumer groups; throws while a standalone server's groups are being
-    /// moved to the groups topic.
+    /// Returns the logs that store consumer groups, to include in the restore point.
+    ///
+    /// Throws while a standalone server's groups are being moved to the groups topic.
     private func groupLogs() throws(Fault) -> [WantedLog] {
         let hasFolder = try GroupFolder(in: context.directory).exists()
         guard context.settings.layout.hasPeers else {
@@ -258,6 +273,7 @@ final class RestorePointRounds {
         return (0..<UInt32(count)).map { (LogID(topic: GroupsTopic.id, partition: $0), true) }
     }
 
+    /// Returns the partitions of all user topics, to include in the restore point.
     private func partitions() -> [WantedLog] {
         let defaults = context.topicDefaults
         return context.state.topics.filter { !TopicName.isInternal($0.name) }.flatMap { topic in
@@ -268,8 +284,8 @@ final class RestorePointRounds {
         }
     }
 
-    /// Polls the leaders until the archive states of all logs have arrived, or the deadline has
-    /// passed.
+    /// Polls the leaders until each has reported what its logs have in the bucket, or the deadline
+    /// has passed.
     private func poll(
         _ pass: Pass, for logs: [WantedLog], after earlier: [PointRow],
         then completion: @escaping Completion<[PointRow]>
@@ -283,8 +299,8 @@ final class RestorePointRounds {
             missing.contains(where: \.isUploaded)
             ? pass.deadline : pass.began + Self.localLogTimeout
         guard !missing.isEmpty, now < deadline || !pass.hasPolled else {
-            // If the standalone server's consumer group log has moved to the groups topic, its
-            // state in the previous restore point cannot replace a missing response.
+            // Fail if the consumer groups have moved to the groups topic since the previous restore
+            // point. That restore point has no state to reuse for a silent leader of the new topic.
             let hasMoved = earlier.contains { $0.log.group == .consumerGroups }
             guard !hasMoved || !missing.contains(where: { $0.log.topic == GroupsTopic.id }) else {
                 return completion(.failure(Self.groupsMoving))
@@ -297,8 +313,9 @@ final class RestorePointRounds {
         }
     }
 
-    /// Asks the leaders once for the missing archive states, then backs off unless all `totalCount`
-    /// states have arrived.
+    /// Asks the leaders once for the log states that are still missing.
+    ///
+    /// It then waits for the backoff delay, unless all `totalCount` states have arrived.
     private func requestRows(
         of missing: [WantedLog], for pass: Pass, totalCount: Int,
         then resume: @escaping (Pass) -> Void
@@ -313,9 +330,9 @@ final class RestorePointRounds {
         for (server, logs) in logsByLeader.sorted(by: { $0.key < $1.key }) {
             context.call(server, ArchiveCall(round: pass.id, logs: logs)) { result in
                 openCount -= 1
-                // The next request repeats a failed call. It also asks again for a tiered log whose
-                // state has no time, which means that its leader has not applied the latest topic
-                // settings yet.
+                // Logs without a usable response are asked for again in the next poll. A tiered
+                // log's state is unusable if it has no time: its leader has not applied the latest
+                // topic settings yet.
                 for row in result.value?.rows ?? []
                 where row.time != .none || !uploaded.contains(row.log) {
                     pass.rows[row.log] = row
@@ -333,16 +350,17 @@ final class RestorePointRounds {
         }
     }
 
+    /// Whether the log's topic has been deleted.
     private func isDeleted(_ log: LogID) -> Bool {
         log.group != .consumerGroups && context.state.topic(id: log.topic) == nil
     }
 
     private func leader(of log: LogID) -> UInt32? { context.view.leader(of: log.group)?.server }
 
-    /// Returns the restore point's entry for each log.
+    /// Returns the state to store in the restore point for each log.
     ///
-    /// A log whose leader has not responded keeps its entry from the previous restore point,
-    /// including that entry's time.
+    /// If a log's leader has not responded, the state and its time are copied from the previous
+    /// restore point.
     private func rows(of logs: [WantedLog], _ pass: Pass, after earlier: [PointRow]) -> [PointRow] {
         let earlier = Dictionary(earlier.map { ($0.log, $0) }) { first, _ in first }
         return logs.map { log, isUploaded in
@@ -362,8 +380,7 @@ final class RestorePointRounds {
 
     // MARK: Storing
 
-    /// Commits the restore point's number in this controller's term, uploads the restore point, and
-    /// commits that it is stored.
+    /// Numbers a restore point, uploads it, and records it in the metadata log as retained.
     private func store(
         _ collected: RestorePoint, in term: Term, keeping count: Int,
         then completion: @escaping Completion<PointName>
@@ -374,8 +391,10 @@ final class RestorePointRounds {
             .run(then: completion)
     }
 
-    /// Commits the next restore point number, adds that number and the cluster state to the restore
-    /// point, and passes the result to `completion`.
+    /// Reserves the next restore point number in the metadata log.
+    ///
+    /// `completion` receives the restore point with that number and the current cluster state
+    /// added.
     private func announce(
         _ collected: RestorePoint, in term: Term,
         then completion: @escaping Completion<RestorePoint>
@@ -399,8 +418,8 @@ final class RestorePointRounds {
             .run(then: completion)
     }
 
-    /// Adds an uploaded restore point to the metadata log's list of the newest `countMax` restore
-    /// points.
+    /// Records an uploaded restore point in the metadata log, which retains the newest `countMax`
+    /// restore points.
     private func keep(
         _ point: RestorePoint, in term: Term, countMax: Int,
         then completion: @escaping Completion<PointName>
@@ -416,7 +435,8 @@ final class RestorePointRounds {
         }
     }
 
-    /// Commits an action, unless this server has lost the controller's term or a restore has begun.
+    /// Commits a change to the metadata log; fails if this server is no longer the controller of
+    /// `term`, or if a restore has begun.
     private func commit(
         in term: Term, _ decide: @escaping (ClusterState) -> RemoteChange.Action,
         then completion: @escaping Completion<Void>

@@ -6,9 +6,12 @@ package import ClusterCore
 package struct RestoreRequest: Sendable {
     /// The cluster that wrote the restore point.
     package var cluster: StoreID
-    /// The number of the restore point; `nil` selects the restore point of the running restore, or
-    /// else the newest.
+    /// The number of the restore point to restore.
+    ///
+    /// If it is `nil`, a running restore keeps its restore point, and a new restore uses the
+    /// newest.
     package var point: UInt64?
+    /// Whether to begin the restore; otherwise the request returns only a preview.
     package var isConfirmed: Bool
     /// Whether the records of missing and damaged objects are left out.
     package var skipsMissing = false

@@ -6,8 +6,10 @@ internal import CommitLog
 internal import Records
 
 extension RestoreSource {
-    /// Returns the cluster state that a restore imports; logs a warning if topic settings were
-    /// changed because the restore point lacks its topic defaults.
+    /// Returns the cluster state that a restore imports from the restore point.
+    ///
+    /// If the restore point lacks the topic defaults, topic settings may be changed so that the
+    /// topics keep all records. Such a change is logged as a warning.
     func importedState(_ context: ControlContext) -> ClusterState {
         let state = point.state.replacingUnknownDefaults(
             uploaded: Set(point.partitions.filter { $0.time != .none }.map(\.log.topic)),

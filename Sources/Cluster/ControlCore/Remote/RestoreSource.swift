@@ -9,19 +9,22 @@ internal import HostCore
 internal import RaftCore
 internal import Records
 
-/// A restore point that is used for a restore or a recovery, indexed by log.
+/// The restore point that a restore or a recovery reads from, with its log states indexed by log.
 struct RestoreSource: Sendable {
-    /// How far a restored replica's assignment number is ahead of the partition's current number,
-    /// since the partition may be reassigned during the restore.
+    /// The amount that is added to a partition's assignment number for its restored replica.
+    ///
+    /// The gap keeps the number ahead even if the partition is reassigned during the restore.
     private static let assignmentGap: UInt32 = 32
 
     let point: RestorePoint
-    /// The state of each log in the restore point; the later state for a log that was captured
-    /// twice.
+    /// The state of each log in the restore point.
+    ///
+    /// Consumer group logs appear twice in a restore point; this holds their later state.
     let rows: [LogID: PointRow]
 
-    /// The serial of each log's manifest in the previous restore point, if that restore point was
-    /// read.
+    /// For each log, the serial (upload number) of its manifest in the previous restore point.
+    ///
+    /// It is empty unless that restore point was read.
     var earlierManifests: [LogID: ObjectReference.Serial] = [:]
     /// The missing records of the logs that a recovery has checked.
     var losses: [LogID: RestorePlan.Loss] = [:]
@@ -35,7 +38,7 @@ struct RestoreSource: Sendable {
     /// the restore point is last.
     var clusters: [StoreID] { point.state.remote.ancestors + [point.cluster] }
 
-    /// The restore point's entries for logs that have an archive, without duplicates.
+    /// The restore point's log states, without duplicates and without logs that have no archive.
     var archivedRows: [PointRow] {
         let offsets = point.offsets.filter { $0.state != rows[$0.log]?.state }
         return (offsets + point.transactions + point.partitions).filter { $0.state != nil }
@@ -74,8 +77,8 @@ struct RestoreSource: Sendable {
         guard var inspection = inspection(of: row, now: now), let state = row.state else {
             return nil
         }
-        // Verify the tail objects now: damage that is found only while they are replayed can no
-        // longer be skipped.
+        // Verify the tail objects (the entries after the last uploaded segment) now. Once their
+        // replay has begun, a damaged object can no longer be skipped.
         if skipsMissing { inspection.reading = .init(from: state.end.offset) }
         let inventory = try onBucket { () throws(BucketError) in try inspection.run(bucket) }
         if !skipsMissing, let loss = loss(in: inventory) { throw Fault(.dataLoss, loss.text) }
@@ -85,8 +88,8 @@ struct RestoreSource: Sendable {
     /// Whether objects in a replica's latest manifest may already have been deleted from the
     /// bucket.
     ///
-    /// A sweep keeps the objects of the oldest manifest that a retained restore point refers to,
-    /// and of all later manifests.
+    /// Deletion spares the objects of a log's oldest manifest among the retained restore points. It
+    /// also spares the objects of all later manifests.
     func mayHaveSwept(_ replica: RemainingReplica) -> Bool {
         let log = LogID(replica.group)
         guard let count = replica.uploadCount, let newest = rows[log]?.state?.manifest.serial else {
@@ -97,8 +100,9 @@ struct RestoreSource: Sendable {
         return latest < min(newest, earlierManifests[log] ?? newest)
     }
 
-    /// Describes the first replica of a restored partition, whose term is above every leader epoch
-    /// that the partition's clients may have seen.
+    /// Chooses the assignment number and the Raft term of a restored partition's first replica.
+    ///
+    /// The term is higher than every leader epoch that the partition's clients may have seen.
     ///
     /// - Parameters:
     ///   - assignment: The partition's current assignment number; `nil` if it does not exist yet.

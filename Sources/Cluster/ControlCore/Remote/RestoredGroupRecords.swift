@@ -23,8 +23,11 @@ struct RestoredGroupRecords {
     /// The size in bytes at which a batch is closed.
     private static let batchSize = 256 << 10
 
+    /// The number of the groups topic's partition that receives the records.
     let partition: Int
+    /// The restore point that is being restored.
     let source: RestoreSource
+    /// Whether the records of missing and damaged objects are left out.
     let skipsMissing: Bool
     let bucket: any Bucket
 
@@ -50,8 +53,9 @@ struct RestoredGroupRecords {
         }
     }
 
-    /// Returns the latest value of each key in the partition's archived log, or in a standalone
-    /// server's archived consumer group log.
+    /// Reads an archived consumer group log, and returns the latest value of each key.
+    ///
+    /// The log is this partition of the groups topic, or the single log of a standalone server.
     private func replay(_ rows: [PointRow], at now: Timestamp) throws(Fault) -> [(
         key: [UInt8], value: [UInt8]
     )] {
@@ -83,6 +87,7 @@ struct RestoredGroupRecords {
         }
     }
 
+    /// The error for a consumer group record that cannot be decoded.
     private static let unsupportedRecord = Fault(
         .unsupportedFormat,
         "the restore point has a record of consumer groups in an unsupported format")
@@ -95,6 +100,7 @@ struct RestoredGroupRecords {
         guard let record = try? GroupRecord(key: key, value: value) else {
             throw Self.unsupportedRecord
         }
+        // Whether this partition of the groups topic stores the group.
         func isHere(_ group: String) -> Bool { GroupsTopic.partition(of: group) == partition }
         switch record {
         case .offset(let group, let partition, var committed?) where isHere(group):
@@ -102,8 +108,8 @@ struct RestoredGroupRecords {
                 [0, topic.id.number].contains(committed.topicID)
             else { return nil }
             let end = end(of: topic.id, partition.partition)
-            // An offset's `importRound` derives from the controller's term, and terms restart in
-            // the new cluster.
+            // Lower `importRound`, so that later offset imports can overwrite this offset. The
+            // value derives from the controller's term, and terms restart in the new cluster.
             committed.importRound = min(committed.importRound, 1)
             if committed.offset > end, !topic.isMirror {
                 committed.offset = end
@@ -126,8 +132,9 @@ struct RestoredGroupRecords {
             ?? .zero
     }
 
-    /// Whether a record describes a transaction that is being committed or aborted, and that
-    /// belongs to this partition of the groups topic.
+    /// Whether a record describes a transaction that is being committed or aborted.
+    ///
+    /// Only transactions that belong to this partition of the groups topic count.
     private func isEnding(_ key: [UInt8], _ value: [UInt8]) throws(Fault) -> Bool {
         do throws(ByteReader.Malformed) {
             guard let id = try TransactionState.id(inKey: key) else { return false }

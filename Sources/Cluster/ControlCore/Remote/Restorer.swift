@@ -11,8 +11,8 @@ internal import Replication
 
 /// Runs the restore that the committed cluster state describes.
 ///
-/// Each server builds its seeds, which are the initial logs of the restored partitions. The
-/// controller then turns all seeds into replicas with one event.
+/// Each server builds the initial logs (seeds) of the restored partitions that are assigned to it.
+/// The controller then commits one event that turns all these logs into replicas.
 ///
 /// A restarted server resumes from the committed progress, and keeps the replica directories that
 /// it has built. A missing or damaged object halts the restore on all servers, until an operator
@@ -36,6 +36,7 @@ final class Restorer {
     private let metadata: MetadataLog
     private let monitor: BucketMonitor
     private let reconciler: ReplicaReconciler
+    /// Tells which features all servers of the cluster support.
     private let gate: FeatureGate
     private var phase = Phase.ready
     /// The restore point of the running restore, once it has been read from the bucket.
@@ -88,6 +89,7 @@ final class Restorer {
             logCount == seeds.count, "a restore has \(seeds.count) seeds for \(logCount) logs")
     }
 
+    /// Whether the next step may start: no step is running, and any retry delay has passed.
     private var isReady: Bool {
         switch phase {
         case .ready: true
@@ -126,8 +128,10 @@ final class Restorer {
         }
     }
 
-    /// Starts the next step of the restore after a success, retries after a delay if the failure is
-    /// transient, and halts the restore if it is permanent.
+    /// Handles the result of one step of the restore.
+    ///
+    /// A success starts the next step. A transient failure is retried after a delay, and a
+    /// permanent failure halts the restore.
     private func endStep(_ attempt: UInt32, _ result: Result<Void, Fault>) {
         guard case .failure(let fault) = result else {
             monitor.recordOutcome(nil, of: .restore)
@@ -144,8 +148,9 @@ final class Restorer {
         proposals.submit({ _ in [halt] }, then: { _ in })
     }
 
-    /// Builds the restored logs at `indexes` of the restore's list until the deadline, then commits
-    /// which logs are built.
+    /// Builds restored logs until the deadline, then commits which logs are built.
+    ///
+    /// - Parameter indexes: The positions in `restoration.seeds` of the logs to build.
     private func build(
         _ indexes: ArraySlice<Int>, of restoration: Restoration, _ attempt: UInt32,
         from source: RestoreSource, until deadline: Int64, after built: [UInt32] = [],

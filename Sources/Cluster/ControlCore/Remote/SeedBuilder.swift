@@ -11,20 +11,23 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// Builds the initial log of one restored partition from a restore point, before any replica opens
-/// it.
+/// Builds the initial log (the seed) of one restored partition from a restore point.
+///
+/// It runs before any replica opens the log. Uploaded segments stay in the bucket; only the later
+/// entries, which are in tail objects, are copied to the disk.
 ///
 /// ```
 /// reset to the end of the segment objects ─▶ append the entries of the tail objects
 ///   ─▶ become the only voter, in a new term ─▶ append the archive state and the log start
 /// ```
 ///
-/// Entries keep their indexes, so the log continues the restore point's manifest and nothing is
-/// uploaded again. The builder writes a new manifest only if objects are lost; their offsets then
+/// Entries keep their indexes, so the new log can use the restore point's manifest, and nothing is
+/// uploaded again. If objects are lost, the builder writes a new manifest in which their offsets
 /// have no records.
 struct SeedBuilder: Sendable {
     /// The partition to build, with the assignment number and the term of its first replica.
     let seed: Restoration.Seed
+    /// The restore point from which the log is built.
     let source: RestoreSource
     /// Whether the groups topic gets only the records that are valid in a new cluster.
     let filtersGroups: Bool
@@ -35,8 +38,10 @@ struct SeedBuilder: Sendable {
     let identity: NodeIdentity
     let directory: DataDirectory
     let now: Timestamp
+    /// The random seed for the new log and for the keys of any objects that are written.
     let random: UInt64
 
+    /// The local directory in which the log is built.
     var folder: ReplicaFolder {
         ReplicaFolder(
             topic: seed.log.topic, partition: Int(seed.log.partition), assignment: seed.assignment)
@@ -92,8 +97,8 @@ struct SeedBuilder: Sendable {
         return settings
     }
 
-    /// Appends the entries of the archive's tail objects to the new log, and then begins a new
-    /// term.
+    /// Copies the archived entries after the last uploaded segment into the new log, and then
+    /// begins a new term.
     private func replay(_ inventory: ArchiveInventory, from bucket: any Bucket, into log: Log)
         throws(Fault)
     {
@@ -102,8 +107,8 @@ struct SeedBuilder: Sendable {
         let state = inventory.state
         let end = inventory.state.end
         if end.index > LogIndex(1) {
-            // Any term will do before the first entry: no replica compares it with the lost
-            // cluster's log.
+            // The term before the first entry is arbitrary, because no replica compares it with the
+            // lost cluster's log.
             try onLog { () throws(LogError) in
                 try log.reset(
                     after: end.index.previous, term: entries.first?.term ?? Term(seed.term - 1),
@@ -126,7 +131,8 @@ struct SeedBuilder: Sendable {
         }
         try beginTerm(of: log)
         let isWhole = inventory.tailGaps.isEmpty
-        // Fill the offsets of lost tail objects with gaps, so that they are never reused.
+        // If the last archived records are lost, skip their offsets, so that the offsets are never
+        // reused.
         while !isWhole, log.nextOffset < state.tailEnd.offset {
             let gap = log.gap(before: state.tailEnd.offset)
             try onLog { () throws(LogError) in try log.append(replicated: [gap], now: now) }
@@ -140,7 +146,8 @@ struct SeedBuilder: Sendable {
         }
     }
 
-    /// Appends the entries that record the archive state and the log start offset.
+    /// Appends the control entries that tell the new log where its archive is, and where the log
+    /// starts.
     private func continueArchive(_ inventory: ArchiveInventory, in bucket: any Bucket, of log: Log)
         throws(Fault)
     {
@@ -154,7 +161,8 @@ struct SeedBuilder: Sendable {
 
     /// Writes a manifest of the objects that still exist, and returns the new archive state.
     ///
-    /// If tail objects are lost, the whole tail is left out, and the first upload replaces it.
+    /// Tail objects hold the entries after the last uploaded segment. If one is lost, the manifest
+    /// lists none of them, and the replica's first upload writes those entries again.
     private func rewrite(_ inventory: ArchiveInventory, in bucket: any Bucket) throws(Fault)
         -> ArchiveState
     {
@@ -176,8 +184,8 @@ struct SeedBuilder: Sendable {
         }
     }
 
-    /// Returns a no-op in place of an entry that holds the lost cluster's Raft configuration or
-    /// archive state; returns any other entry unchanged.
+    /// Replaces an entry with a no-op if it holds the lost cluster's Raft configuration or archive
+    /// state.
     private static func neutralized(_ entry: LogEntry) -> LogEntry {
         guard entry.kind == .configuration || entry.kind == .state && !entry.isMirrorMark else {
             return entry
@@ -185,6 +193,7 @@ struct SeedBuilder: Sendable {
         return LogEntry(.noOp, term: entry.term, baseOffset: entry.baseOffset)
     }
 
+    /// Begins the restored replica's term, with that replica as the only voter.
     private func beginTerm(of log: Log) throws(Fault) {
         log.beginTerm(Term(seed.term))
         _ = try onLog { () throws(LogError) in
@@ -195,6 +204,7 @@ struct SeedBuilder: Sendable {
 
     private func fault(_ error: LogError) -> Fault { Fault(error, of: seed.log.text) }
 
+    /// Runs an operation on the log, and converts its error to a `Fault`.
     private func onLog<Value>(_ body: () throws(LogError) -> Value) throws(Fault) -> Value {
         try Result(catching: body).mapError(fault).get()
     }

@@ -11,9 +11,9 @@ internal import Replication
 
 /// Runs sweeps, which delete unreferenced objects from the bucket.
 ///
-/// A sweep chooses what to delete while no restore point is being made, and then deletes log by
-/// log. A deposed controller may continue deleting, since an unreferenced object never becomes
-/// referenced again.
+/// A sweep first chooses what to delete; no restore point is made during that time. It then deletes
+/// log by log. A deposed controller may continue deleting, since an unreferenced object never
+/// becomes referenced again.
 final class Sweeper {
     enum Phase {
         case idle
@@ -27,8 +27,8 @@ final class Sweeper {
     private enum Listing {
         /// These clusters use objects in the folder, so nothing may be deleted.
         case inherited(by: [StoreID])
-        /// The logs that have objects in the folder, and the sweep after it has read the retained
-        /// restore points.
+        /// The logs that have objects in the folder, and the `Sweep` with the retained restore
+        /// points loaded.
         case logs([LogID], Sweep)
     }
 
@@ -36,18 +36,22 @@ final class Sweeper {
     private let proposals: Proposals
     private let monitor: BucketMonitor
     private(set) var phase = Phase.idle
-    /// Whether the last sweep deleted no log objects because other clusters need them; if so, it is
-    /// retried after the next restore point.
+    /// Whether the last sweep was blocked because other clusters need this cluster's objects.
+    ///
+    /// A blocked sweep is retried after the next restore point.
     private(set) var isHeldByHeirs = false
-    /// The archive state of each log when its unreferenced objects were last deleted, so that an
-    /// idle log causes no request to the bucket.
+    /// For each log, its oldest retained archive state when its unreferenced objects were last
+    /// deleted.
+    ///
+    /// A log is skipped while that state is unchanged, so an idle log causes no bucket requests.
     private var cleaned: [LogID: ArchiveState] = [:]
     /// The clusters whose bucket folders the last sweep covered; a change resets `cleaned`.
     private var cleanedClusters: [StoreID] = []
-    /// The logs for which the last sweep found objects in the bucket, but no topic.
+    /// The logs that had objects in the bucket during the last sweep, but belonged to no known
+    /// topic.
     ///
-    /// Their objects are not deleted until the next sweep. If a running copy of this cluster
-    /// uploaded them, that copy will have revealed itself by writing a restore point by then.
+    /// Their objects are deleted one sweep later. A running copy of this cluster may have uploaded
+    /// them, and the delay gives that copy time to reveal itself with a restore point.
     private var orphans: Set<LogID> = []
     /// For each log that has recently lost objects, the number of the last restore point that may
     /// still refer to the lost objects.
@@ -59,8 +63,8 @@ final class Sweeper {
         self.monitor = monitor
     }
 
-    /// Begins deleting unreferenced objects after a restore point was made, unless the previous
-    /// sweep is still running.
+    /// Begins a sweep, which deletes unreferenced objects, unless the previous sweep is still
+    /// running.
     ///
     /// - Parameter decided: Called once the controller may begin the next restore point.
     func begin(decided: @escaping () -> Void) {
@@ -87,7 +91,7 @@ final class Sweeper {
             }
     }
 
-    /// Checks that every log with recorded lost objects is protected from deletions.
+    /// Asserts that deletions are suspended for every log that has lost objects.
     func checkInvariants() {
         for loss in context.state.remote.losses {
             precondition(
@@ -108,9 +112,9 @@ final class Sweeper {
 
     /// Passes the bucket listing to `completion` if the sweep may go on.
     ///
-    /// Fails if the objects are needed by a cluster that the operator has not released. Also fails
-    /// if a restore point, a restore or a dispute over the folder has begun since `remote` was
-    /// read.
+    /// Fails if another cluster needs the objects, unless the operator has declared that cluster
+    /// gone. Also fails if a restore point, a restore or a dispute over the folder has begun since
+    /// the sweep began.
     private func confirm(
         _ listing: Listing, madeIn remote: RemoteState,
         then completion: @escaping Completion<Listing>
@@ -121,8 +125,8 @@ final class Sweeper {
             return completion(.success(listing))
         }
         isHeldByHeirs = false
-        // Catch up with the metadata log, so that every topic in the listing is known: a topic that
-        // is created later has no objects in the listing.
+        // Catch up with the metadata log, so that this server knows every topic in the listing. A
+        // topic that is created after that cannot have objects in the listing.
         Steps(proposals.catchUp)
             .map { [context] _ throws(Fault) in
                 let present = context.state.remote
@@ -152,6 +156,7 @@ final class Sweeper {
                 + "; run cordwood remote release for each that is gone")
     }
 
+    /// Deletes the unreferenced objects of each log that needs it, and then ends the sweep.
     private func delete(_ logs: [LogID], by sweep: Sweep) {
         phase = .deleting
         var topics = sweep.topics.union(context.state.topics.map(\.id))
@@ -187,8 +192,10 @@ final class Sweeper {
         }
     }
 
-    /// Deletes the unreferenced objects of a log, or all its objects if its topic no longer exists,
-    /// and passes the number of deleted objects to `completion`.
+    /// Deletes the unreferenced objects of a log, and passes their number to `completion`.
+    ///
+    /// - Parameter isOrphan: Whether the log's topic no longer exists, so that all its objects are
+    ///   deleted.
     private func deleteGarbage(
         of log: LogID, isOrphan: Bool, by sweep: Sweep, then completion: @escaping Completion<Int>
     ) {
@@ -207,8 +214,9 @@ final class Sweeper {
         .run(then: completion)
     }
 
-    /// Whether a log's objects must not be deleted, because the retained restore points may not yet
-    /// refer to the replacements of its lost objects.
+    /// Whether deletions are suspended for a log because it has recently lost objects.
+    ///
+    /// They resume once a restore point is new enough to refer to the replacement objects.
     private func isHeld(_ log: LogID, from sweep: Sweep) -> Bool {
         pointNumberOfLoss[log].map { sweep.newestNumber <= $0 } ?? false
     }
@@ -225,6 +233,7 @@ final class Sweeper {
         }
     }
 
+    /// Ends the sweep, and reports its result to the bucket monitor.
     private func end(_ result: Result<Void, Fault>) {
         phase = .idle
         monitor.recordOutcome(result, of: .sweep)
