@@ -123,16 +123,23 @@ def test_a_standalone_server_is_restored_into_a_cluster_and_that_into_another(ma
     assert all(ancestor.keys(f"heirs/{site.id}") for ancestor in ancestors)
 
 
-def test_a_restore_shows_its_progress_and_continues_after_a_crash(make_site):
+def lose_a_cluster(make_site):
+    """Returns a lost cluster, its records, and the words of requests that only a restore makes."""
     old = make_site()
     old.run("topic", "create", "orders", "-p", 3)
-    values = [old.write("orders", [f"in-{number}"], number)[0] for number in range(3)]
-    folder = old.folder("orders")
-    old.save()
+    folder, values = old.folder("orders"), []
+    for name in "first", "second":
+        values += [old.write("orders", [f"{name}-{number}"], number)[0] for number in range(3)]
+        old.save()
     old.vanish()
+    # A preview opens only the oldest tail object of each partition; this is the second upload.
+    return old, values, ("GET", folder, f"-{2:020}-", ".tail")
 
+
+def test_a_restore_shows_its_progress_and_continues_after_a_crash(make_site):
+    old, values, requests = lose_a_cluster(make_site)
     new = make_site(3)
-    new.proxy.hold("GET", folder, ".tail")
+    new.proxy.hold(*requests)
     with new.launch("cluster", "restore", old.id, "--yes") as command:
         try:
             assert any(re.match(r"\d+ of \d+ partitions built", line) for line in command.stdout)
@@ -159,16 +166,10 @@ def test_a_restore_shows_its_progress_and_continues_after_a_crash(make_site):
 
 
 def test_a_restore_is_repeated_without_a_server_that_is_lost_meanwhile(make_site):
-    old = make_site()
-    old.run("topic", "create", "orders", "-p", 3)
-    values = [old.write("orders", [f"in-{number}"], number)[0] for number in range(3)]
-    folder = old.folder("orders")
-    old.save()
-    old.vanish()
-
+    old, values, requests = lose_a_cluster(make_site)
     new = make_site(3)
     new.run("cluster", "status", "--wait")
-    new.proxy.hold("GET", folder, ".tail")
+    new.proxy.hold(*requests)
     with new.launch("cluster", "restore", old.id, "--yes") as command:
         is_begun = new.proxy.is_holding.wait(SECONDS)
         command.kill()
