@@ -148,10 +148,10 @@ extension Log {
     /// The position after the committed entries whose transactions are all settled.
     private var settledEnd: LogPosition {
         let committed = LogPosition(index: commitIndex.next, offset: highWatermark)
-        guard let open = transactions.entries.first?.index, open < committed.index else {
-            return max(committed, segments[0].header.start)
+        let open = transactions.entries.first.map {
+            LogPosition(index: $0.index, offset: $0.offset)
         }
-        return (segments.last { $0.header.baseIndex <= open } ?? segments[0]).header.start
+        return max(min(committed, open ?? committed), segments[0].header.start)
     }
 
     /// The offsets that the files have, and that segment objects could be made of.

@@ -110,6 +110,21 @@ struct ArchiveInspectionTests {
         #expect(try leader.records() == leader.retained)
     }
 
+    @Test("a follower can re-upload each record before its first open transaction")
+    func beforeOpenTransaction() throws {
+        let leader = try ArchiveHarness(segmentSize: 1 << 20)
+        try leader.lead()
+        try leader.fill(3)
+        let end = leader.log.nextOffset
+        try leader.appendInTransaction(sequence: 0)
+        let follower = try ArchiveHarness(leader.bucket, segmentSize: 1 << 20)
+        try follower.follow(leader)
+        #expect(follower.log.uploadableOffsets == .zero..<end)
+        let plan = try #require(follower.log.planRescue(of: .zero..<end, now: ArchiveHarness.now))
+        #expect(plan.segments.map(\.end.offset) == [end])
+        #expect(try follower.run(plan, for: .rescuing) == nil)
+    }
+
     @Test("a lost manifest and its pages are rebuilt without uploading any segment again")
     func manifests() throws {
         let harness = try ArchiveHarness.evicted()
