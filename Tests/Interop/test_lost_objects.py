@@ -204,6 +204,34 @@ def test_a_follower_uploads_the_last_copy_before_a_snapshot_resets_it(make_site)
     assert site.read("orders") == values
 
 
+def test_a_follower_is_reset_only_after_unreadable_records_are_given_up(make_site):
+    site = make_site(3, NO_SWEEP)
+    site.run("cluster", "status", "--wait")
+    values = write_segments(site, "orders", 1)
+    site.save()
+    follower = site.servers[3]
+    follower.kill()
+    eventually(lambda: site.attempt("topic", "describe", "orders").returncode == 0
+               and site.attempt("topic", "config", "orders", *KEPT).returncode == 0,
+               SECONDS, "new leaders")
+    for number in range(3):
+        values += site.write("orders", [f"later-{number}"])
+        time.sleep(0.3)
+    evict(site, "orders", 22)
+    wait_for_first_stores(site, [False, False, True])
+    for key in objects(site, "orders", ".segment"):
+        site.bucket.delete(key)
+    assert not verify(site, "orders")["ok"]
+
+    follower.start()
+    site.wait_for_problem(LOST, "offsets from 20 and before 22")
+    site.save()
+    wait_for_first_stores(site, [False, False, True])
+    site.run("topic", "trim", "orders", "-p", 0, "--before", 22, "--yes")
+    site.run("cluster", "status", "--wait")
+    assert site.read("orders") == values[22:]
+
+
 def test_a_move_waits_for_the_upload_of_the_last_copy(make_site):
     site = make_site(3, NO_SWEEP)
     site.run("cluster", "status", "--wait")

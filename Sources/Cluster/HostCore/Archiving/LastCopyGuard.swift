@@ -13,12 +13,12 @@ internal import Replication
 ///
 /// Each replica evicts independently, so one replica may have segments that all other replicas
 /// lack. The leader lets a replica drop its segments only if a recent check has found all objects
-/// in the bucket. If objects are known to be lost, the leader instead waits until no replica
-/// reports having their records.
+/// in the bucket. If objects are known to be lost, the leader instead waits until their
+/// records are uploaded again, put back or trimmed.
 ///
 /// Availability takes priority in two cases. First, an unresponsive replica is replaced without a
-/// check. Second, a follower is reset by a Raft snapshot if the partition cannot commit without
-/// that follower, or if the bucket does not respond.
+/// check. Second, a follower is reset by a Raft snapshot if the partition has lacked a majority
+/// without that follower for 5 s, or if the bucket does not respond.
 final class LastCopyGuard {
     private enum State {
         /// A check of the log's objects in the bucket is queued or running.
@@ -32,6 +32,8 @@ final class LastCopyGuard {
     ///
     /// The wait starts again whenever a check of any log on this shard succeeds.
     private static let snapshotTimeout: Int64 = 15_000
+    /// The most milliseconds for which a leader delays a Raft snapshot that it needs to commit.
+    private static let majorityTimeout: Int64 = 5000
     /// Milliseconds for which the result of a successful check is valid.
     private static let checkValidity: Int64 = 5000
 
@@ -42,6 +44,8 @@ final class LastCopyGuard {
 
     private let node: ReplicaNode
     private var states: [RaftGroupID: State] = [:]
+    /// When each leader first delayed a Raft snapshot that it needs to commit.
+    private var majorityWaits: [RaftGroupID: (term: Term, since: Int64)] = [:]
     /// The Raft groups whose objects wait to be checked in the bucket.
     private var due: [RaftGroupID] = []
     /// The Raft groups whose objects are being checked in the bucket.
@@ -51,7 +55,10 @@ final class LastCopyGuard {
 
     init(_ node: ReplicaNode) { self.node = node }
 
-    func remove(_ group: RaftGroupID) { states[group] = nil }
+    func remove(_ group: RaftGroupID) {
+        states[group] = nil
+        majorityWaits[group] = nil
+    }
 
     /// Whether replicas may be removed from a Raft group now; if not, the leader retries later.
     func permitsRemoval(of members: [ReplicaID], by leader: Replica) -> Bool {
@@ -83,9 +90,24 @@ final class LastCopyGuard {
             $0.isVoter && $0.isActive && $0.id != snapshot.message.to
                 && $0.match >= leader.raft.startIndex
         }
-        guard 2 * (others.count + 1) > leader.raft.configuration.voters.count else { return true }
+        guard 2 * (others.count + 1) > leader.raft.configuration.voters.count else {
+            return hasWaitedForMajority(leader)
+        }
+        majorityWaits[leader.group] = nil
         guard case .wanted(let since) = states[leader.group] else { return false }
         return node.now.milliseconds - max(since, lastSuccess ?? since) >= Self.snapshotTimeout
+    }
+
+    /// Whether a leader that cannot commit without a Raft snapshot has delayed it long enough.
+    ///
+    /// Right after an election, the other followers may only not have responded yet.
+    private func hasWaitedForMajority(_ leader: Replica) -> Bool {
+        let now = node.now.milliseconds
+        guard let wait = majorityWaits[leader.group], wait.term == leader.raft.term else {
+            majorityWaits[leader.group] = (leader.raft.term, now)
+            return false
+        }
+        return now - wait.since >= Self.majorityTimeout
     }
 
     /// Whether a replica may lose its local segments; queues a check of the bucket if one is
@@ -98,7 +120,9 @@ final class LastCopyGuard {
         }
         if let loss = losses.byGroup[group] {
             states[group] = nil
-            return loss.keeper == nil && !loss.silentServers.contains(member.server)
+            // A replica that is behind may have unreadable records in a transaction that is still
+            // open there. It cannot upload them without the outcome, so it reports none.
+            return loss.keeper == nil && loss.unreadable == nil
         }
         switch states[group] {
         case .intact(let time) where now - time <= Self.checkValidity: return true
