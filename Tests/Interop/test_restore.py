@@ -115,8 +115,9 @@ def test_a_standalone_server_is_restored_into_a_cluster_and_that_into_another(ma
         ancestors.append(site)
         site = make_site().restore(site)
         # The check for unreadable objects opens the oldest segment; the restore reads none.
-        assert len({target for method, target in site.proxy.log
-                    if method == "GET" and ancestors[-1].id in target and ".segment" in target}) <= 1
+        opened = {target for method, target in site.proxy.log
+                  if method == "GET" and ancestors[-1].id in target and ".segment" in target}
+        assert len(opened) <= 1
         assert site.read("orders") == values and offset(site, "billing") == len(values)
         values += site.write("orders", [f"after-{generation}"])
         assert last_epoch(site, "orders") >= 1000 * len(ancestors)
