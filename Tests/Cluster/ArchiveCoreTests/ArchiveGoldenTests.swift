@@ -64,7 +64,9 @@ struct ArchiveGoldenTests {
             manifest: sample.object, start: Offset(1), end: sample.first, tailEnd: sample.end)
         var row = PointRow(log: ArchiveHarness.id, state: nil, term: Term(5))
         (point.offsets, point.transactions) = ([row], [row])
-        (row.state, row.lastTerm, row.time) = (state, Term(4), Timestamp(milliseconds: 800))
+        row.state = state
+        row.lastTerm = Term(4)
+        row.coverage = .complete(upTo: Timestamp(milliseconds: 800))
         point.partitions = [row]
         point.state.apply(.server(.found(store: cluster, name: "a")))
         let bucket = SimulatedBucket()

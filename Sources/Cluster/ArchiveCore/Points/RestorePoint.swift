@@ -58,7 +58,7 @@ package struct RestorePoint: Sendable, Equatable {
 
     /// The restore point's name and times, as the metadata log stores them.
     package var summary: RemoteState.Point {
-        let oldest = rows.map(\.time).filter { $0 != .none }.reduce(time, min)
+        let oldest = rows.compactMap(\.coverage.encodedTime).reduce(time, min)
         return RemoteState.Point(name: name, time: time.rawValue, oldestTime: oldest.rawValue)
     }
 

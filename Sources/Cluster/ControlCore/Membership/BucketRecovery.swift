@@ -114,7 +114,7 @@ struct BucketRecovery {
         where replicas.contains { $0.survivor.id == id && source.mayHaveSwept($0) }:
             // If tiered storage was turned off, the bucket has no records of the partition. The
             // replica may have downloaded them all, so recover from the replica.
-            return row.time == .none && row.start == row.end ? nil : row
+            return !row.isTiered && row.start == row.end ? nil : row
         case .loss, .restoration:
             // A replica whose term is later than the restore point's is not behind. Either it has
             // all log entries of the restore point, or a later recovery has restored it.

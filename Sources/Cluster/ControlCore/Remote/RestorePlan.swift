@@ -62,7 +62,7 @@ package struct RestorePlan: Sendable, Equatable {
             let rows = (0..<UInt32(stored.partitionCount)).compactMap {
                 source.rows[LogID(topic: stored.id, partition: $0)]
             }
-            let time = rows.map(\.time).filter { $0 != .none }.min()
+            let time = rows.compactMap(\.coverage.encodedTime).min()
             var topic = Topic(
                 name: stored.name, partitionCount: stored.partitionCount, isUploaded: time != nil)
             topic.time = time?.rawValue

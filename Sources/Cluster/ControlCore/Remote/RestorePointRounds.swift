@@ -331,10 +331,10 @@ final class RestorePointRounds {
             context.call(server, ArchiveCall(round: pass.id, logs: logs)) { result in
                 openCount -= 1
                 // Logs without a usable response are asked for again in the next poll. A tiered
-                // log's state is unusable if it has no time: its leader has not applied the latest
-                // topic settings yet.
+                // log's state is unusable if it says "not tiered": its leader has not applied the
+                // latest topic settings yet.
                 for row in result.value?.rows ?? []
-                where row.time != .none || !uploaded.contains(row.log) {
+                where row.isTiered || !uploaded.contains(row.log) {
                     pass.rows[row.log] = row
                 }
             }
@@ -368,11 +368,12 @@ final class RestorePointRounds {
             var row = pass.rows[log] ?? earlier[log] ?? PointRow(log: log, state: nil, term: known)
             row.term = max(row.term, known)
             if !isUploaded || pass.rows[log] != nil {
-                row.time = isUploaded ? pass.round.time : .none
-            } else if row.time == .none {
+                row.coverage = isUploaded ? .complete(upTo: pass.round.time) : .notTiered
+            } else if !row.isTiered {
                 // A log that is absent from the previous restore point had no records at the time
                 // of that restore point.
-                row.time = (earlier[log] == nil ? lastPoint?.time : nil) ?? Timestamp(rawValue: 0)
+                let time = earlier[log] == nil ? lastPoint?.time : nil
+                row.coverage = time.map { .complete(upTo: $0) } ?? .awaitingFirstUpload
             }
             return row
         }

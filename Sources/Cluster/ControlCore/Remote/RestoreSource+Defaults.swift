@@ -12,7 +12,7 @@ extension RestoreSource {
     /// topics keep all records. Such a change is logged as a warning.
     func importedState(_ context: ControlContext) -> ClusterState {
         let state = point.state.replacingUnknownDefaults(
-            uploaded: Set(point.partitions.filter { $0.time != .none }.map(\.log.topic)),
+            uploaded: Set(point.partitions.filter(\.isTiered).map(\.log.topic)),
             archived: Set(point.partitions.filter { $0.state != nil }.map(\.log.topic)))
         let changed = zip(state.topics, point.state.topics).filter { $0 != $1 }.map(\.0.name)
         guard !changed.isEmpty else { return state }

@@ -79,7 +79,7 @@ final class ArchiveGoals {
             row.start = min(log.logStartOffset, row.end)
             row.lastTerm = log.termHistory.term(at: state.tailEnd.index.previous) ?? .zero
         }
-        if replica.isUploaded { row.time = node.now.wall }
+        if replica.isUploaded { row.coverage = .complete(upTo: node.now.wall) }
         goals[group]?.isUploaded = true
         return row
     }

@@ -46,8 +46,8 @@ struct RestoreCheck {
 
     /// The time on the timeline before which a row has everything; `nil` if it promises nothing.
     private func promise(of row: PointRow) -> Int64? {
-        guard row.time != .none else { return nil }
-        let time = row.time.rawValue - World.epoch - source.plan.skewMax
+        guard let covered = row.coverage.encodedTime else { return nil }
+        let time = covered.rawValue - World.epoch - source.plan.skewMax
         // The controller's clock may have jumped.
         return time < timeline.now ? time : nil
     }
@@ -88,7 +88,7 @@ struct RestoreCheck {
 
     /// Whether a log is uploaded in the point's row, and in its state, which is a little later.
     private func isUploaded(_ row: PointRow) -> Bool {
-        guard row.time != .none, let topic = point.state.topic(id: row.log.topic) else {
+        guard row.isTiered, let topic = point.state.topic(id: row.log.topic) else {
             return false
         }
         return TopicDefaults().settings(of: topic).values.isUploading
@@ -176,7 +176,7 @@ struct RestoreCheck {
             timeline.fail(
                 "the committed offset \(commit.offset) of \(commit.group) is not restored")
         }
-        guard point.rows.allSatisfy({ $0.time == point.time || $0.time == .none }) else { return }
+        guard point.rows.allSatisfy({ $0.coverage == .complete(upTo: point.time) || !$0.isTiered }) else { return }
         for serial in restored.values.flatMap(\.values).sorted().map(
             UInt64.init(truncatingIfNeeded:))
         {
@@ -184,7 +184,7 @@ struct RestoreCheck {
             for record in source.transactions.records(besides: serial) {
                 guard
                     point.partitions.contains(where: {
-                        $0.log.group == record.group && $0.time != .none
+                        $0.log.group == record.group && $0.isTiered
                     }),
                     let replica = heir.running.compactMap({ $0.shards.replica(of: record.group) })
                         .first,

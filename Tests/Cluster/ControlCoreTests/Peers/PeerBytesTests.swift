@@ -107,7 +107,7 @@ struct PeerBytesTests {
         let log = LogID(topic: TopicID(high: 1, low: .max), partition: 7)
         var row = PointRow(log: log, state: state, term: Term(3))
         row.lastTerm = Term(2)
-        row.time = Timestamp(milliseconds: 4)
+        row.coverage = .complete(upTo: Timestamp(milliseconds: 4))
         row.start = 6
         check(
             ArchiveCall.Response(rows: [row]),
