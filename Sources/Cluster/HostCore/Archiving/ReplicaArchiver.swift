@@ -209,24 +209,23 @@ package final class ReplicaArchiver {
         }
         evictor.tick(replicas)
         let needs = replicas.compactMap { replica in
-            uploadDueTime(of: replica).map { (time: $0, group: replica.group) }
+            uploadNeed(of: replica).map { (need: $0, group: replica.group) }
         }
-        due = needs.sorted { ($0.time, $0.group) > ($1.time, $1.group) }.map(\.group)
+        due = needs.sorted { ($0.need, $0.group) > ($1.need, $1.group) }.map(\.group)
     }
 
-    /// The time since which an upload of the log is due; `nil` if no upload is due.
+    /// How urgent the log's next upload is; `nil` if no upload is due.
     ///
-    /// For an upload that replaces lost objects it is `Timestamp.none`, which sorts before all
-    /// other times.
-    private func uploadDueTime(of replica: Replica) -> Timestamp? {
+    /// An upload that replaces lost objects is the most urgent.
+    private func uploadNeed(of replica: Replica) -> UploadNeed? {
         guard running[replica.group] == nil,
             failures[replica.group].map({ node.now.milliseconds - $0.time >= retryPause }) ?? true
         else { return nil }
         guard replica.isReady else {
-            return offsetsToRescue(of: replica).map { _ in Timestamp.none }
+            return offsetsToRescue(of: replica).map { _ in .immediate }
         }
-        guard !needsMending(replica) else { return Timestamp.none }
-        return replica.log.uploadNeed ?? goals.round(awaiting: replica).map { _ in node.now.wall }
+        guard !needsMending(replica) else { return .immediate }
+        return replica.log.uploadNeed ?? goals.round(awaiting: replica).map { _ in .waiting(since: node.now.wall) }
     }
 
     /// Returns the upload steps to run now.
@@ -247,7 +246,7 @@ package final class ReplicaArchiver {
     /// Plans the upload of a Raft group's log and queues its first step, if an upload is still due.
     private func begin(_ group: RaftGroupID) {
         guard let bucket, let cluster = permit.cluster, let replica = node.replica(of: group),
-            uploadDueTime(of: replica) != nil
+            uploadNeed(of: replica) != nil
         else { return }
         let round = goals.round(awaiting: replica)
         let now = node.now.wall

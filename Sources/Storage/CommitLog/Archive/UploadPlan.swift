@@ -93,10 +93,14 @@ extension Log {
         return archive.tailEnd.offset >= end && !hasDeleted && !isTailOutdated
     }
 
-    /// The creation time of the oldest segment that waits for an upload; `nil` if no upload is due.
-    package var uploadNeed: Timestamp? {
-        if let first = uploadable.first { return closed[first].header.created }
-        return hasObsoleteObjects || mayEndArchive ? Timestamp.none : nil
+    /// How urgent the log's next upload is; `nil` if no upload is due.
+    package var uploadNeed: UploadNeed? {
+        guard let first = uploadable.first else {
+            return hasObsoleteObjects || mayEndArchive ? .immediate : nil
+        }
+        // The header of a segment that a repair has written stores no creation time.
+        let created = closed[first].header.created
+        return created == .none ? .immediate : .waiting(since: created)
     }
 
     /// The bytes of the closed segments that wait for their upload.
