@@ -103,9 +103,9 @@ final class UnopenedLogSearch {
     }
 
     /// The servers with a replica of a Raft group, each with the replica's assignment number.
-    private func assignments(of group: RaftGroupID) -> [(server: UInt32, assignment: UInt32)] {
+    private func assignments(of group: RaftGroupID) -> [(server: UInt32, assignment: UInt32?)] {
         let state = context.state
-        guard group != .metadata else { return state.servers.map { ($0.number, 0) } }
+        guard group != .metadata else { return state.servers.map { ($0.number, nil) } }
         return state.placement(of: group)?.replicas.map { ($0.server, $0.assignment) } ?? []
     }
 

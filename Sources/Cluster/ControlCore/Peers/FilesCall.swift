@@ -11,7 +11,7 @@ internal import Replication
 /// response has:
 ///
 /// - the topic id and the partition (u32)
-/// - the replica's assignment number (u32)
+/// - the replica's assignment number (u32), or 0 for the metadata log
 /// - 1 for the old files that a rebuild has set aside, or 0 for the current files (u8)
 struct FilesCall: PeerCall {
     typealias Response = FilesCall
@@ -32,14 +32,16 @@ extension FilesCall {
 
 extension UnopenedLog: ByteCodable {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        let group = try reader.read(RaftGroupID.self)
+        let number = try reader.read(UInt32.self)
         self.init(
-            group: try reader.read(), assignment: try reader.read(),
+            group: group, assignment: group == .metadata && number == 0 ? nil : number,
             isAside: try reader.readStrictBool())
     }
 
     package func append(to bytes: inout [UInt8]) {
         bytes.write(group)
-        bytes.write(assignment)
+        bytes.write(assignment ?? 0)
         bytes.write(isAside)
     }
 }

@@ -155,8 +155,8 @@ final class GroupReconciler {
             let term = replica.raft.term
             if let goal = goals[group], let wanted = goal.members, replica.raft.membersAreSettled {
                 if replica.raft.configuration == wanted {
-                    if goal.assignment > 0 {
-                        settled.append(SettledGroup(group: group, assignment: goal.assignment))
+                    if let assignment = goal.assignment {
+                        settled.append(SettledGroup(group: group, assignment: assignment))
                     }
                 } else if group == .metadata || state.confirmedTerm == term {
                     // The metadata log's wanted members need no confirmation: the log's leader is

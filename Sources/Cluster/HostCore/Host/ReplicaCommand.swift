@@ -165,15 +165,15 @@ package struct HostResponse: Sendable {
 package struct GroupGoal: Sendable, Equatable {
     /// The members that the group should have; `nil` if no change is pending.
     package var members: Configuration?
-    /// The sequence number of the replica assignment that asks for `members`; 0 for the metadata
-    /// log.
+    /// The sequence number of the replica assignment that asks for `members`.
     ///
-    /// The leader reports this assignment as complete once the Raft group has these members.
-    package var assignment: UInt32
+    /// The leader reports this assignment as complete once the Raft group has these members. It is
+    /// `nil` if no change is pending, and for the metadata log, which has no assignments.
+    package var assignment: UInt32?
     /// The server that should lead; `nil` for any.
     package var leader: UInt32?
 
-    package init(members: Configuration? = nil, assignment: UInt32 = 0, leader: UInt32? = nil) {
+    package init(members: Configuration? = nil, assignment: UInt32? = nil, leader: UInt32? = nil) {
         self.members = members
         self.assignment = assignment
         self.leader = leader

@@ -10,23 +10,26 @@ package struct UnopenedLog: Sendable, Hashable {
     /// The sequence number of the partition's replica assignment that placed the replica on its
     /// server.
     ///
-    /// It is 0 for the metadata log.
-    package var assignment: UInt32
+    /// It is `nil` for the metadata log.
+    package var assignment: UInt32?
     /// Whether the directory holds the replica's files from before a rebuild.
     package var isAside: Bool
 
-    package init(group: RaftGroupID, assignment: UInt32, isAside: Bool) {
+    package init(group: RaftGroupID, assignment: UInt32?, isAside: Bool) {
         self.group = group
         self.assignment = assignment
         self.isAside = isAside
     }
 
     /// The path within the data directory.
-    package var name: String {
+    package var name: String { isAside ? logFolderName + AsideFolder.suffix + "/log" : logFolderName }
+
+    /// The path of the replica's current log within the data directory.
+    private var logFolderName: String {
+        guard group != .metadata, let assignment else { return "meta" }
         let folder = ReplicaFolder(
             topic: group.topic, partition: Int(group.partition), assignment: assignment)
-        let own = group == .metadata ? "meta" : "partitions/\(folder.name)"
-        return isAside ? own + AsideFolder.suffix + "/log" : own
+        return "partitions/\(folder.name)"
     }
 
     /// Whether the directory has files, or cannot be read; blocks.
