@@ -64,7 +64,7 @@ extension RemainingReplica: ByteCodable {
         static let votes = Flags(rawValue: 1)
         static let canLead = Flags(rawValue: 2)
         static let isLeaving = Flags(rawValue: 4)
-        static let hasUploadCount = Flags(rawValue: 8)
+        static let hasLatestUpload = Flags(rawValue: 8)
     }
 
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
@@ -73,7 +73,7 @@ extension RemainingReplica: ByteCodable {
         let lastIndex = try reader.read(LogIndex.self)
         let lastTerm = try reader.read(Term.self)
         let term = try reader.read(Term.self)
-        let uploadCount = try reader.read(UInt32.self)
+        let uploadSequence = try reader.read(UInt32.self)
         let flags = try reader.read(Flags.self)
         let end = try reader.read(Offset.self)
         let configuration = Configuration(
@@ -86,7 +86,9 @@ extension RemainingReplica: ByteCodable {
             votes: flags.contains(.votes), canLead: flags.contains(.canLead))
         survivor.isLeaving = flags.contains(.isLeaving)
         self.init(group: group, survivor: survivor, end: end)
-        if flags.contains(.hasUploadCount) { self.uploadCount = uploadCount }
+        if flags.contains(.hasLatestUpload) {
+            latestUpload = uploadSequence == 0 ? .inEarlierTerm : .inLastTerm(sequence: uploadSequence)
+        }
     }
 
     package func append(to bytes: inout [UInt8]) {
@@ -94,14 +96,19 @@ extension RemainingReplica: ByteCodable {
         if survivor.votes { flags.insert(.votes) }
         if survivor.canLead { flags.insert(.canLead) }
         if survivor.isLeaving { flags.insert(.isLeaving) }
-        if uploadCount != nil { flags.insert(.hasUploadCount) }
+        if latestUpload != nil { flags.insert(.hasLatestUpload) }
+        let uploadSequence: UInt32 =
+            switch latestUpload {
+            case .inLastTerm(let sequence): sequence
+            case .inEarlierTerm, nil: 0
+            }
 
         bytes.write(wideGroup: group)
         bytes.write(survivor.id)
         bytes.write(survivor.lastIndex)
         bytes.write(survivor.lastTerm)
         bytes.write(survivor.term)
-        bytes.write(uploadCount ?? 0)
+        bytes.write(uploadSequence)
         bytes.write(flags)
         bytes.write(end)
         bytes.write(members: survivor.configuration.voters)

@@ -92,12 +92,16 @@ struct RestoreSource: Sendable {
     /// also spares the objects of all later manifests.
     func mayHaveSwept(_ replica: RemainingReplica) -> Bool {
         let log = LogID(replica.group)
-        guard let count = replica.uploadCount, let newest = rows[log]?.state?.manifest.serial else {
+        guard let upload = replica.latestUpload, let newest = rows[log]?.state?.manifest.serial else {
             return false
         }
-        let latest = ObjectReference.Serial(
-            term: replica.survivor.lastTerm, sequence: UInt64(count))
-        return latest < min(newest, earlierManifests[log] ?? newest)
+        let oldest = min(newest, earlierManifests[log] ?? newest)
+        let term = replica.survivor.lastTerm
+        switch upload {
+        case .inEarlierTerm: return term <= oldest.term
+        case .inLastTerm(let sequence):
+            return ObjectReference.Serial(term: term, sequence: UInt64(sequence)) < oldest
+        }
     }
 
     /// Chooses the assignment number and the Raft term of a restored partition's first replica.

@@ -372,8 +372,8 @@ extension RemainingReplica {
         var survivor = replica.raft.survivor
         if replica.isDamaged || replica.log.failure != nil { survivor.canLead = false }
         self.init(group: replica.group, survivor: survivor, end: replica.log.nextOffset)
-        uploadCount = replica.log.latestManifest.map {
-            $0.term < survivor.lastTerm ? 0 : UInt32(clamping: $0.sequence)
+        latestUpload = replica.log.latestManifest.map {
+            $0.term < survivor.lastTerm ? .inEarlierTerm : .inLastTerm(sequence: UInt32(clamping: $0.sequence))
         }
     }
 }

@@ -67,16 +67,21 @@ package struct UnconfirmedGoal: Sendable, Equatable {
 
 /// A replica that survives the loss of other servers, with the offset after its last record.
 package struct RemainingReplica: Sendable, Equatable {
+    /// When the replica's latest archive manifest was uploaded.
+    package enum LatestUpload: Sendable, Equatable {
+        /// The upload dates from an earlier term than the log's last entry.
+        case inEarlierTerm
+        /// The upload has this sequence number in the term of the log's last entry.
+        case inLastTerm(sequence: UInt32)
+    }
+
     package var group: RaftGroupID
     /// The replica's Raft state, from which the most up-to-date surviving replica is chosen.
     package var survivor: Survivor
     package var end: Offset
-    /// The sequence number of the replica's latest archive manifest.
-    ///
-    /// It is 0 if the manifest was uploaded in an earlier term than that of the log's last entry.
-    /// It is `nil` if the log has no archive, or if the server's release does not report the
-    /// number.
-    package var uploadCount: UInt32?
+    /// The replica's latest upload; `nil` if the log has no archive, or if the server's release does
+    /// not report uploads.
+    package var latestUpload: LatestUpload?
 
     package init(group: RaftGroupID, survivor: Survivor, end: Offset) {
         self.group = group

@@ -235,7 +235,7 @@ struct PeerBytesTests {
             """)
         #expect(RemainsCall.Response(decoding: response.encoded)?.replicas == replicas)
         var archived = replicas
-        archived[0].uploadCount = 7
+        archived[0].latestUpload = .inLastTerm(sequence: 7)
         let bytes = RemainsCall.Response(replicas: archived).encoded
         // Only the flags differ, of which earlier releases read three bits.
         var expected = response.encoded
