@@ -55,8 +55,10 @@ package struct Sweep: Sendable {
         !remote.isDisputed && !remote.isHolding && (remote.ownsAncestors || clusters.count == 1)
     }
 
-    /// The number of the newest restore point that the sweep knows.
-    package var newestNumber: UInt64 { points.last?.number ?? 0 }
+    /// Whether the sweep knows a retained restore point with a higher number.
+    package func knowsPoint(after number: UInt64) -> Bool {
+        points.last.map { $0.number > number } ?? false
+    }
 
     /// Deletes the restore points that are no longer retained, unless other clusters need objects
     /// in the swept folders.

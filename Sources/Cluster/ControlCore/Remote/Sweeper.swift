@@ -218,7 +218,7 @@ final class Sweeper {
     ///
     /// They resume once a restore point is new enough to refer to the replacement objects.
     private func isHeld(_ log: LogID, from sweep: Sweep) -> Bool {
-        pointNumberOfLoss[log].map { sweep.newestNumber <= $0 } ?? false
+        pointNumberOfLoss[log].map { !sweep.knowsPoint(after: $0) } ?? false
     }
 
     /// Tracks which logs have lost objects; every server calls this after each change of the

@@ -20,9 +20,8 @@ package struct StoredLog: Sendable {
     var vouched = DurableExtent.none
     /// The part of a compacted log from which tombstones may have been purged.
     var purge = PurgeExtent.none
-    /// The index of the last entry that was synced but not known to be committed.
-    ///
-    /// It is zero if there is no such entry.
+    /// The index up to which the log must have the entries that were synced but not known to be
+    /// committed.
     var pinned = LogIndex.zero
     /// The index and term of the last entry that the journal records as synced.
     ///
@@ -139,7 +138,7 @@ extension StoreCheck {
             return log
         }
         var logs = [log("meta", .metadata, RaftGroupID.metadata.high)]
-        logs[0].hasCopies = membership?.server ?? 0 > ClusterState.founder
+        logs[0].hasCopies = membership.map { $0.server > ClusterState.founder } ?? false
         // A missing `meta/` folder alone does not count as damage, because a starting server
         // creates the folder.
         logs[0].needsFiles = logs[0].needsFolder && logs[0].hasCopies

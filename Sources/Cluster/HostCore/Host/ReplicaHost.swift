@@ -79,7 +79,7 @@ package final class ReplicaHost {
         mirrors.configure(replica.group, spec.topicSettings?.mirror)
         reconciler.add(replica, syncingAlone: spec.syncingAlone, isRelaxed: spec.relaxesReplication)
         reportControllers(of: replica)
-        if replica.group == .metadata, node.settings.cluster != 0 { barrier = DiscardBarrier() }
+        if replica.group == .metadata, node.settings.isClusterMember { barrier = DiscardBarrier() }
         repairs.add(replica)
     }
 
@@ -398,6 +398,12 @@ extension ServerReport.Leadership {
 }
 
 extension ReplicaNode.Settings {
+    /// The cluster id that messages between replicas have for a standalone server.
+    private static let standaloneCluster: UInt64 = 0
+
+    /// Whether the server is a member of a cluster, rather than standalone.
+    var isClusterMember: Bool { cluster != Self.standaloneCluster }
+
     /// The settings of a server's node, with default timers and limits.
     ///
     /// - Parameter hasPeers: Whether the server is a cluster member. Other servers can then change
@@ -405,7 +411,7 @@ extension ReplicaNode.Settings {
     ///   deletes records.
     package init(_ identity: NodeIdentity, hasPeers: Bool) {
         self.init(
-            node: UInt64(identity.server), cluster: identity.cluster,
+            node: UInt64(identity.server), cluster: identity.cluster ?? Self.standaloneCluster,
             incarnation: identity.incarnation)
         confirmsRetention = hasPeers
     }

@@ -28,11 +28,10 @@ package struct MirrorStep: Sendable {
         /// either differs.
         package var term: Term
         package var end: Offset
-        /// The offset to which the log must skip, because the source has deleted the records before
-        /// it.
+        /// The lowest offset at which the log may continue, because the source has deleted the
+        /// records before it.
         ///
-        /// The log is padded up to this offset with gap entries, which contain no records. The
-        /// value 0 means that nothing is skipped.
+        /// A shorter log is padded up to this offset with gap entries, which contain no records.
         package var padEnd = Offset.zero
         /// The batches in offset order, starting at or after both `end` and `padEnd`.
         package var batches: [SourceBatch] = []
@@ -40,11 +39,12 @@ package struct MirrorStep: Sendable {
         package var sourceStart = Offset.zero
         /// The time at which the log last had all of the source's records, before this append; see
         /// ``CommitLog/MirrorMark/caughtUp``.
-        package var caughtUp = Timestamp.none
+        package var caughtUp: Timestamp
 
-        package init(after position: MirrorPosition) {
+        package init(after position: MirrorPosition, caughtUp: Timestamp) {
             term = position.term
             end = position.end
+            self.caughtUp = caughtUp
         }
     }
 

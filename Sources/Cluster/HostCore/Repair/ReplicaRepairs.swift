@@ -73,7 +73,7 @@ package final class ReplicaRepairs {
     init(_ node: ReplicaNode) { self.node = node }
 
     private var now: Int64 { node.now.milliseconds }
-    private var hasPeers: Bool { node.settings.cluster != 0 }
+    private var hasPeers: Bool { node.settings.isClusterMember }
 
     /// Removes and returns the actions that the shard's thread must perform.
     package func takeWork() -> [RepairWork] {

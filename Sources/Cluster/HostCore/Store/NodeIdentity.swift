@@ -9,8 +9,8 @@ package struct NodeIdentity: Sendable {
     package var server = ClusterState.founder
     /// The id of the server's data directory.
     package var store: StoreID
-    /// The id of the server's cluster, in messages between replicas.
-    package var cluster: UInt64 = 0
+    /// The id of the server's cluster, in messages between replicas; `nil` for a standalone server.
+    package var cluster: UInt64?
     /// A counter that increases with each start of the server.
     package var incarnation: UInt64 = 1
 

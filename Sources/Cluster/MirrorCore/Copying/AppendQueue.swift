@@ -68,11 +68,10 @@ struct AppendQueue {
     /// Moves all queued batches into one append.
     mutating func beginAppend(after position: MirrorPosition, caughtUp: Timestamp) -> InFlight {
         precondition(!isDrained, "there is nothing to append")
-        var append = MirrorStep.Append(after: position)
+        var append = MirrorStep.Append(after: position, caughtUp: caughtUp)
         append.batches = batches
         append.padEnd = padEnd
         append.sourceStart = sourceStart
-        append.caughtUp = caughtUp
         let inFlight = InFlight(append: append, claims: claims)
         batches = []
         claims = []

@@ -37,7 +37,7 @@ final class HostCluster {
     /// - Parameter voters: The first members; the other replicas wait to be added.
     init(
         voters: [UInt32] = [1, 2, 3], group: RaftGroupID = group,
-        settings: TopicSettings = TopicSettings(), leaderPause: Int64 = 0, cluster: UInt64 = 0
+        settings: TopicSettings = TopicSettings(), leaderPause: Int64 = 0, cluster: UInt64? = nil
     ) throws {
         for server in UInt32(1)...3 {
             let disk = SimulatedFileSystem(modelsPowerCuts: false)
@@ -45,7 +45,8 @@ final class HostCluster {
             let store = StoreID(rawValue: UInt128(server))
             let directory = try DataDirectory("/data", on: disk, newID: store)
             var identity = NodeIdentity(store: store)
-            (identity.server, identity.cluster) = (server, cluster)
+            identity.server = server
+            identity.cluster = cluster
             let host = ReplicaHost(
                 ReplicaNode(
                     ReplicaNode.Settings(identity, hasPeers: true),

@@ -122,7 +122,7 @@ struct RecoveryTests {
                     body: .heartbeat(Heartbeat(commit: .zero, round: 1)))
                 broker.receive(
                     NodeMessage(
-                        from: 2, incarnation: .max, to: 1, cluster: identity.cluster,
+                        from: 2, incarnation: .max, to: 1, cluster: try #require(identity.cluster),
                         messages: [PeerMessage(group: .metadata, message: message)]))
                 return try await broker.inspect(.metadata) { $0.raft.term.rawValue }
             }
