@@ -13,6 +13,21 @@ internal import Records
 /// A missing object never causes a deletion. The list of restore points comes from the metadata
 /// log, not from the bucket. An unreadable restore point or manifest stops the deletions that
 /// depend on it.
+///
+/// Invariants, which are asserted before each deletion:
+///
+/// 1. No log loses an object until the sweep has deleted the expired restore points, has found that
+///    no other cluster needs its objects, and has read all retained restore points.
+/// 2. A restore point of this cluster is deleted only if it is not retained, and is older than the
+///    newest retained restore point.
+/// 3. An object is deleted only from its log's folder, and only in a cluster folder that this
+///    cluster owns.
+/// 4. A log keeps the objects of its oldest and its newest retained manifest, and every object that
+///    was uploaded after the oldest.
+/// 5. A log loses all its objects only if no retained restore point has its topic.
+///
+/// The invariants hold for any content of the bucket, so only a bug in this code or in its caller
+/// can violate them.
 package struct Sweep: Sendable {
     /// The oldest and the newest version of one log's archive among the retained restore points.
     package struct Bounds: Sendable, Equatable {
@@ -24,6 +39,15 @@ package struct Sweep: Sendable {
         ///
         /// It may be higher than `lowest.start` and `highest.start`.
         var start: Offset
+    }
+
+    /// The last step that the sweep has completed.
+    private enum Phase {
+        case created
+        /// The expired restore points are deleted, and no other cluster needs the objects.
+        case pointsExpired
+        /// All retained restore points were read, so objects of logs may be deleted.
+        case pointsRead
     }
 
     /// The clusters in whose bucket folders the sweep deletes objects.
@@ -42,6 +66,7 @@ package struct Sweep: Sendable {
     package private(set) var bounds: [LogID: Bounds] = [:]
     /// The topics in the retained restore points.
     package private(set) var topics: Set<TopicID> = []
+    private var phase = Phase.created
 
     package init(of cluster: StoreID, _ remote: RemoteState) {
         clusters = [cluster] + (remote.ownsAncestors ? remote.ancestors : [])
@@ -69,22 +94,36 @@ package struct Sweep: Sendable {
     /// finds the marker.
     ///
     /// - Returns: The clusters that need the objects; the sweep must end if there are any.
-    package func expirePoints(in bucket: any Bucket) throws(BucketError) -> [StoreID] {
-        let heirs = try heirs(in: bucket)
-        guard heirs.isEmpty, let oldest = points.first else { return heirs }
-        let kept = Set(points)
-        for cluster in clusters {
-            let folder = ClusterFolder(of: cluster, in: bucket)
-            let newest = points[points.count - 1].number
-            try folder.delete(
-                folder.points().filter { name in
-                    cluster != clusters[0] || name.number < oldest.number
-                        // Also delete restore points that a controller uploaded but failed to
-                        // record.
-                        || name.number < newest && !kept.contains(name)
-                })
+    package mutating func expirePoints(in bucket: any Bucket) throws(BucketError) -> [StoreID] {
+        precondition(phase == .created, "a sweep expires restore points in phase \(phase)")
+        var dependents = try heirs(in: bucket)
+        if dependents.isEmpty, !points.isEmpty {
+            for cluster in clusters { try deleteExpiredPoints(of: cluster, in: bucket) }
+            dependents = try heirs(in: bucket)
         }
-        return try self.heirs(in: bucket)
+        if dependents.isEmpty { phase = .pointsExpired }
+        return dependents
+    }
+
+    /// Deletes the expired restore points of this cluster, or all restore points of a cluster that
+    /// it was restored from.
+    private func deleteExpiredPoints(of cluster: StoreID, in bucket: any Bucket) throws(BucketError) {
+        let folder = ClusterFolder(of: cluster, in: bucket)
+        guard cluster == clusters[0] else { return try folder.delete(folder.points()) }
+        let retained = Set(points)
+        let oldest = points[0].number
+        let newest = points[points.count - 1].number
+        let expired = try folder.points().filter { name in
+            // Also delete restore points that a controller uploaded but failed to record.
+            name.number < oldest || name.number < newest && !retained.contains(name)
+        }
+        for name in expired {
+            precondition(!retained.contains(name), "a sweep deletes retained point \(name.number)")
+            precondition(
+                knowsPoint(after: name.number),
+                "a sweep deletes point \(name.number), but the newest retained point is \(newest)")
+        }
+        try folder.delete(expired)
     }
 
     /// The clusters that still need objects in the swept folders, ascending.
@@ -103,6 +142,7 @@ package struct Sweep: Sendable {
     /// Reads all retained restore points, and collects their topics and the archive states of their
     /// logs.
     package mutating func readPoints(in bucket: any Bucket) throws(BucketError) {
+        precondition(phase == .pointsExpired, "a sweep reads restore points in phase \(phase)")
         for name in points {
             let point = try RestorePoint(name, of: clusters[0], in: bucket)
             topics.formUnion(point.state.topics.map(\.id) + point.rows.map(\.log.topic))
@@ -116,6 +156,8 @@ package struct Sweep: Sendable {
                 bounds[row.log] = known
             }
         }
+        phase = .pointsRead
+        checkInvariants()
     }
 
     /// The logs that have objects in the swept folders, ascending.
@@ -143,6 +185,7 @@ package struct Sweep: Sendable {
     /// - Returns: The number of deleted objects; `nil` if missing objects or offsets prevent
     ///   deletion.
     package func clean(_ log: LogID, in bucket: any Bucket) throws(BucketError) -> Int? {
+        precondition(phase == .pointsRead, "a sweep cleans \(log.text) in phase \(phase)")
         guard let bounds = bounds[log] else { return 0 }
         guard let lowest = try objects(of: log, bounds.lowest, from: bounds.start, in: bucket),
             let highest = bounds.lowest == bounds.highest
@@ -156,8 +199,9 @@ package struct Sweep: Sendable {
                 && !needed.contains(entry.object.random)
                 && clusters.contains(StoreID(rawValue: entry.object.cluster))
         }
+        checkGarbage(garbage, of: log, within: bounds, besides: lowest + highest)
         for entry in garbage {
-            try bucket.delete(ObjectKeys.key(of: entry.object, entry.kind, in: log))
+            try delete(ObjectKeys.key(of: entry.object, entry.kind, in: log), of: log, in: bucket)
         }
         return garbage.count
     }
@@ -182,16 +226,62 @@ package struct Sweep: Sendable {
 
     /// Deletes all objects of a log, and returns their number.
     package func remove(_ log: LogID, in bucket: any Bucket) throws(BucketError) -> Int {
-        precondition(bounds[log] == nil, "a kept restore point needs the objects of \(log.text)")
+        precondition(phase == .pointsRead, "a sweep removes \(log.text) in phase \(phase)")
+        precondition(
+            !topics.contains(log.topic), "a retained restore point has the topic of \(log.text)")
         var count = 0
         for keys in clusters.map(ObjectKeys.init) {
             try bucket.list(keys.folder(of: log), folders: false) { page throws(BucketError) in
                 for key in page.map(\.key) where keys.object(at: key, in: log) != nil {
-                    try bucket.delete(key)
+                    try delete(key, of: log, in: bucket)
                     count += 1
                 }
             }
         }
         return count
+    }
+
+    /// Deletes one object of a log.
+    private func delete(_ key: String, of log: LogID, in bucket: any Bucket) throws(BucketError) {
+        precondition(
+            clusters.contains { key.hasPrefix(ObjectKeys(of: $0).folder(of: log)) },
+            "a sweep of \(log.text) deletes \(key), which is outside its folders")
+        try bucket.delete(key)
+    }
+
+    // MARK: Invariants
+
+    /// Asserts that no retained restore point, and no later one, needs any of the garbage.
+    ///
+    /// - Parameter needed: The objects of the log's oldest and newest retained manifest.
+    private func checkGarbage(
+        _ garbage: [FolderListing.Entry], of log: LogID, within bounds: Bounds,
+        besides needed: [ObjectReference]
+    ) {
+        // Check the manifests themselves too, in case `needed` lacks them.
+        let spared = Set((needed + [bounds.lowest.manifest, bounds.highest.manifest]).map(\.random))
+        let oldest = bounds.lowest.manifest.serial
+        for object in garbage.map(\.object) {
+            precondition(
+                !spared.contains(object.random),
+                "a sweep deletes \(object) of \(log.text), which a retained manifest needs")
+            precondition(
+                object.serial <= oldest,
+                "a sweep deletes \(object) of \(log.text), which is newer than manifest \(oldest)")
+        }
+    }
+
+    /// Checks the invariants that hold once the retained restore points were read.
+    private func checkInvariants() {
+        precondition(
+            zip(points, points.dropFirst()).allSatisfy { $0.number <= $1.number },
+            "the retained restore points are not ascending")
+        for (log, bounds) in bounds {
+            precondition(
+                bounds.lowest.manifest.serial <= bounds.highest.manifest.serial,
+                "the oldest retained manifest of \(log.text) is newer than the newest")
+            precondition(
+                topics.contains(log.topic), "the topic of retained log \(log.text) is not retained")
+        }
     }
 }

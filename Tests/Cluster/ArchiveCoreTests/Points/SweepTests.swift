@@ -102,6 +102,20 @@ struct SweepTests {
         #expect(try harness.records() == harness.retained)
     }
 
+    @Test("a bucket sweep keeps the needed objects if stray keys reuse their random numbers")
+    func strayKeys() throws {
+        let needed = try keys(of: archives[2]).union(keys(of: archives[3]))
+        for key in needed.sorted() {
+            var stray = try #require(folder.keys.object(at: key, in: id))
+            stray.serial = .init(term: .zero, sequence: 1)
+            bucket[ObjectKeys.key(of: stray, .tail, in: id)] = [1]
+        }
+        let unrecorded = folder.keys.point(PointName(number: 5, random: 1))
+        bucket[unrecorded] = [1]
+        try sweep()
+        #expect(needed.union([unrecorded]).isSubset(of: bucket.keys))
+    }
+
     @Test("a bucket sweep keeps old objects if a recovery has listed them in the newest manifest")
     mutating func recovered() throws {
         var survivor = archives[0]
