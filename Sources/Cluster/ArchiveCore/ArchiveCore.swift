@@ -7,9 +7,9 @@
 // Segment objects hold the entries of a log's closed segments, and tail objects hold the entries
 // after them. A page lists older segment objects, and so keeps the manifest small.
 //
-// Objects are immutable, and Raft decides which are current: an entry in each log names its
-// `Manifest`, and the metadata log names the `RestorePoint`s. So the bucket needs no conditional
-// writes.
+// Objects are immutable, and Raft decides which objects are current. Each log has an entry that
+// refers to the log's current `Manifest`. The metadata log lists the retained `RestorePoint`s. So
+// the bucket needs no conditional writes.
 //
 // An `Upload` writes objects, a `WholeLog` reads records from them, and a `Sweep` deletes
 // unreferenced objects. An `ArchiveInspection` finds missing and damaged objects. All four block on

@@ -9,8 +9,8 @@
 // A server divides its replicas among log shards, each of which runs on one thread, or in the
 // simulator. Each partition is a Raft group; in this module, "group" alone means a Raft group.
 //
-// - `DataDirectory` names and writes the files beside the logs.
+// - `DataDirectory` reads and writes the server's files other than logs.
 // - `ReplicaSpec` opens a replica.
-// - `ReplicaHost` runs the open replicas of a shard on a `ReplicaNode`, and brings each Raft group
-//   that it leads to the members and the leader in the group's `GroupGoal`.
-// - `ShardLoop` puts the host's commands and background jobs in order.
+// - `ReplicaHost` runs the open replicas of a shard on a `ReplicaNode`. It changes the members and
+//   the leader of each Raft group to match the group's `GroupGoal`.
+// - `ShardLoop` decides when the shard's commands and background jobs run.

@@ -13,7 +13,8 @@ import Testing
 /// Compares objects byte for byte, because existing buckets must stay readable.
 @Suite("The formats of archive objects")
 struct ArchiveGoldenTests {
-    /// Checks the golden file, that its beginnings are refused, and that no flipped bit traps.
+    /// Compares the encoding with its golden file, and checks that truncated bytes are refused and
+    /// that no flipped bit traps.
     private func check(_ name: String, _ bytes: [UInt8], recode: ([UInt8]) -> [UInt8]?) throws {
         let golden = try GoldenFiles("Golden").text(name, orRewrite: bytes)
         #expect(GoldenFiles.text(bytes) == golden)

@@ -77,7 +77,7 @@ final class ArchiveHarness {
         try settle()
     }
 
-    /// Appends a record of the only transaction, which stays out of the history.
+    /// Appends a record of the only transaction, without adding it to the expected records.
     func appendInTransaction(sequence: Int32) throws {
         var builder = BatchBuilder()
         builder.append(key: nil, value: [0xab], timestamp: Self.now)
@@ -109,7 +109,7 @@ final class ArchiveHarness {
         try settle()
     }
 
-    /// Copies the entries that another replica has beyond these.
+    /// Appends the entries that another replica has and this log lacks.
     func follow(_ leader: ArchiveHarness) throws {
         let reader = leader.log.entryReader()
         while log.lastIndex < reader.lastIndex {
@@ -137,7 +137,7 @@ final class ArchiveHarness {
         return try #require(try run(plan, for: .continuing, seed: seed))
     }
 
-    /// Runs an upload to its end; `nil` if it was needless.
+    /// Runs an upload to its end; `nil` if it wrote no manifest.
     func run(_ plan: UploadPlan, for purpose: Upload.Purpose, seed: UInt64? = nil) throws
         -> ArchiveState?
     {

@@ -18,8 +18,8 @@ package struct ArchiveInspection: Sendable {
     /// Selects the objects whose content is read and verified in full.
     package struct Reading: Sendable {
         package var offsets: Range<Offset>
-        /// The number of bytes after which verification stops, once it has finished its current
-        /// object.
+        /// The most bytes to verify; the object that crosses this limit is still verified to its
+        /// end.
         package var sizeMax: UInt64
 
         package init(_ offsets: Range<Offset>, sizeMax: UInt64 = .max) {
@@ -31,7 +31,7 @@ package struct ArchiveInspection: Sendable {
             self.init(offset..<max(offset, Offset(.max)), sizeMax: sizeMax)
         }
 
-        /// Whether the row's object has any of the offsets to verify.
+        /// Whether the object of a manifest row contains any of the offsets to verify.
         func includes(_ row: Manifest.Row) -> Bool {
             offsets.contains(row.first.offset)
                 || offsets.overlaps(row.first.offset..<row.end.offset)
@@ -83,8 +83,8 @@ package struct ArchiveInspection: Sendable {
             for row in try salvage.substitutes(for: lost.map(\.row), among: manifest.rows) {
                 inventory.manifest.rows.insertReplacingOverlaps(row)
             }
-            // Drop lost objects that hold no records. No reader needs them, and perhaps no replica
-            // could upload their log entries again.
+            // Drop lost objects that hold no records from the manifest. No reader needs these
+            // objects, and it may be impossible to upload them again.
             let objects = Set(lost.map(\.row.object))
             inventory.manifest.rows.removeAll {
                 $0.first.offset == $0.end.offset && objects.contains($0.object)
@@ -103,8 +103,8 @@ package struct ArchiveInspection: Sendable {
 
     /// Returns the ranges of log entries that no intact object contains, ascending.
     ///
-    /// Such entries are in a lost object, or in no object of the manifest. Offsets before `start`
-    /// are left out.
+    /// These entries are in a lost object, or the manifest lists no object for them. Offsets before
+    /// `start` are left out.
     private func gaps(
         in rows: [Manifest.Row], _ lost: [LostRow], _ holes: [Range<LogPosition>],
         from start: Offset
@@ -176,8 +176,8 @@ package struct ArchiveInspection: Sendable {
             } catch  where error.isLoss {
                 lost.append((row, error.description))
                 isProbed = true
-                // The object looks intact in the bucket listing. Record it as damaged, or later
-                // checks would not read it.
+                // The bucket listing shows this lost object with the right size. Record the object
+                // as damaged, or later inspections would trust the listing and skip it.
                 if listing.has(row), inventory.damaged.last?.random != row.object.random {
                     inventory.damaged.append(.init(random: row.object.random, block: 0))
                 }
@@ -188,8 +188,8 @@ package struct ArchiveInspection: Sendable {
 
     /// Returns whether to read and verify all of an object.
     ///
-    /// Once the byte limit is reached, it returns `false` and records the offset at which
-    /// verification stopped.
+    /// Once the limit on verified bytes is reached, this method returns `false` and records the
+    /// offset at which verification stopped.
     private func admitToReading(of row: Manifest.Row, _ inventory: inout ArchiveInventory) -> Bool {
         guard let reading, reading.includes(row), inventory.unreadStart == nil else { return false }
         guard inventory.readSize >= reading.sizeMax, row.first.offset > reading.offsets.lowerBound

@@ -18,23 +18,24 @@ package struct ArchiveInventory: Sendable {
     }
 
     package let log: LogID
-    /// The archive state that was inspected, which names the manifest and the archived offsets.
+    /// The version of the archive that was inspected: its manifest and its range of offsets.
     package let state: ArchiveState
-    /// All known objects, including lost objects.
+    /// A manifest of all known objects of the log, including lost objects.
     ///
     /// This manifest is flat: it has no pages, and lists each segment object directly.
     package internal(set) var manifest = Manifest()
     /// The reason why the stored manifest has to be replaced, whether or not any records are lost.
     package internal(set) var manifestDefect: String?
-    /// The retained records that are missing from the segment objects; ascending.
+    /// The ranges of retained records that no intact segment object contains, ascending.
     package internal(set) var segmentGaps: [Gap] = []
-    /// The log entries that are missing after the last archived segment; ascending.
+    /// The ranges of log entries that no intact tail object contains, ascending.
     package internal(set) var tailGaps: [Gap] = []
     /// The objects in which a block has failed its verification.
     package internal(set) var damaged: [ArchiveLoss.DamagedObject] = []
     /// The total size of the blocks that were read, in bytes.
     package internal(set) var readSize: UInt64 = 0
-    /// The offset at which verification stopped because of its byte limit; `nil` if it was complete.
+    /// The offset at which verification stopped because of its byte limit; `nil` if verification
+    /// was complete.
     package internal(set) var unreadStart: Offset?
 
     /// The number of objects with log entries, plus one for the manifest.

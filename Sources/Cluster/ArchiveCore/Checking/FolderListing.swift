@@ -8,8 +8,10 @@ internal import CommitLog
 struct FolderListing {
     /// One object in the bucket listing.
     struct Entry {
-        /// The object's reference, without the size and checksum of its footer, which a bucket
-        /// listing does not include.
+        /// The reference to the object.
+        ///
+        /// It lacks the size and the checksum of the object's footer, which a bucket listing does
+        /// not show.
         var object: ObjectReference
         var kind: ObjectKeys.Kind
         var size: Int
@@ -44,7 +46,7 @@ struct FolderListing {
 
     func contains(_ object: ObjectReference) -> Bool { entries[object.random] != nil }
 
-    /// Whether the bucket lists the row's object with the expected size.
+    /// Whether the bucket lists the object of a manifest row with the expected size.
     func has(_ row: Manifest.Row) -> Bool {
         entries[row.object.random]?.size == Int(row.size) + row.object.size
     }

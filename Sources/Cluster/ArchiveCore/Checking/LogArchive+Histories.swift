@@ -7,13 +7,13 @@ internal import Records
 
 // Compares objects by content. A cluster that was rolled back reuses terms and offsets, so objects
 // from before and after the rollback can cover the same entries. Until the older objects are
-// deleted, only their content tells the two apart.
+// deleted, only the content shows which object belongs to the current log.
 extension LogArchive {
     /// A summary of the entries that an object has in a given range, for comparing two objects.
     private enum Content: Equatable {
         /// A checksum of the entries.
         case entries(UInt32)
-        /// The object's entries do not start or end at the given positions.
+        /// The object's entries do not start or end at the bounds of the compared range.
         case mismatch
         /// The entries cannot be compared, because they were compacted or are damaged.
         case unknown

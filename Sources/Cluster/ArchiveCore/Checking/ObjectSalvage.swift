@@ -8,12 +8,11 @@ internal import Records
 /// Finds objects in the bucket for the log entries that a manifest does not cover, for example
 /// because the manifest is lost.
 ///
-/// Objects contain only committed entries, and each object's footer says which. So any object from
-/// the log's current history can fill a hole in the manifest. A ``Sweep`` deletes no object of a
-/// log while the log's manifest has holes.
+/// Objects contain only committed entries, and each object's footer gives the range of its entries.
+/// So any object from the log's current history can fill a hole, which is a range of entries that
+/// the manifest lacks. A ``Sweep`` deletes no object of a log while the log's manifest has holes.
 struct ObjectSalvage {
-    /// How many bytes to read from the end of an object to find its footer; each size is tried in
-    /// turn.
+    /// The numbers of bytes to read from the end of an object, in turn, until its footer is found.
     private static let footerSizes = [1 << 17, 1 << 22, ObjectReference.sizeMax]
     /// The number of Raft terms that a restore or a recovery skips.
     ///
@@ -133,8 +132,8 @@ struct ObjectSalvage {
     ) {
         var remainingHoles = holes(rows)
         guard !remainingHoles.isEmpty else { return }
-        // Keep candidates that do not fit yet: an object may fit only once its successor in the log
-        // has been added.
+        // Keep the objects that fill no hole yet: an object may become usable once the next object
+        // in log order has been added.
         var waiting: [Manifest.Row] = []
         for row in candidates where !remainingHoles.isEmpty {
             waiting.append(row)
@@ -152,7 +151,8 @@ struct ObjectSalvage {
         }
     }
 
-    /// Trims a row to the log entries that the manifest lacks; `nil` if the row fills no hole.
+    /// Trims an object's manifest row to the log entries that the manifest lacks; `nil` if the row
+    /// fills no hole.
     ///
     /// An object from before a restore or a recovery may end with entries that the log has since
     /// discarded. Such an object is used only if it ends exactly where the next object begins.

@@ -6,7 +6,7 @@ package import ClusterCore
 package import CommitLog
 internal import Records
 
-/// Fills a ``CommitLog/SegmentDownload`` from the bucket, a few megabytes in each step.
+/// Downloads one evicted segment from the bucket, a few megabytes in each step.
 ///
 /// ```
 /// find the objects in the manifest ──▶ copy their entries ──▶ sync the segment to disk

@@ -9,7 +9,7 @@ package import Records
 /// A reader of one log's objects in the bucket; all methods block.
 package struct LogArchive: Sendable {
     package let log: LogID
-    /// Names the manifest, and bounds the offsets that count as archived.
+    /// The version of the archive to read: a reference to its manifest, and its range of offsets.
     package let state: ArchiveState
     /// The bucket, or a cache in front of it.
     let source: any ObjectSource
@@ -50,7 +50,8 @@ package struct LogArchive: Sendable {
 
     /// Throws unless the bucket has the manifest and the segment objects for a range of offsets.
     ///
-    /// It reads only each object's footer, which is written last and has the checksums of all blocks.
+    /// This method reads only the footer of each object. The footer is written last, and has the
+    /// checksums of all blocks.
     package func confirm(_ offsets: Range<Offset>) throws(BucketError) {
         var next = max(offsets.lowerBound, state.start)
         for listed in try manifest().rows

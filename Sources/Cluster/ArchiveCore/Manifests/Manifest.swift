@@ -66,8 +66,8 @@ package struct Manifest: ObjectDescription, Equatable, ByteCodable {
 
     /// The ranges of retained log entries that are missing from the manifest's segment objects.
     ///
-    /// `state` gives the log start only as an offset, not as an index. So a range at the log start
-    /// begins at index 1.
+    /// `state` gives the log start only as an offset, not as an index. So a missing range at the
+    /// log start is given the lowest possible index, 1.
     func segmentHoles(in state: ArchiveState) -> [Range<LogPosition>] {
         let start = LogPosition(index: LogIndex(1), offset: state.start)
         return rows.holes(from: start, to: state.end).filter {
@@ -75,8 +75,7 @@ package struct Manifest: ObjectDescription, Equatable, ByteCodable {
         }
     }
 
-    /// The ranges of log entries after the last archived segment that `state` counts as uploaded,
-    /// but that the manifest lacks.
+    /// The ranges of uploaded log entries that are missing from the manifest's tail objects.
     func tailHoles(in state: ArchiveState) -> [Range<LogPosition>] {
         tail.holes(from: state.end, to: state.tailEnd)
     }
@@ -205,7 +204,7 @@ extension [Manifest.Row] {
 
     /// Returns the rows for the part of the log from `start` up to `end`.
     ///
-    /// Rows without records at the beginning are kept only if `start` is 0.
+    /// Leading objects that hold no records are kept only if `start` is offset 0.
     func clipped(from start: Offset, to end: LogPosition) -> [Manifest.Row] {
         var rows = filter { ($0.end.offset > start || start == .zero) && $0.first < end }
         if let last = rows.indices.last { rows[last].end = Swift.min(rows[last].end, end) }

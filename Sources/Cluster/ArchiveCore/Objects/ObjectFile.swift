@@ -7,10 +7,11 @@ internal import Sharing
 
 extension SliceFooter: ObjectDescription {}
 
-/// Presents an object, without its footer, as a read-only file whose blocks are verified as they
-/// are read.
+/// Presents an object in the bucket as a read-only file.
 ///
-/// Only one thread uses it at a time.
+/// The file excludes the object's footer. Each block is verified when it is read.
+///
+/// Only one thread uses the file at a time.
 package final class ObjectFile: File {
     private struct State {
         /// The block that was read last, which is cached.

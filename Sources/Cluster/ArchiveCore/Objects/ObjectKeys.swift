@@ -35,7 +35,8 @@ package struct ObjectKeys: Sendable {
     package var claims: String { "\(cluster.text)/claims/" }
     /// The key prefix of the restore points.
     package var points: String { "\(cluster.text)/points/" }
-    /// The key prefix of the markers by which clusters say that they need this cluster's objects.
+    /// The key prefix of the marker objects of dependent clusters, which need this cluster's
+    /// objects.
     package var heirs: String { "\(cluster.text)/heirs/" }
     /// The key prefix of the objects of all logs.
     package var logs: String { "\(cluster.text)/logs/" }
@@ -68,7 +69,7 @@ package struct ObjectKeys: Sendable {
         return self.key(of: claim) == key ? claim : nil
     }
 
-    /// The key of the marker that says that the cluster `heir` needs this cluster's objects.
+    /// The key of the marker object of a cluster that needs this cluster's objects.
     package func heir(_ heir: StoreID) -> String { heirs + heir.text }
 
     /// The key of a restore point.
@@ -80,8 +81,8 @@ package struct ObjectKeys: Sendable {
     /// Parses the key of a restore point; `nil` for any other key.
     package func pointName(in key: String) -> PointName? {
         let parts = key.dropFirst(points.count).split(separator: "-")
-        // Reject huge numbers. A cluster may continue counting from a restore point that it finds
-        // in the bucket, and its counter must not overflow.
+        // Reject huge restore point numbers. A cluster may continue counting from a restore point
+        // that it finds in the bucket, and its counter must not overflow.
         guard parts.count == 2, let number = UInt64(parts[0]), number < 1 << 62,
             let random = UInt64(parts[1], radix: 16)
         else { return nil }

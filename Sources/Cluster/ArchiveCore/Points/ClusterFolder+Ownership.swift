@@ -49,7 +49,8 @@ extension ClusterFolder {
 
     /// Claims ownership of a stopped cluster's folder.
     ///
-    /// If that cluster has contested an earlier claim by writing a marker, the marker is removed.
+    /// The stopped cluster may have contested an earlier claim with a marker object. That marker is
+    /// removed.
     package func add(_ claim: Claim) throws(BucketError) {
         try bucket.put(keys.key(of: claim), ObjectContent(Array("cordwood-claim-1\n".utf8)))
         try remove(heir: keys.cluster)
@@ -62,17 +63,17 @@ extension ClusterFolder {
 
     /// Whether the folder's cluster has been inactive since the cluster `owner` claimed the folder.
     ///
-    /// There are two signs of activity. A running cluster contests a claim by writing a marker that
-    /// says that it needs its own objects. An earlier Cordwood version ignores claims, but keeps
-    /// writing restore points.
+    /// There are two signs of activity. A running cluster contests a claim: it writes a marker
+    /// object that says that it needs its own objects. An earlier Cordwood version ignores claims,
+    /// but keeps writing restore points.
     package func yields(to owner: StoreID) throws(BucketError) -> Bool {
         let lastNumber = try claims().last { $0.owner == owner }?.lastNumber ?? 0
         guard try points().allSatisfy({ $0.number <= lastNumber }) else { return false }
         return try !heirs().contains(keys.cluster)
     }
 
-    /// Protects the folder's objects for the cluster `heir`, by writing a marker that forbids their
-    /// deletion.
+    /// Writes a marker object that forbids the deletion of the folder's objects while another
+    /// cluster needs them.
     ///
     /// Does nothing if the marker exists, or if the folder has been deleted.
     package func keep(for heir: StoreID) throws(BucketError) {
@@ -127,9 +128,9 @@ extension ClusterFolder {
 
     /// Deletes all of the cluster's objects; objects of other programs stay in the folder.
     ///
-    /// A cluster can write a marker at any time to say that it needs the objects. A restore does so
-    /// before it relies on a restore point, and the folder's own cluster does so if it restarts. So
-    /// the deletion looks for markers again before each log.
+    /// A cluster can write a marker at any time to say that it needs the objects. A restore writes
+    /// a marker before it relies on a restore point. The folder's own cluster writes a marker if it
+    /// restarts. So this method looks for markers again before it deletes each log.
     ///
     /// The ownership claims are deleted last, so that an interrupted deletion can be resumed.
     ///

@@ -5,9 +5,9 @@ package import ClusterCore
 
 /// A cluster's folder in a bucket, which is the key prefix of all its objects; all methods block.
 ///
-/// Besides the logs, the folder holds the cluster's identity object and its restore points. Each
-/// cluster that needs the folder's objects (an heir) also writes a marker there, which forbids
-/// their deletion.
+/// Besides the logs, the folder holds the cluster's identity object and its restore points. A
+/// dependent cluster, which needs the folder's objects, writes a marker object there to forbid
+/// their deletion. Bucket keys and the command line call a dependent cluster an heir.
 package struct ClusterFolder: Sendable {
     package let keys: ObjectKeys
     let bucket: any Bucket
@@ -71,12 +71,12 @@ package struct ClusterFolder: Sendable {
         }.sorted()
     }
 
-    /// Writes the marker that says that the cluster `heir` needs the folder's objects.
+    /// Writes the marker that says that a cluster needs the folder's objects.
     package func add(heir: StoreID) throws(BucketError) {
         try bucket.put(keys.heir(heir), ObjectContent(Array("cordwood-heir-1\n".utf8)))
     }
 
-    /// Deletes the marker that says that the cluster `heir` needs the folder's objects.
+    /// Deletes the marker that says that a cluster needs the folder's objects.
     package func remove(heir: StoreID) throws(BucketError) { try bucket.delete(keys.heir(heir)) }
 }
 

@@ -20,7 +20,8 @@ package struct PointRow: Sendable, Equatable {
     package var log: LogID
     /// The state of the log's archive; `nil` if the log has no archive.
     package var state: ArchiveState?
-    /// The log start offset, which may be higher than the older value in `state`.
+    /// The log start offset; it exceeds `state.start` if records were deleted after the last
+    /// upload.
     package var start = Offset.zero
     /// The highest known term of the log's Raft group.
     package var term: Term

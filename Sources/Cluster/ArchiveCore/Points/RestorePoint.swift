@@ -40,7 +40,7 @@ package struct RestorePoint: Sendable, Equatable {
     package var offsets: [PointRow] = []
     /// The states of the consumer group logs, captured a second time after `offsets`.
     ///
-    /// A restore takes from them the transactions that were being committed or aborted.
+    /// A restore reads these states to find the transactions that were being committed or aborted.
     package var transactions: [PointRow] = []
     /// The states of the partitions of all user topics, captured after `transactions`.
     package var partitions: [PointRow] = []

@@ -37,7 +37,8 @@ package struct Sweep: Sendable {
         var highest: ArchiveState
         /// The lowest log start offset in the restore points.
         ///
-        /// It may be higher than `lowest.start` and `highest.start`.
+        /// It may exceed the start offsets of both archive states, which change only with an
+        /// upload.
         var start: Offset
     }
 
@@ -57,8 +58,8 @@ package struct Sweep: Sendable {
     package let clusters: [StoreID]
     /// This cluster and all clusters that it was restored from.
     ///
-    /// A marker from any other cluster stops the sweep, since it says that the objects are needed.
-    /// The markers that these clusters have left in each other's folders are ignored.
+    /// A cluster that needs a folder's objects writes a marker object there, which stops the sweep.
+    /// The sweep ignores the markers that these clusters have left in each other's folders.
     private let lineage: [StoreID]
     /// The retained restore points, oldest first.
     private let points: [PointName]
@@ -174,8 +175,8 @@ package struct Sweep: Sendable {
 
     /// Deletes a log's objects that no retained restore point needs.
     ///
-    /// An object is deleted only if it is no newer than the log's oldest retained manifest, and
-    /// neither that manifest nor the newest lists it. The newest manifest matters because
+    /// An object is kept if it is newer than the log's oldest retained manifest. It is also kept if
+    /// the oldest or the newest retained manifest lists it. The newest manifest matters because
     /// `cluster recover` can bring back objects from before the oldest manifest.
     ///
     /// Nothing is deleted while an object of the newest manifest is missing, or while either

@@ -8,8 +8,8 @@ internal import Records
 /// Reads the archived log entries that come after the last archived segment; blocks.
 ///
 /// A restore copies these entries, which are stored in tail objects, into the new log. If a lost
-/// object precedes an intact one, the reader returns skip entries in its place. A skip entry covers
-/// offsets but holds no records.
+/// object precedes an intact object, the reader returns skip entries instead of the lost entries. A
+/// skip entry covers offsets but holds no records.
 package struct TailReader {
     private let archive: LogArchive
     /// The intact objects that have not been opened yet.
@@ -50,7 +50,8 @@ package struct TailReader {
         }
     }
 
-    /// Returns entries without records to cover any lost entries before the row's object.
+    /// Returns entries without records to cover any lost entries before the object of a manifest
+    /// row.
     private mutating func skips(before row: Manifest.Row) throws(BucketError) -> [LogEntry] {
         guard position < row.first else { return [] }
         guard let slice = EmptySlice(over: position..<row.first, term: term) else { throw mismatch }

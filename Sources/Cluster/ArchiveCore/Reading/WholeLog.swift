@@ -54,8 +54,8 @@ package struct WholeLog: Sendable {
             let row = try row(of: next)
             let found = try query(row) { part, file throws(LogError) in
                 if bytesMax >= Self.sequentialSize { prefetch(after: next, in: row, file) }
-                // Skip the batches' checksums: the object's block checksums have covered these
-                // bytes.
+                // Do not verify the batches' checksums: the object's block checksums have already
+                // verified these bytes.
                 return try part.read(from: next, bytesMax: bytesMax, verifying: false).batches
             }
             // Go on to the next object if compaction or a repair has left no records here.
@@ -72,7 +72,8 @@ package struct WholeLog: Sendable {
         guard let source else { return }
         let first = file.footer.block(of: offset.rawValue)
         let count = source.aheadCount(in: file.path)
-        // Advance the prefetched range in steps, so that each request fetches several blocks.
+        // Extend the prefetched range by several blocks at a time, so that each request to the
+        // bucket fetches several blocks.
         let step = max(1, count / 4)
         source.prefetch(blocks: file.blocks(first..<max(first, (first + count) / step * step)))
         let rest = (first + count - file.footer.blockChecksums.count) / step * step
@@ -200,7 +201,8 @@ package struct WholeLog: Sendable {
             at: offset..<min(row?.first.offset ?? snapshot.localStart, snapshot.localStart))
     }
 
-    /// Like `firstListedRow(from:where:)`, but ignores objects whose records are still on the disk.
+    /// The first segment object that has evicted records at or after an offset and satisfies a
+    /// condition.
     private func firstRow(from offset: Offset, where matches: (Manifest.Row) -> Bool)
         throws(WholeLogError) -> Manifest.Row?
     {
@@ -253,7 +255,8 @@ package struct WholeLog: Sendable {
         }
     }
 
-    /// Runs an operation on the log's archive; if an object is lost, the error names `offsets`.
+    /// Runs an operation on the log's archive; if an object is lost, the error reports `offsets` as
+    /// unreadable.
     private func inArchive<Value>(
         _ offsets: Range<Offset>? = nil, _ body: (LogArchive) throws(BucketError) -> Value
     ) throws(WholeLogError) -> Value {

@@ -29,7 +29,7 @@ package enum WholeLogError: Error, Equatable {
         }
     }
 
-    /// The end of the error message "the bucket …" for a server without a bucket.
+    /// The error text for a server without a bucket; it follows the words "the bucket".
     private static let missingBucketReason = "has these records, but remote.bucket is not set"
 }
 

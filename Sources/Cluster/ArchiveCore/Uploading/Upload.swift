@@ -14,9 +14,8 @@ internal import Records
 /// ```
 ///
 /// Invariant: the new manifest lists only objects of the previous manifest, objects of this upload,
-/// and replacements for lost objects. This makes deletion safe. Once a manifest without lost
-/// objects is committed, no later manifest lists an object that it omits, unless that object has a
-/// higher serial (upload number).
+/// and replacements for lost objects. This makes deletion safe. If a committed manifest has no lost
+/// objects and omits an older object, no later manifest lists that object.
 package struct Upload: Sendable {
     /// The reason for a failed step.
     package enum Failure: Error {
@@ -24,13 +23,13 @@ package struct Upload: Sendable {
         case bucket(BucketError)
     }
 
-    /// The reason for an upload, which decides what the new manifest is based on.
+    /// The purpose of an upload, which determines the initial content of the new manifest.
     package enum Purpose: Sendable {
         /// A normal upload: adds the plan's log entries to the previous manifest.
         case continuing
         /// A repair: inspects the archive, and uploads the entries of lost objects again.
         case mending(ArchiveInspection)
-        /// Gives up lost records: replaces the inventory's lost segment objects with empty objects.
+        /// An upload that accepts data loss: replaces the lost segment objects with empty objects.
         case skipping(ArchiveInventory)
         /// A follower's upload of segments that the bucket has lost.
         ///
@@ -54,7 +53,7 @@ package struct Upload: Sendable {
 
     package let log: LogID
     package let purpose: Purpose
-    /// The parts of the local log to upload.
+    /// The ranges of the local log to upload.
     package private(set) var plan: UploadPlan
     package private(set) var progress = Progress.running
     /// Whether an upload that replaces lost objects has reached its size limit, so that another
@@ -127,8 +126,8 @@ package struct Upload: Sendable {
         case .mending(let inspection):
             let inventory = try inspection.run(bucket)
             // Tail objects hold the entries after the last uploaded segment. Without an intact
-            // manifest we cannot tell whether the last of them are missing, so upload those entries
-            // again.
+            // manifest we cannot tell whether the last tail objects are missing, so upload those
+            // entries again.
             let replacesTail = !inventory.tailGaps.isEmpty || inventory.manifestDefect != nil
             isPartial = plan.narrow(
                 to: inventory.segmentGaps.map(\.entries), replacesTail: replacesTail)
@@ -186,8 +185,8 @@ package struct Upload: Sendable {
         do throws(BucketError) {
             rows = try LogArchive(of: log, state, from: UncachedSource(bucket)).rows(of: first)
         } catch  where error.isLoss {
-            // The oldest manifest page is lost, so treat its objects as one. Retention then deletes
-            // them all at once.
+            // The oldest manifest page is lost, so treat the objects that it lists as a single
+            // object. Retention then deletes all these objects at once.
         }
         state.prefixes = Self.prefixes(of: rows + manifest.rows.dropFirst())
         return state
@@ -195,8 +194,8 @@ package struct Upload: Sendable {
 
     /// Sums up the size and the age of the oldest 1, 4, 16… objects, and of all objects.
     ///
-    /// Retention uses these sums instead of reading the manifest. With them, it can advance the log
-    /// start to any offset within a few uploads.
+    /// Retention uses these sums instead of reading the manifest. The sums let retention advance
+    /// the log start to any offset within a few uploads.
     private static func prefixes(of rows: [Manifest.Row]) -> [ArchiveState.Prefix] {
         var prefixes: [ArchiveState.Prefix] = []
         var sum = ArchiveState.Prefix(end: .zero, newestTime: .none, size: 0)

@@ -9,11 +9,11 @@ internal import Replication
 
 /// Tracks the uploads that the controller waits for while it creates a restore point.
 ///
-/// 1. The controller requests a log's entry, a `PointRow`, for the restore point.
+/// 1. The controller asks a log's leader for the log's row in the restore point.
 /// 2. A majority confirms the leadership, and the high watermark becomes the upload's target.
-/// 3. Once the committed archive reaches the target, the leader returns the entry.
+/// 3. Once the committed archive reaches the target, the leader returns the row.
 ///
-/// The log's entry in the restore point therefore covers every record that was committed before the
+/// The log's row in the restore point therefore covers every record that was committed before the
 /// controller's first request.
 final class ArchiveGoals {
     /// The upload of one log that a restore point waits for.
@@ -56,8 +56,8 @@ final class ArchiveGoals {
         return confirmed
     }
 
-    /// Returns the restore point entry of a log that this shard leads; `nil` until the entry is
-    /// ready.
+    /// Returns the row that describes a log in a restore point; `nil` until this shard leads the
+    /// log and has uploaded it.
     ///
     /// `round` identifies one attempt to create a restore point. The first call for each attempt
     /// starts the leadership confirmation and the upload.
@@ -84,8 +84,8 @@ final class ArchiveGoals {
         return row
     }
 
-    /// The id of the restore point attempt that waits for a replica to upload all its committed
-    /// entries, if any.
+    /// The id of the controller's attempt to create a restore point, if that attempt still waits
+    /// for this replica's upload.
     func round(awaiting replica: Replica) -> UInt64? {
         guard let goal = goals[replica.group], let target = goal.target, !goal.isUploaded,
             goal.term == replica.raft.term, replica.isUploaded,

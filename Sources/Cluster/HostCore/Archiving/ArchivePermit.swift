@@ -10,10 +10,10 @@ package struct ArchivePermit: Sendable, Equatable {
     package var cluster: StoreID?
     /// The control plane's errors with the bucket, for the server's report.
     package var failures: [String] = []
-    /// Whether all servers understand the messages that a leader exchanges with its followers
-    /// before it deletes a log's archive.
+    /// Whether all servers support the messages that coordinate the deletion of a log's archive.
     ///
-    /// This depends on the cluster's feature level.
+    /// A leader exchanges these messages with its followers. Support depends on the cluster's
+    /// feature level.
     package var knowsArchiveNotes = false
     /// Whether the cluster has given up its bucket, so that the archives of its logs cannot be read.
     package var isAbandoned = false

@@ -57,11 +57,11 @@ package struct SuspectArchive: Sendable, Equatable {
 /// A replica's report of which records are on its disk, and which records are in the bucket.
 package struct ArchiveHolding: Sendable, Equatable {
     package var log: LogID
-    /// Whether the replica is the leader; only a leader's `state` is certain to be current.
+    /// Whether the replica is the leader; a follower's `state` may be outdated.
     package var leads: Bool
     /// The offsets on the replica's disk that the replica could upload.
     package var offsets: Range<Offset>
-    /// The committed description of the log's objects in the bucket, from the log start offset on.
+    /// The committed state of the log's archive, without the records before the log start offset.
     ///
     /// It is `nil` if the log has no archive, or if the archive is to be deleted.
     package var state: ArchiveState?

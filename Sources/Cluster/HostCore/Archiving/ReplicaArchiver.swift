@@ -18,7 +18,8 @@ package final class ReplicaArchiver {
     /// An upload whose step is running.
     private struct RunningUpload {
         let replica: Replica
-        /// The id of the restore point attempt that waits for the upload, if any.
+        /// The id of the controller's attempt to create a restore point, if one waits for the
+        /// upload.
         let round: UInt64?
         /// The log's lost objects, as the metadata log had recorded them when the upload began.
         let loss: ArchiveLoss?
@@ -58,13 +59,13 @@ package final class ReplicaArchiver {
     private var failures: [RaftGroupID: Failure] = [:]
     /// The Raft groups whose archives are checked for lost objects before their next upload.
     private var groupsToInspect: Set<RaftGroupID> = []
-    /// For each log with lost objects, the term in which the leader on this shard finished
-    /// replacing these objects from its disk.
+    /// For each log with lost objects, the term in which this shard's leader finished uploading
+    /// their records again.
     private var mendedTerms: [RaftGroupID: Term] = [:]
     /// For each log with lost objects, the time at which a follower on this shard last uploaded the
     /// lost records.
     private var rescueTimes: [RaftGroupID: Int64] = [:]
-    /// The archives that may have lost objects, and have yet to be reported to the control plane.
+    /// The archives with suspected losses that have yet to be reported to the control plane.
     private var suspects: [SuspectArchive] = []
     /// The Raft groups whose logs had an upload due at the last tick; the most urgent is last.
     private var due: [RaftGroupID] = []
@@ -171,7 +172,7 @@ package final class ReplicaArchiver {
 
     /// Passes the new list of lost objects to the evictor and the last-copy guard.
     ///
-    /// If a log's lost objects have changed, its earlier replacement uploads no longer count.
+    /// If a log's lost objects have changed, the log's repair starts over.
     private func applyLosses(after earlier: KnownLosses) {
         evictor.losses = losses
         lastCopyGuard.losses = losses

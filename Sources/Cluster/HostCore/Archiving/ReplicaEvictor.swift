@@ -11,7 +11,7 @@ package import Replication
 ///
 /// 1. An eviction becomes due, because of local retention, low disk space or a damaged segment.
 /// 2. A check reads the segments' objects in the bucket.
-/// 3. If the cause still holds after the check, the segments are evicted.
+/// 3. If the eviction is still due after the check, the segments are evicted.
 ///
 /// Invariant: a segment is evicted only after this replica has read the manifest and the footers of
 /// the segment's objects from the bucket. That check must have begun at most ``checkValidity``
@@ -20,7 +20,8 @@ package final class ReplicaEvictor {
     /// The reason for an eviction.
     private enum Cause {
         case retention
-        /// The disk is low on space, and the segments before the offset are among the oldest on it.
+        /// The disk is low on space, and the log's segments before this offset are among the oldest
+        /// on the disk.
         case space(Offset)
         /// The segment file at the path is damaged.
         case damage(String)
@@ -122,7 +123,8 @@ package final class ReplicaEvictor {
             oldest.prefix(Self.evictionsMax).map { ($0.group, $0.end) }, uniquingKeysWith: max)
     }
 
-    /// The offset up to which segments may be evicted for a cause; `nil` if no segment qualifies.
+    /// The offset up to which segments may be evicted for the given reason; `nil` if no segment
+    /// qualifies.
     private func end(of cause: Cause, in replica: Replica) -> Offset? {
         switch cause {
         // Keep segments past their local retention while the log has lost objects. The cause of the

@@ -24,7 +24,8 @@ package struct UploadStep: Sendable {
 package enum ArchiveEvent: Sendable {
     /// An upload has finished, and the entry that records its objects was appended to the log.
     case uploaded
-    /// The leadership or the log has changed during the upload, so its objects are garbage.
+    /// The leadership or the log has changed during the upload, so the uploaded objects are never
+    /// used.
     case fenced
     /// An upload has failed for the first time since the last success, or with a different error.
     case failed(String)

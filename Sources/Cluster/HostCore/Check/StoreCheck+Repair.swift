@@ -77,8 +77,8 @@ extension StoreCheck {
 
     /// The content for a new `deletions` file.
     ///
-    /// The true values are lost, so this uses upper bounds. It assumes that every metadata event
-    /// deleted a topic.
+    /// The true count and term are lost, so the new file has upper bounds. The bounds assume that
+    /// every metadata event deleted a topic.
     private var restoredDeletions: DeletionCount {
         var deletions = DeletionCount()
         let term = records.map(\.state.term).reduce(metadata.electedTerm, max).rawValue

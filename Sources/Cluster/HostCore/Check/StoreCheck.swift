@@ -43,8 +43,7 @@ package final class StoreCheck {
     let mark: StoreMark?
     /// The content of `cluster.id`; `nil` if the file is missing or cannot be parsed.
     let membership: StoreMembership?
-    /// Whether the directory is being emptied by ``UnusedStore``, so that its content does not
-    /// matter.
+    /// Whether ``UnusedStore`` is emptying the directory; missing files are then no damage.
     let isBeingReset: Bool
     /// The latest record for each Raft group in the journal of votes.
     ///
@@ -98,7 +97,7 @@ package final class StoreCheck {
         _ = try read(DataDirectory.lostName, as: DataDirectory.lostServers)
         _ = try read(DeletionCount.fileName) { DeletionCount(lines: $0) }
         _ = try read(DefaultsFile.fileName) { DefaultsFile(lines: $0) }
-        // A server adds its startup id to `cluster.id` before it votes. So if the file lists no
+        // A server adds its startup id to `cluster.id` before it votes. So if that file lists no
         // startup, the server has never voted.
         let mayHaveVoted = membership.map { $0.lineage != StartLineage() } ?? false
         let journal = try Self.readJournal(in: path, on: files, isExpected: hasLogs || mayHaveVoted)

@@ -16,7 +16,7 @@ package struct StoredLog: Sendable {
     ///
     /// If it is `nil`, the hash is read from the log's files.
     var group: UInt64?
-    /// The part of the log that the journal records as durable.
+    /// The part of the log that the journal of votes records as durable.
     var vouched = DurableExtent.none
     /// The part of a compacted log from which tombstones may have been purged.
     var purge = PurgeExtent.none
@@ -96,7 +96,8 @@ package struct StoredLog: Sendable {
             directory: path, group: group, on: files, vouched: vouched)
         guard pinned > vouched.index else { return report }
         // Some entries were synced but not known to be committed, and the journal has no offsets
-        // for them. If they are lost, replace them with a gap entry that covers no offsets.
+        // for them. If these entries are lost, replace them with a gap entry that covers no
+        // offsets.
         var extent = vouched
         extent.index = pinned
         _ = try LogRepair.repair(directory: path, group: group, on: files, vouched: extent)
@@ -120,7 +121,8 @@ extension StoreCheck {
         {
             var log = StoredLog(path: path + "/" + name)
             log.group = hash
-            // The journal's record does not apply to an unfinished rebuild, or to another incarnation.
+            // Ignore the log's record in the journal of votes if the log is being rebuilt, or if
+            // the record belongs to an earlier replica.
             guard (try? files.status(of: log.path + AsideFolder.suffix)) == nil else { return log }
             guard let record = known[id] else {
                 log.needsFolder = isJournalLost && !isMember && id != .consumerGroups

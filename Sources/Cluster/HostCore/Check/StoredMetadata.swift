@@ -11,7 +11,8 @@ package struct StoredMetadata: Sendable {
     private(set) var events: [ClusterEvent] = []
     /// The term of the latest leader election in the log.
     ///
-    /// It is 0 if the log was written by a release that had no journal of votes.
+    /// Releases without a journal of votes held no elections, so their logs stay at the initial
+    /// term.
     private(set) var electedTerm = Term.zero
     /// The error of the first event that this release does not know.
     private(set) var unsupported: Fault?

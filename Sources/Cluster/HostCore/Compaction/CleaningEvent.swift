@@ -16,7 +16,7 @@ package enum CleaningEvent: Sendable, Equatable {
 /// current.
 package struct PlannedPass: Sendable, Equatable {
     package var group: RaftGroupID
-    /// The sequence number of the compaction pass on its shard, which matches a confirmation to its
-    /// pass.
+    /// The sequence number of the compaction pass on its shard; the control plane's confirmation
+    /// repeats it.
     var number: UInt64
 }

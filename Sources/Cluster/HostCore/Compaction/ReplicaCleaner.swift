@@ -23,7 +23,7 @@ package final class ReplicaCleaner {
         case ready
         /// A step runs on another thread.
         case running
-        /// The compaction pass waits for the log.
+        /// The compaction pass waits until its replica's log can go on.
         ///
         /// The log must apply the result of the last step, or check the pass against the confirmed
         /// topic settings.
@@ -250,8 +250,8 @@ package final class ReplicaCleaner {
         wantsCleaningTurn = false
     }
 
-    /// Lets the log apply the progress of the current compaction pass, and decides how the pass
-    /// continues.
+    /// Applies the result of the last compaction step to the log, and decides whether the
+    /// compaction pass continues.
     private func advance() {
         guard let replica = current?.replica, let pass = current?.pass else { return }
         current?.phase = .ready
@@ -265,8 +265,8 @@ package final class ReplicaCleaner {
                 failures[replica.group] = nil
                 events.append(
                     (replica.group, .finished(cleanOffset: replica.log.cleanOffset.rawValue)))
-                // Check whether the log needs another compaction pass: the table of record keys may
-                // have been too small to cover all uncompacted segments.
+                // Check whether the log needs another compaction pass: the offset map may have been
+                // too small to cover all uncompacted segments.
                 due.insert(replica.group, at: 0)
             }
         } catch {

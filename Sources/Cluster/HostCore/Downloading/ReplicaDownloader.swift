@@ -63,7 +63,7 @@ package final class ReplicaDownloader {
         return events
     }
 
-    /// Takes the next step for each log whose archiving is being turned off, and finds the
+    /// Continues to turn off tiered storage for the logs whose settings ask for that, and finds the
     /// downloads that are due.
     func tick() {
         let replicas = node.sortedReplicas.filter {

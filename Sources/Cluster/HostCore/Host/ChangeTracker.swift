@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Decides whether the ``GroupReconciler`` must check a replica again.
+/// Decides whether the ``GroupReconciler`` must check a replica's members and leader again.
 ///
 /// Checking every replica once a second would keep a server with a thousand idle partitions busy.
 /// So a replica is skipped while neither it nor the cluster changes.

@@ -26,15 +26,16 @@ package enum DiscardPermit: Sendable {
 struct DiscardBarrier {
     /// The commit index of the metadata log when the wait began; `nil` while nothing waits.
     private var awaitedCommit: LogIndex?
-    /// The number of journal records that must be synced to make `awaitedCommit` durable.
+    /// The number of records in the journal of votes that must be synced to make `awaitedCommit`
+    /// durable.
     ///
     /// It is `nil` until `awaitedCommit` has been written to the journal.
     private var recordCount: UInt64?
 
-    /// Returns whether replicas may be discarded, or `nil` while the metadata log's commit index is
-    /// not yet durable in the journal.
+    /// Returns whether replicas may be deleted; `nil` until the metadata log's commit index is
+    /// durable in the journal of votes.
     ///
-    /// Before it returns `nil`, it starts the journal write or sync that is still missing. After
+    /// Before this method returns `nil`, it starts the missing write or sync of the journal. After
     /// any other result, the next call begins a new wait.
     mutating func pass(at node: ReplicaNode) -> DiscardPermit? {
         guard let permit = decide(at: node) else { return nil }
@@ -55,7 +56,8 @@ struct DiscardBarrier {
         let (count, syncedCount) = node.commons.journal.with { ($0.count, $0.syncedCount) }
         let wanted = recordCount ?? count
         recordCount = wanted
-        // Use the lower record count, because the journal may have been compacted during the wait.
+        // Wait for no more records than the journal of votes has now: it may have been compacted
+        // during the wait.
         if syncedCount >= min(wanted, count) { return .granted }
         node.syncJournal()
         return nil

@@ -6,11 +6,10 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// Gives each Raft group that this shard leads the members and the leader that the control plane
-/// wants.
+/// Changes the members and the leader of Raft groups to those that the control plane has chosen.
 ///
-/// The wanted members and leader are called the group's goal, a ``GroupGoal``. The members are
-/// changed first.
+/// The chosen members and leader are the Raft group's goal, a ``GroupGoal``. The reconciler acts
+/// only on the Raft groups that this shard leads. It changes the members before the leader.
 ///
 /// If Raft refuses a change that is not possible yet, the reconciler retries at the next tick.
 ///
@@ -22,7 +21,8 @@ final class GroupReconciler {
     private final class ReplicaState {
         /// The log's sync policy while no other server has a replica of the log.
         var syncingAlone: SyncPolicy
-        /// Whether `syncingAlone` applies even if the partition has other replicas.
+        /// Whether `syncingAlone` applies even if the partition has other replicas, as in
+        /// benchmarks.
         var isRelaxed = false
         /// Whether the replica waits to be rebuilt, so that another replica should lead.
         var isUnsound = false
@@ -159,8 +159,8 @@ final class GroupReconciler {
                         settled.append(SettledGroup(group: group, assignment: assignment))
                     }
                 } else if group == .metadata || state.confirmedTerm == term {
-                    // The metadata log's wanted members need no confirmation: the log's leader is
-                    // the controller, which chooses them.
+                    // The metadata log's goal needs no confirmation: the log's leader is the
+                    // controller, which sets that goal.
                     changeMembers(of: replica)
                 } else {
                     unconfirmed.append(UnconfirmedGoal(group: group, term: term))
@@ -203,8 +203,8 @@ final class GroupReconciler {
             return
         }
         let current = replica.raft.configuration
-        // Wait until the log is synced: new members rely on the entries that this replica reports
-        // as durable.
+        // Change no members until the leader's log is synced: new members rely on the entries that
+        // the leader reports as durable.
         guard replica.syncing == .always, replica.isSynced,
             let next = MemberPlan.next(
                 current: (current.voters, current.learners),

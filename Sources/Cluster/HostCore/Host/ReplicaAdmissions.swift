@@ -26,8 +26,7 @@ package enum TransactionPart: Sendable, Equatable {
     }
 }
 
-/// A batch that waits to be appended to a replica's log, with any data that the caller keeps for
-/// it.
+/// A batch that waits to be appended to a replica's log.
 package protocol QueuedBatch {
     var buffer: BatchBuffer { get }
     /// The batch's role in its transaction; `nil` if the batch is not transactional.
@@ -38,9 +37,10 @@ package protocol QueuedBatch {
 /// verified their transaction.
 ///
 /// The log refuses a batch whose transaction is not open in the log. That batch, and later batches
-/// of the same producer, are parked here until the coordinator replies. The caller first appends
-/// the batches from ``takeGranted(at:)``, then its own queue, and passes refused batches to
-/// ``park(_:after:at:)``.
+/// of the same producer, are parked here until the coordinator replies.
+///
+/// The caller appends the batches from ``takeGranted(at:)`` before its own queued batches. It
+/// passes each refused batch to ``park(_:after:at:)``.
 package struct ReplicaAdmissions<Batch: QueuedBatch> {
     /// The parked batches, and the pending requests to their transaction coordinators.
     private var gate = AdmissionGate<Batch>()
@@ -67,7 +67,7 @@ package struct ReplicaAdmissions<Batch: QueuedBatch> {
         }
     }
 
-    /// Appends batches like ``Replication/ReplicaNode/append(_:bytes:to:)``.
+    /// Appends batches to a replica's log, and records which transactions their markers end.
     package mutating func append(
         _ batches: [Batch], bytes: Int, to replica: Replica, of node: ReplicaNode
     ) throws(ProposalRefusal) -> Log.AppendResult {
@@ -96,8 +96,8 @@ package struct ReplicaAdmissions<Batch: QueuedBatch> {
         }
         let header = unsafe BatchHeader(reading: batch.buffer.bytes)
         guard !replica.log.reusesSequence(header) else { return false }
-        // If batches of an earlier Raft term are still parked, keep that term. The new batch then
-        // fails together with these batches.
+        // Update the term only if no batch is parked. Otherwise batches of an earlier Raft term may
+        // remain, and the new batch fails together with them.
         if gate.isEmpty { term = replica.raft.term }
         let claim = Claim(
             id: id, producer: header.producer, participant: replica.group.participant, adds: adds)

@@ -23,7 +23,7 @@ package enum ReplicaCommand: Sendable {
     case remove([ReplicaFolder])
     /// Apply a topic's settings to its open replicas, and to replicas that wait to be reopened.
     case configure([RaftGroupID], TopicSettings)
-    /// A command for the ``ReplicaHost``, for which the shard's thread opens or removes no files.
+    /// A command that the ``ReplicaHost`` performs without opening or removing files.
     case host(HostCommand)
 }
 
@@ -31,8 +31,8 @@ package enum ReplicaCommand: Sendable {
 package enum HostCommand: Sendable {
     /// Set the members and the leader that a Raft group should have; `nil` clears the goal.
     case setGoal(GroupGoal?, of: RaftGroupID)
-    /// Start the membership changes of these Raft groups, whose wanted members are confirmed as
-    /// current.
+    /// Start the membership changes of these Raft groups, whose goals the control plane has
+    /// confirmed as current.
     ///
     /// This command answers a ``ReplicaReport/unconfirmed(_:)`` report.
     case confirmGoals([UnconfirmedGoal])
@@ -84,8 +84,8 @@ package enum HostRequest: Sendable {
     case flush
     case listReplicas
     case listLeaderships
-    /// Return ``HostResponse/durableEventsEnd``, the offset up to which metadata events survive a
-    /// crash.
+    /// Return the offset up to which metadata events survive a crash, in
+    /// ``HostResponse/durableEventsEnd``.
     case findDurableEvents
     /// Make surviving replicas the only voters of their Raft groups, which have lost their
     /// majority.
@@ -99,8 +99,8 @@ package enum HostRequest: Sendable {
     case permitStops([RaftGroupID], on: UInt32)
     /// Upload the committed entries of the logs that this server leads, for a restore point.
     ///
-    /// The controller repeats the request until the response has each log's entry for the restore
-    /// point. `round` identifies the controller's attempt to create the restore point.
+    /// The controller repeats the request until the response has the restore point's row for each
+    /// log. `round` identifies the controller's attempt to create the restore point.
     case archive([RaftGroupID], round: UInt64)
     /// Return, for each of these replicas, which records are on its disk and which are in the
     /// bucket.

@@ -8,12 +8,12 @@ internal import RaftCore
 internal import Records
 package import Replication
 
-/// The open replicas of one log shard: a ``Replication/ReplicaNode`` that follows the control
-/// plane's commands.
+/// Runs the open replicas of one log shard, and applies the control plane's commands to them.
 ///
 /// The shard's thread calls the ``node`` directly to append records and to complete I/O. It calls
 /// the host to add and remove replicas, to deliver messages, and to end each iteration of its event
-/// loop. The host can therefore report changes, and block servers that were declared lost.
+/// loop. Through these calls, the host reports changes to the control plane, and drops the messages
+/// of servers that were declared lost.
 package final class ReplicaHost {
     /// The replicas, and the loop that runs them.
     package let node: ReplicaNode
@@ -50,10 +50,11 @@ package final class ReplicaHost {
     private var barrier: DiscardBarrier?
     /// The replica folders whose removal was not permitted yet, and must be retried.
     private var withheldFolders: [ReplicaFolder] = []
-    /// Whether the report of the metadata log's voters is deferred until the log's rebuild ends.
+    /// Whether the metadata log's voters must still be reported to the control plane, once that log
+    /// is rebuilt.
     private var hasUnreportedVoters = false
 
-    /// A host without replicas.
+    /// Creates a host without replicas.
     ///
     /// - Parameter leaderPause: Milliseconds for which a Raft group keeps its leader before the
     ///   preferred leader takes over.
@@ -86,8 +87,9 @@ package final class ReplicaHost {
     /// Returns whether the next ``ReplicaCommand/release(_:because:)`` or
     /// ``ReplicaCommand/remove(_:)`` may delete votes and folders.
     ///
-    /// The host with the metadata log decides this for all shards. A result of `nil` means that the
-    /// decision waits for the journal, and the caller asks again after each sync.
+    /// The shard with the metadata log decides for all shards. The result is `nil` while the
+    /// decision waits for a sync of the journal of votes. The caller then asks again after each
+    /// sync.
     package func permitDiscard() -> DiscardPermit? {
         barrier == nil ? .granted : barrier?.pass(at: node)
     }
@@ -108,7 +110,8 @@ package final class ReplicaHost {
         return withheldFolders
     }
 
-    /// Whether a running sync prevents the removal of the replica of any of these Raft groups.
+    /// Whether a sync is running that must end before the replicas of these Raft groups are
+    /// removed.
     package func isSyncing(any groups: [RaftGroupID]) -> Bool {
         node.isSyncing || groups.contains { node.replica(of: $0)?.isSyncing == true }
     }
@@ -121,8 +124,8 @@ package final class ReplicaHost {
 
     /// Removes a replica; if `permit` is `.granted`, also deletes its Raft term and vote.
     package func remove(_ group: RaftGroupID, discardingBy permit: DiscardPermit? = nil) {
-        // If the vote stays in the journal and the replica is opened again, the vote reveals that
-        // the replica's records are gone.
+        // Without permission, keep the vote in the journal. If the replica is opened again, the
+        // vote reveals that the replica's records are gone.
         node.remove(group, forgetting: permit == .granted)
         names[group] = nil
         reconciler.remove(group)
@@ -198,7 +201,7 @@ package final class ReplicaHost {
                         ? journal.record(of: .metadata)?.durable.end : nil
                 } ?? .zero
         case .restore(let orders):
-            // Go on after a failure, and report the first one.
+            // Try all Raft groups even if one fails, and throw the first failure.
             if let failure = orders.compactMap(restore).first { throw failure }
         case .transfer(let group, let server): try reconciler.transfer(group, to: server)
         case .handOver:
@@ -344,7 +347,7 @@ package final class ReplicaHost {
     /// Reports the voters of the metadata log to the control plane.
     private func reportControllers(of replica: Replica) {
         guard replica.group == .metadata else { return }
-        // Do not report during a rebuild, which replays outdated configurations.
+        // Do not report the voters during a rebuild, which replays outdated Raft configurations.
         hasUnreportedVoters = replica.raft.isRebuilding
         guard !hasUnreportedVoters else { return }
         reports.append(.controllers(replica.raft.configuration.voters.map(\.server)))

@@ -15,12 +15,12 @@ package enum ReplicaReport: Sendable {
     /// The in-sync voters of a Raft group that this server leads, ascending; reported once a term
     /// and after each change.
     case inSync(RaftGroupID, term: Term, [UInt32])
-    /// The voters of the metadata log, as the replica here knows them.
+    /// The voters of the metadata log, according to this server's replica.
     case controllers([UInt32])
     /// This server leads the metadata log, with this term and high watermark; `nil` when it stops
     /// leading.
     case controlling((term: Term, end: Offset)?)
-    /// Raft groups that this server leads now have their assigned members; repeated until their
+    /// The reassignments of these Raft groups are complete; the report is repeated until their
     /// goals change.
     case settled([SettledGroup])
     /// Leaders on this server ask the control plane whether the wanted members of their Raft groups
@@ -40,7 +40,7 @@ package enum ReplicaReport: Sendable {
     /// Replicas have found missing or damaged objects in the bucket.
     case suspectArchives([SuspectArchive])
 
-    // The remaining reports concern the whole server, so the code that runs the shards sends them.
+    // The following reports concern the whole server, so no single shard sends them.
 
     /// Whether appends are refused for lack of space.
     case diskIsFull(Bool)
@@ -50,7 +50,8 @@ package enum ReplicaReport: Sendable {
     case failed(Fault)
 }
 
-/// A Raft group that this server leads, and whose members now match a replica assignment.
+/// A completed reassignment: the members of a Raft group that this server leads now match their
+/// assignment.
 package struct SettledGroup: Sendable, Equatable {
     package var group: RaftGroupID
     /// The sequence number of the replica assignment that is now complete.

@@ -52,7 +52,7 @@ package struct Publisher {
         replica.log.failure ?? journalFailure
     }
 
-    /// Returns the state to publish.
+    /// Returns the replica's state as producers and consumers must see it next.
     ///
     /// - Parameter shown: The high watermark that readers currently see.
     package mutating func next(of replica: Replica, after shown: @autoclosure () -> Offset)
@@ -63,8 +63,8 @@ package struct Publisher {
         guard isSucceeding else {
             return Publication(readers: .follow, failure: failure, term: term)
         }
-        // Never lower the high watermark: a reopened follower's commit index lags until it hears
-        // its leader.
+        // Never lower the high watermark: a reopened follower's commit index lags until the
+        // leader's next message arrives.
         guard failure == nil, !replica.raft.isRebuilding,
             replica.isAlone || replica.log.highWatermark >= shown()
         else { return Publication(readers: .keep, failure: failure) }

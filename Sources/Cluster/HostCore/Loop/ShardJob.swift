@@ -8,8 +8,9 @@ package import Faults
 package import Records
 package import Replication
 
-/// Blocking work that a ``ShardLoop`` runs on another thread; it shares no state with the loop
-/// while it runs.
+/// Blocking work that a ``ShardLoop`` runs on another thread.
+///
+/// A running job shares no state with the loop.
 package enum ShardJob: Sendable {
     /// Reopen a log, with the replica's term and vote from the journal.
     case reopen(ReplicaSpec, HardStateRecord?, setsAside: Bool)
@@ -48,7 +49,7 @@ package enum ShardJob: Sendable {
         package let outcome: Outcome
     }
 
-    /// The Raft group whose replica's files the job changes, if any.
+    /// The Raft group of the replica, if the job changes a replica's files.
     var group: RaftGroupID? {
         switch self {
         case .reopen(let spec, _, _), .removeAside(let spec): spec.group

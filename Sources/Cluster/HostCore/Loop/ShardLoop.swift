@@ -15,9 +15,10 @@ package import Replication
 /// running ──stop──▶ stopping ──endTurn──▶ finishing ──synced──▶ vouching ──synced, close──▶ closed
 /// ```
 ///
-/// In each turn, which is one iteration of its event loop, the shard's thread sets the node's time,
-/// passes in the inputs, and calls ``advance()`` and ``endTurn()``. It performs the outputs after
-/// each call. Appends, reads and completed syncs go directly to the ``node``.
+/// A turn is one iteration of the shard's event loop. In each turn, the shard's thread sets the
+/// node's time, passes in the inputs, and calls ``advance()`` and ``endTurn()``. The thread
+/// performs the outputs after each call. Appends, reads and completed syncs go directly to the
+/// ``node``.
 package final class ShardLoop<Open: ShardReplica> {
     private enum Phase: Comparable {
         case running
@@ -58,8 +59,7 @@ package final class ShardLoop<Open: ShardReplica> {
     ///
     /// The decisions are in the same order as the commands.
     private var permits: Deque<DiscardPermit> = []
-    /// The callbacks of shards that have asked for permission to delete replicas, and wait for this
-    /// shard's answer.
+    /// The callbacks of the shards that wait for this shard's permission to delete replicas.
     private var permitRequests: Deque<(DiscardPermit) -> Void> = []
     /// The partitions whose logs are closed and wait to be reopened.
     private var reopens: [RaftGroupID: PendingReopen<Open.Handle>] = [:]
@@ -125,8 +125,8 @@ package final class ShardLoop<Open: ShardReplica> {
 
     /// Processes a message from another server.
     package func receive(_ message: consuming NodeMessage) {
-        // Drop new entries while stopping: each needs a sync, so a busy leader could delay the stop
-        // forever.
+        // Drop messages with log entries while the shard stops: each entry needs a sync, so a busy
+        // leader could delay the stop forever.
         if phase != .running { message.messages.removeAll { !$0.entries.isEmpty } }
         host.receive(message)
     }
@@ -458,7 +458,7 @@ package final class ShardLoop<Open: ShardReplica> {
 
     /// Handles the result of an attempt to reopen a log.
     private func endReopening(by spec: ReplicaSpec, _ result: Result<Replica, Fault>) {
-        // The loop may have been closed meanwhile.
+        // The shard may have closed while the log was being reopened.
         guard let reopen = reopens[spec.group] else { return }
         switch result {
         case .success(let replica):

@@ -14,7 +14,7 @@ package enum ShardOrder<Handle> {
     case release([RaftGroupID], because: Fault)
     /// Remove the folders of replicas; the command waits for a ``DiscardPermit``.
     case remove([ReplicaFolder])
-    /// Reopen a partition's log later; the fault is that of a failed attempt to open it.
+    /// Reopen a partition's log later; `after` is the error of the last attempt to open it.
     case reopen(Handle, ReplicaSpec, after: Fault?)
     case configure([RaftGroupID], TopicSettings)
     /// A command for the ``ReplicaHost``; if it is urgent, it skips the queue.

@@ -24,8 +24,8 @@ package enum ShardOutput<Open: ShardReplica> {
     case ended(Open.Handle, Open?, because: Fault, DiscardPermit?)
     /// The Raft group's replica was closed permanently, so a new replica may be opened.
     ///
-    /// If the replica was not open, the record is the group's term and vote from the journal.
-    /// Otherwise the record is `nil`.
+    /// The second value is the Raft group's term and vote from the journal. It is `nil` if the
+    /// replica was open.
     case released(RaftGroupID, HardStateRecord?)
     /// The shard is stopping: append the queued batches, and refuse new batches.
     case appendLast(Open)

@@ -5,7 +5,8 @@ package import Replication
 /// The state that the thread of a ``ShardLoop`` keeps for an open replica, such as its waiting
 /// callers.
 package protocol ShardReplica: AnyObject {
-    /// The partition as callers know it, which stays the same when its log is reopened.
+    /// The object through which callers use a partition; it stays the same when the log is
+    /// reopened.
     associatedtype Handle: AnyObject
 
     var partition: Handle { get }

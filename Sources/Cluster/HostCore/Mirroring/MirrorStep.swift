@@ -20,7 +20,8 @@ package struct SourceBatch: Sendable {
     }
 }
 
-/// Asks the leader of a mirrored partition for its ``MirrorPosition``, after an optional append.
+/// A request to the leader of a mirrored partition: append any records, and return the state of the
+/// log.
 package struct MirrorStep: Sendable {
     /// Records from the source cluster to append to a mirrored partition's log.
     package struct Append: Sendable {
@@ -37,7 +38,7 @@ package struct MirrorStep: Sendable {
         package var batches: [SourceBatch] = []
         /// The log start offset of the source partition.
         package var sourceStart = Offset.zero
-        /// The time at which the log last had all of the source's records, before this append; see
+        /// The last time before this append at which the log had all of the source's records; see
         /// ``CommitLog/MirrorMark/caughtUp``.
         package var caughtUp: Timestamp
 
@@ -71,8 +72,8 @@ package struct MirrorPosition: Sendable {
     package var mark: MirrorMark?
     /// Whether mirroring has ended permanently, and the log is open to producers.
     ///
-    /// This is so once the log entry that ends mirroring is committed, and therefore survives a
-    /// change of leader.
+    /// It becomes `true` once the log entry that ends mirroring is committed, so a change of leader
+    /// cannot undo it.
     package var isSealed: Bool
     package var hasOpenTransaction: Bool
     /// The reason why the log accepts no records from the source; `nil` if it accepts them.

@@ -16,8 +16,8 @@ internal import Replication
 ///
 /// 1. A state entry, if the log has none or the source has deleted records that were not copied.
 /// 2. Gaps for the deleted records.
-/// 3. A state entry that forgets the producers, if a transaction is open from before these gaps. It
-///    waits until the log start offset has passed the gaps.
+/// 3. A state entry that clears the producer state, if a transaction that began before these gaps
+///    is still open. The leader delays this entry until the log start offset has passed the gaps.
 /// 4. The batches and the gaps between them, with a state entry for each new source leader epoch.
 ///
 /// To seal a log, which ends the mirroring, the leader appends a state entry, gaps up to the first
@@ -26,10 +26,9 @@ internal import Replication
 /// This type stores no progress. Each step follows from the log's last state entry, so any leader
 /// can continue.
 final class ReplicaMirrors {
-    /// Milliseconds between updates of the `caughtUp` time in the log.
+    /// Milliseconds between two log entries that record when the mirror was last caught up.
     ///
-    /// That is the time at which the mirror last had all of the source's records. Each update
-    /// appends a mirror state entry.
+    /// A mirror is caught up when it has all of the source's records.
     private static let markInterval: Int64 = 600_000
     /// The target size of one write, in bytes.
     private static let writeSize = 1 << 20
@@ -65,8 +64,8 @@ final class ReplicaMirrors {
         let log = replica.log
         var takenCount: Int?
         if let append = step.append {
-            // The log must end where the request expects. Gap entries up to `padEnd` are the only
-            // growth allowed, because the leader also appends them between requests.
+            // The log must end where the request expects. It may have grown only by gap entries up
+            // to `padEnd`, which the leader also appends between requests.
             let padded = append.end...max(append.end, log.mirrorMark?.padEnd ?? .zero)
             if append.term == replica.raft.term, padded.contains(log.nextOffset), isCopying(replica)
             {
@@ -185,8 +184,8 @@ final class ReplicaMirrors {
         let log = replica.log
         gapsLeft = Self.gapsMax
         guard replica.isReady else { return false }
-        // If a mirrored log has no mirror settings, its topic was already promoted. A restore or a
-        // recovery has then lost the entry that ended the mirroring.
+        // If a mirrored log has no mirror settings, its topic was already promoted. In that case, a
+        // restore or a recovery has lost the log entry that ended the mirroring.
         let isPromoted = settings[replica.group]?.phase ?? .promoted >= .sealing
         guard !isPromoted, log.mirrorMark?.phase != .sealing else {
             seal(replica)

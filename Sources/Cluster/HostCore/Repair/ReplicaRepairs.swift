@@ -19,8 +19,9 @@ package import Replication
 /// the opening fails                                           (without voting)
 /// ```
 ///
-/// The leader permits a replica to stop and be rebuilt only if the Raft group has a majority
-/// without the replica. So a repair never reduces availability more than the damage already has.
+/// A replica needs its leader's permission to stop for a rebuild. The leader gives that permission
+/// only if the Raft group has a majority without the replica. So a repair never reduces
+/// availability more than the damage already has.
 package final class ReplicaRepairs {
     /// The repair state of a replica that is damaged or suspected of damage.
     private struct RepairState {
@@ -56,8 +57,8 @@ package final class ReplicaRepairs {
 
     /// Milliseconds before a segment with known damage is checked again.
     private static let recheckPause: Int64 = 10_000
-    /// Milliseconds for which a replica tries to fetch damaged entries that the other replicas may
-    /// have deleted.
+    /// Milliseconds for which a replica tries to fetch copies of damaged entries that retention may
+    /// have deleted on the other replicas.
     ///
     /// After this time, the replica asks for a rebuild instead.
     private static let expiredEntriesTimeout: Int64 = 5000
@@ -208,7 +209,7 @@ package final class ReplicaRepairs {
         }
         states[group]?.isChecking = false
         switch node.apply(result, to: replica) {
-        // The next tick retries the check.
+        // The next tick scans the segment again.
         case .inconclusive: return
         case .sound: break
         case .beyondRepair(let error): scheduleRebuild(group, because: error.description)
@@ -252,9 +253,9 @@ package final class ReplicaRepairs {
         stop(groups.filter { report(of: $0)?.stalledVoters.isEmpty == false })
     }
 
-    /// Takes replicas that need a rebuild out of their Raft groups.
+    /// Stops the replicas that need a rebuild, so that they no longer take part in Raft.
     ///
-    /// If such a replica leads, it first names the next leader.
+    /// If such a replica leads, it first chooses its successor.
     private func stop(_ groups: [RaftGroupID]) {
         for group in groups where states[group]?.rebuildReason != nil {
             guard let replica = node.replica(of: group) else { continue }
@@ -325,7 +326,7 @@ package final class ReplicaRepairs {
 
     private func tick(_ replica: Replica) {
         let group = replica.group
-        // Retention may have removed the damage.
+        // Retention may have deleted the damaged entries.
         endRewrite(of: replica)
         beginCheck(of: replica)
         if let since = states[group]?.damagedSince, now - since >= Self.expiredEntriesTimeout,

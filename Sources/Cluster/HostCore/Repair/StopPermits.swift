@@ -19,11 +19,11 @@ package struct StopPermit: Sendable, Equatable {
 
 /// Decides which damaged replicas may stop for a rebuild, in the Raft groups that this shard leads.
 ///
-/// Invariant: a majority of the voters is in sync and has no valid permission to stop. Once a
-/// leader has given a replica permission, the leader counts that replica as absent for the rest of
-/// the term. It does so even if the permission was never delivered. A later leader counts only
-/// replicas that have responded in the new term, and whose old permissions are therefore invalid.
-/// Safety does not depend on any clock.
+/// Invariant: a leader gives a voter permission to stop only if an in-sync majority without such
+/// permissions remains. Once a leader has given a replica permission, the leader counts that
+/// replica as absent for the rest of the term. This holds even if the permission was never
+/// delivered. A later leader counts only replicas that have responded in the new term, and whose
+/// old permissions are therefore invalid. Safety does not depend on any clock.
 ///
 /// A permission that is never used would keep the other voters from stopping. To revoke such a
 /// permission, the leader ends its term by transferring the leadership.
@@ -115,14 +115,14 @@ final class StopPermits {
     /// transfer.
     private func revoke(from holder: FollowerReport, by leader: Replica) {
         let group = leader.group
-        // Simply forget a learner's permission to stop: no majority depends on a learner, and a
-        // sole voter could not end its term.
+        // Revoke a learner's permission without a leadership transfer. No majority depends on a
+        // learner, and a sole voter would have no successor.
         guard holder.isVoter else {
             permitsByGroup[group]?.deadlines[holder.id.server] = nil
             return
         }
-        // Transfer the leadership to the damaged replica first, since a leader gets permission to
-        // stop without using the network. Then try the other voters.
+        // Try the damaged replica as the next leader first: as the leader, it can give itself
+        // permission to stop without using the network. Then try the other voters.
         let others = leader.raft.followers.filter { $0.isVoter && $0.isInSync }.map(\.id)
         let successors = [holder.id] + others.filter { $0 != holder.id }
         let attempt = permitsByGroup[group]?.transferCount ?? 0

@@ -15,7 +15,7 @@ package enum GroupsTopic {
     package static let batchSizeMax = 64 << 20
     /// The segment size in bytes.
     ///
-    /// It is small, so that old records are deleted soon after a snapshot has replaced them.
+    /// Segments are small, so that old records are deleted soon after a snapshot has replaced them.
     package static let segmentSize = 1 << 20
 
     /// The topic's settings, which do not depend on the defaults for other topics.

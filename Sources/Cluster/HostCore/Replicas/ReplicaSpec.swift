@@ -28,7 +28,7 @@ package struct ReplicaPlace: Sendable, Equatable {
     package init(only id: ReplicaID) { self.init(id: id, voters: [id]) }
 }
 
-/// Everything that is needed to open a replica.
+/// The ids, settings and initial Raft members with which a replica is opened.
 package struct ReplicaSpec: Sendable, Equatable {
     /// The kind of log, which determines the log's folder and settings.
     package enum Content: Sendable, Equatable {
@@ -61,13 +61,14 @@ package struct ReplicaSpec: Sendable, Equatable {
     package var relaxesReplication = false
     /// Whether the cluster's metadata assigns replicas of this log to other servers.
     ///
-    /// The replica's own log cannot tell: damage may have destroyed its configuration entries.
+    /// The replica's own log is no reliable source for this: damage may have destroyed its Raft
+    /// configuration entries.
     package var hasCopies = false
     /// Whether the cluster's metadata shows that a replica on another server is a voter.
     package var hasOtherVoters = false
     /// The members of the Raft group at the time when the replica's rebuild began.
     ///
-    /// It is `nil` unless the rebuild began since the server last started.
+    /// It is `nil` if no rebuild has begun since the server started.
     package var formerMembers: [ReplicaID]?
     /// The most terms and membership changes that the replica keeps in its history when it opens.
     package var limits = HistoryLimits()
@@ -199,8 +200,8 @@ package struct ReplicaSpec: Sendable, Equatable {
         let isMarked = try prepareFolder(in: directory, hasVoted: own?.isForgotten == false)
         if isMarked, let folder { settings.isFreshCopy = try checkFreshCopy(folder, in: directory) }
         do throws(WALError) {
-            // Replay the write-ahead log records that could not be replayed into this log at
-            // startup. A replica that is being rebuilt may lose these records, since it fetches all
+            // Replay the write-ahead log records that the startup could not apply to this log. A
+            // replica that is being rebuilt can do without these records, since it fetches all
             // records again.
             if let folder {
                 try LogReplay.replayParked(folder.name, in: directory.wal, acceptsLoss: isMarked)
@@ -251,8 +252,8 @@ package struct ReplicaSpec: Sendable, Equatable {
             return replica
         } catch {
             var fault = Fault(error, of: name)
-            // Drop the hint to resume reading after the damage: a log that does not open serves no
-            // record.
+            // Remove the error's hint to resume reading after the damage: a log that does not open
+            // cannot be read at any offset.
             if case .damaged = error { fault.hint = nil }
             // Report a lack of space, file descriptors or memory as temporary: the next attempt
             // opens the log afresh.
@@ -334,9 +335,9 @@ package struct ReplicaSpec: Sendable, Equatable {
         var settings = ReplicaSettings(
             id: place.id, group: group,
             bootstrap: Configuration(voters: place.voters, learners: place.learners), log: log)
-        // With several replicas, sync every write: a record must be synced on each replica that
-        // counts toward its acknowledgement. Only the initial members are known here. If the log
-        // names members that were added later, the host tightens the sync policy.
+        // Sync every write if the partition has several replicas: a replica counts toward an
+        // acknowledgement only after its sync. Only the initial members are known here. If members
+        // were added later, the host tightens the sync policy.
         settings.syncing =
             place == ReplicaPlace(only: place.id) || relaxesReplication ? syncingAlone : .always
         settings.leadsFirst = place.voters.first == place.id

@@ -5,12 +5,12 @@ package import Replication
 /// Splits the messages from other servers among the log shards, and keeps the order within each
 /// Raft group.
 ///
-/// Every message tells all shards that its sender is alive. This is needed because the sender
-/// divides the Raft groups among its own shards differently.
+/// A message also serves as its sender's heartbeat for all shards. A shard might otherwise never
+/// hear from the sender, which divides the Raft groups among its own shards differently.
 package struct MessageSplitter: Sendable {
-    /// The minimum milliseconds between two extra heartbeats for the same sender.
+    /// The minimum milliseconds between two heartbeats that are made from one sender's messages.
     ///
-    /// An extra heartbeat goes to each shard for which a message has no content.
+    /// Such a heartbeat goes to each shard for which a message has no content.
     private static let heartbeatInterval: Int64 = 50
 
     private let router: ShardRouter

@@ -5,8 +5,8 @@ internal import Disk
 /// The `.damaged` folder, which keeps a replica's old files until its rebuild is complete.
 ///
 /// The folder's existence also records durably that a rebuild is in progress. While the folder
-/// exists, the replica starts without the right to vote. The exception is a log that was started
-/// empty after the latest loss of entries, and has caught up since.
+/// exists, the replica starts without the right to vote. It may vote again only if its new log was
+/// started empty after the latest loss of entries, and has caught up since.
 struct AsideFolder {
     /// The suffix that is appended to the name of the replica's folder.
     static let suffix = ".damaged"
@@ -87,8 +87,8 @@ struct AsideFolder {
 
     func remove() throws(FileError) {
         guard try exists else { return }
-        // Remove the old files first, because that is slow. The marker directory `fresh` must exist
-        // until the removal is almost complete.
+        // Remove the old log first, which takes long. If a crash interrupts that removal, the
+        // marker directory `fresh` must still exist.
         try files.removeTree(oldLogPath)
         try files.removeTree(path)
         try files.syncDirectory(parent)

@@ -71,7 +71,7 @@ package struct BucketMark: Sendable, Equatable {
         ] + (sighting.map { [Hexadecimal.text($0.token, digits: 16), $0.location] } ?? [])
     }
 
-    /// The reason why the cluster cannot use a bucket, or `nil` if it can; blocks.
+    /// Checks a bucket, and returns the reason why the cluster cannot use it, if any; blocks.
     package func obstacle(in bucket: any Bucket) -> BucketError? {
         let folder = ClusterFolder(of: cluster, in: bucket)
         do throws(BucketError) {

@@ -28,7 +28,7 @@ package struct DamagedStore {
     /// The folder into which the damaged store's files are moved.
     package var asidePath: String { directory.path + "/damaged-" + directory.storeID.text }
 
-    /// The same directory with the id of the replacement store.
+    /// The data directory under the id of the replacement store.
     package var successor: DataDirectory { DataDirectory(succeeding: directory) }
 
     /// Whether the server failed to start because its Raft votes or its metadata log are damaged.
@@ -37,8 +37,8 @@ package struct DamagedStore {
     package func explains(_ fault: Fault) -> Bool {
         switch fault.code {
         case .dataLoss, .partitionReadOnly: true
-        // This error code has other causes too, so check the journal. If that check fails, assume
-        // another cause.
+        // This error code has other causes too, so check the journal of votes. If the journal
+        // cannot be checked, assume that it is intact.
         case .dataDirectoryUnusable:
             (try? StoreCheck(directory.path, on: files))?.hasLostVotes ?? false
         default: false

@@ -8,7 +8,8 @@ package import Faults
 extension DataDirectory {
     /// The file that records the server's membership in its cluster.
     static let membershipName = "cluster.id"
-    /// The file that names the founder of the cluster that this server has agreed to join.
+    /// The file that records which cluster this server has agreed to join, by the id of its
+    /// founding server.
     static let promiseName = "cluster.promise"
     /// The file that lists the servers that were declared permanently lost.
     static let lostName = "cluster.lost"
@@ -19,8 +20,8 @@ extension DataDirectory {
 
     /// Whether another directory is now at this path, as after a remount.
     ///
-    /// The directory counts as replaced if `store.id` is missing or has a foreign id. The id of a
-    /// damaged store that this store is replacing is not foreign.
+    /// The directory counts as replaced if `store.id` is missing or has a foreign id. During the
+    /// replacement of a damaged store, the damaged store's id is accepted too.
     private var isReplaced: Bool {
         // An unreadable `store.id` is no evidence that the directory was replaced.
         do throws(Fault) {

@@ -87,7 +87,8 @@ package struct DataDirectory: Sendable {
             try fileSystem.createDirectory(path + "/partitions")
             if found == nil { try file.write(StoreMark(id: newID).lines) }
             try fileSystem.syncDirectory(path)
-            // A killed server may have left folders that are only in the page cache.
+            // Sync `partitions/`: a killed server may have created folders that are only in the
+            // page cache.
             try syncPartitions()
         } catch {
             throw Self.unusable(error)
@@ -178,7 +179,7 @@ package struct DataDirectory: Sendable {
             do throws(Fault) {
                 try fill(staging)
             } catch {
-                // The error can be dropped: the next build removes the leftovers.
+                // Ignore a failure to remove the staging directory: the next call removes it.
                 try? fileSystem.removeTree(staging)
                 throw error
             }

@@ -15,7 +15,7 @@ internal import Faults
 /// them from mistaking newer file formats for damage.
 struct StoreMark {
     var id: StoreID
-    /// The feature level whose formats the directory may hold.
+    /// The highest feature level whose file formats the directory may contain.
     var featureLevel = StoreMark.unmarkedLevel
 
     static let fileName = "store.id"

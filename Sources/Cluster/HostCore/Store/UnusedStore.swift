@@ -30,7 +30,8 @@ package struct UnusedStore {
 
     // MARK: Inspection
 
-    /// Whether the directory holds only what a server writes by itself when it starts alone.
+    /// Whether the directory holds only the data that a new standalone server writes at its
+    /// startup.
     ///
     /// Changes nothing. With any damaged, unknown or unreadable file, the directory counts as used.
     /// `bookTopic` is the topic that the server creates by itself for the `log.v1` service.

@@ -32,7 +32,7 @@ struct ArchiveInspectionTests {
         return inventory
     }
 
-    /// Uploads again all that the disk has, and returns the number of uploads.
+    /// Uploads the lost records that are still on the disk, and returns the number of uploads.
     @discardableResult
     private func mend(_ harness: ArchiveHarness, damaged: [ArchiveLoss.DamagedObject] = []) throws
         -> Int

@@ -16,7 +16,7 @@ struct SweepTests {
     private let bucket: SimulatedBucket
     private let folder: ClusterFolder
     private var state = ClusterState()
-    /// The archive in each of four points, of which the last two are kept.
+    /// The archive state in each of four restore points, of which the last two are retained.
     private var archives: [ArchiveState] = []
 
     init() throws {
@@ -27,7 +27,7 @@ struct SweepTests {
         for number in 1...4 as ClosedRange<UInt64> {
             try harness.fill(15)
             try harness.delete(before: Offset(Int64(number) * 20))
-            // A deposed leader leaves such objects.
+            // Upload objects that no manifest lists, as a deposed leader does.
             _ = try harness.put(withTail: true, seed: 1000 + number)
             try harness.commit(harness.put(withTail: true))
             archives.append(try #require(harness.log.archive))
@@ -47,7 +47,7 @@ struct SweepTests {
         state.apply(ClusterEvent(.keep(point.summary, countMax: 2)))
     }
 
-    /// Sweeps, and returns the heirs that have stopped it.
+    /// Sweeps, and returns the dependent clusters that have prevented the sweep.
     @discardableResult
     private func sweep() throws -> [StoreID] {
         var sweep = Sweep(of: cluster, state.remote)

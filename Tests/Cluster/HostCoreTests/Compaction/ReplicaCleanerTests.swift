@@ -13,7 +13,7 @@ struct ReplicaCleanerTests {
     private let cluster: HostCluster
     private var cleanOffset: Offset { cluster.replica(1).log.cleanOffset }
 
-    /// Three servers; the first one has a closed segment in which a record supersedes another.
+    /// Three servers; the first one has a closed segment with two records of the same key.
     init() throws {
         var settings = TopicSettings()
         settings.cleanupPolicy = .compact
@@ -29,7 +29,8 @@ struct ReplicaCleanerTests {
         try cluster.replica(1).log.rollIfOld(now: Timestamp(rawValue: 1 << 50))
     }
 
-    /// Runs the first server's steps for some time; returns the passes that ask for a confirmation.
+    /// Runs the first server's compaction for some time; returns the planned compactions that wait
+    /// for a confirmation.
     @discardableResult
     private func clean(seconds: Int) -> [PlannedPass] {
         let cleaner = cluster[1].cleaner

@@ -42,7 +42,7 @@ struct ReplicaAdmissionsTests {
                 of: transaction.producer, at: .init(milliseconds: 1)), part: .marker(transaction))
     }
 
-    /// Takes the owner's step, and returns its questions.
+    /// Appends batches as the shard's thread does, and returns the requests to the coordinator.
     @discardableResult
     private mutating func step(_ queue: Queued...) throws -> [TransactionCall] {
         let batches = admissions.takeGranted(at: leader) + queue

@@ -114,7 +114,7 @@ struct ReplicaHostTests {
         #expect(replica.syncing == .always)
         #expect(replica.raft.configuration.learners == [HostCluster.id(2)])
 
-        // Neither the end of the goal nor a new setting ends that.
+        // The log keeps syncing every append, even without a goal or after a change of settings.
         cluster.perform(.setGoal(nil, of: group))
         settings.durability = .interval(milliseconds: 100)
         try cluster[1].configure(group, settings)
@@ -210,7 +210,7 @@ struct ReplicaHostTests {
         cluster[1].perform(.refuse([2, 3]))
         cluster.routes = []
         cluster.run(seconds: 10)
-        // The others have elected a leader in a later term, and tell server 1 in vain.
+        // The others have elected a leader in a later term, but server 1 ignores their messages.
         #expect(cluster.replica(2).raft.term > term)
         #expect(cluster.routes.contains { $0[1] == 1 })
         #expect(!cluster.routes.contains { $0[0] == 1 })

@@ -22,7 +22,7 @@ struct RebuildRestartTests {
         change(&record)
         let (directory, spec) = cluster.stores[2]
         try spec.prepareReopening(in: directory, settingAside: true)
-        // The old files stand in for the copy.
+        // Use the old files as the log that the rebuild has copied.
         let path = spec.path(in: directory)
         try directory.fileSystem.rename(path + ".damaged/log", to: path)
         try event(spec, directory)

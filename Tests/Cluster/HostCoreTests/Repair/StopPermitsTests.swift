@@ -95,7 +95,7 @@ struct StopPermitsTests {
         let cluster = try cluster()
         let late = try ask(1, for: 2, in: cluster)
         for _ in 0..<14 {
-            // The holder asks again and again, and no response reaches it.
+            // The replica with the permission keeps asking for it, but no response arrives.
             _ = try ask(1, for: 2, in: cluster)
             cluster.run(seconds: 1)
         }
