@@ -137,7 +137,7 @@ struct ArchiveInspectionTests {
     }
 
     @Test(
-        "a lost object that no replica can upload again stays listed, so it can be put back later",
+        "an irreplaceable lost object stays in the manifest, so that an operator can put it back",
         arguments: [false, true])
     func putBack(withoutManifest: Bool) throws {
         let harness = try ArchiveHarness.evicted()
@@ -270,7 +270,7 @@ struct ArchiveInspectionTests {
     }
 
     @Test(
-        "a restored cluster's archive repair ignores what the original cluster uploaded afterwards")
+        "an archive repair ignores objects that the original cluster uploaded after the restore")
     func otherHistory() throws {
         let (source, bucket) = (try uploaded(), SimulatedBucket())
         for key in source.bucket.keys { bucket[key] = source.bucket[key] }

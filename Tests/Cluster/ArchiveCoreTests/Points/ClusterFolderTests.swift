@@ -27,7 +27,7 @@ struct ClusterFolderTests {
         try RestorePoint(of: cluster, name: name, time: ArchiveHarness.now).write(to: bucket)
     }
 
-    @Test("the objects that name a cluster and that claim its bucket folder have fixed formats")
+    @Test("a cluster's label object and an ownership claim on its folder have fixed formats")
     func bytes() throws {
         try folder.add(.init(owner: owner, lastNumber: 4))
         let claim = "\(cluster.text)/claims/\(owner.text)-00000000000000000004"

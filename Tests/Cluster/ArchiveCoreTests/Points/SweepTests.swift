@@ -67,7 +67,7 @@ struct SweepTests {
     }
 
     @Test(
-        "a bucket sweep deletes no objects of a log that is incomplete in a retained restore point")
+        "a bucket sweep keeps all objects of a log while a retained manifest lacks some offsets")
     mutating func hole() throws {
         try harness.fill(30)
         try harness.tier()

@@ -19,7 +19,7 @@ struct ChangeTrackerTests {
         #expect(looks(1, 1) == [false, false, false])
     }
 
-    @Test("an unchanged replica is still checked against its assignment while checks are requested")
+    @Test("an unchanged replica is still checked against its assignment while it has pending work")
     func renewal() {
         var changeTracker = ChangeTracker()
         for _ in 0..<5 {

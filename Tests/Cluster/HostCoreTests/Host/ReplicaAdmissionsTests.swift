@@ -72,7 +72,7 @@ struct ReplicaAdmissionsTests {
     }
 
     @Test(
-        "a retried batch that was reduced to its header can be a duplicate, but is never appended")
+        "a retry with only a batch header may be acknowledged as a duplicate, but is not appended")
     mutating func headerOnly() throws {
         func header(_ sequence: Int32) throws -> Queued {
             var batch = records(sequence)
@@ -89,7 +89,7 @@ struct ReplicaAdmissionsTests {
         #expect(leader.log.nextOffset == Offset(1))
     }
 
-    @Test("the coordinator's approval of a batch is ignored if the transaction's marker came first")
+    @Test("the coordinator's approval of a batch is ignored if its transaction has already ended")
     mutating func overtaken() throws {
         let questions = try step(records(0))
         try step(marker)

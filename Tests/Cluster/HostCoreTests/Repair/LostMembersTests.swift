@@ -71,7 +71,7 @@ struct LostMembersTests {
         #expect(replica.raft.hasFailed && host.repairs.groupsAwaitingRebuild == [replica.group])
     }
 
-    @Test("a replica that has lost its list of voters still tells the leader when it fails")
+    @Test("a replica that has lost its list of voters still reports a failure to its leader")
     func stopping() {
         receive(.heartbeat(Heartbeat(commit: .zero, round: 1)))
         host.node.fail(replica, FileError(.read, "store", code: 0, reason: .inputOutput))

@@ -12,7 +12,7 @@ import Testing
 @Suite("A replica whose committed entries conflict with its leader's")
 struct LostPinnedEntriesTests {
     @Test(
-        "a replica that contradicts its leader is rebuilt only if it has lost synced entries",
+        "a replica whose log conflicts with its leader's is rebuilt only if it lost synced entries",
         arguments: [0, 3] as [UInt32])
     func conflict(pinnedCount: UInt32) throws {
         let cluster = try HostCluster(voters: [1])

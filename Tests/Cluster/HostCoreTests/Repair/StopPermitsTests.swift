@@ -50,7 +50,7 @@ struct StopPermitsTests {
     }
 
     @Test(
-        "a leader permits a replica to stop even if the partition went idle right after an election"
+        "a damaged replica may stop for repair even if its partition went idle after an election"
     )
     func quiet() throws {
         let cluster = try cluster(unsound: [])
@@ -127,7 +127,7 @@ struct StopPermitsTests {
         #expect(cluster.leaders == [1])
     }
 
-    @Test("a leader lets both learners stop for repair, but never the partition's only voter")
+    @Test("a leader permits learners to stop for repair, but never the partition's only voter")
     func learner() throws {
         let cluster = try HostCluster(voters: [1])
         let members = Configuration(
@@ -141,7 +141,7 @@ struct StopPermitsTests {
         #expect(leadership.followers.map(\.isInSync) == [true, true], "unused permits end")
     }
 
-    @Test("the command that stops stalled leaders spares a damaged leader that can still commit")
+    @Test("a damaged leader that can still commit ignores the command to stop as stalled")
     func noLongerStalled() throws {
         let cluster = try cluster(unsound: [1])
         cluster[1].perform(.stopStalled([group]))

@@ -52,7 +52,7 @@ struct ShardRouterTests {
         #expect(parts.allSatisfy { $0.message.incarnation == 7 && $0.message.from == 2 })
     }
 
-    @Test("a peer's Raft messages also give all shards a heartbeat, at most once per 50 ms")
+    @Test("a peer's Raft message is also a heartbeat for the other shards, at most once per 50 ms")
     func signs() {
         var splitter = MessageSplitter(router)
         #expect(splitter.split(message([0]), at: 0).count == 3)

@@ -57,7 +57,7 @@ struct DataDirectoryTests {
         #expect(try disk.list("/data/partitions") == ["new"])
     }
 
-    @Test("removing a replica also deletes its subfolders and the files that a rebuild set aside")
+    @Test("removing a replica also deletes its subfolders and the old files kept during a rebuild")
     func removal() throws {
         let directory = try open()
         let folder = ReplicaFolder(topic: TopicID(high: 1, low: 2), partition: 0)
@@ -168,7 +168,7 @@ struct DataDirectoryTests {
         #expect(mark == text)
     }
 
-    @Test("the files that name the lost servers and the cluster to be joined survive a crash")
+    @Test("the files cluster.lost and cluster.promise survive a crash")
     func clusterFiles() throws {
         let directory = try open()
         #expect(try directory.readLostServers() == [] && directory.readPromise() == nil)
@@ -179,7 +179,7 @@ struct DataDirectoryTests {
         #expect(try open().readPromise() == StoreID(rawValue: 9))
     }
 
-    @Test("a data directory lists replica folders apart from stray files, and deletes them durably")
+    @Test("a data directory tells replica folders from stray files, and deletes a folder durably")
     func folders() throws {
         let directory = try open()
         let folders = [1, 4].map {
@@ -210,7 +210,7 @@ struct DataDirectoryTests {
         #expect(try disk.list("/own") == names)
     }
 
-    @Test("a server's startup history corrects an incarnation number that corruption has lowered")
+    @Test("a corrupted startup counter in cluster.id is raised to that of the last listed startup")
     func lowerIncarnation() throws {
         let directory = try open()
         var membership = StoreMembership(cluster: StoreID(rawValue: 1), server: 2)
