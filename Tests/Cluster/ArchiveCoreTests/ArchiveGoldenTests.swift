@@ -58,13 +58,15 @@ struct ArchiveGoldenTests {
 
     @Test("a restore point is encoded exactly as in its golden file")
     func point() throws {
-        let (cluster, name) = (ArchiveHarness.cluster, PointName(number: 2, random: 3))
+        let cluster = ArchiveHarness.cluster
+        let name = PointName(number: 2, random: 3)
         var point = RestorePoint(of: cluster, name: name, time: Timestamp(milliseconds: 900))
         let sample = Manifest.Row.sample(4)
         let state = ArchiveState(
             manifest: sample.object, start: Offset(1), end: sample.first, tailEnd: sample.end)
         var row = PointRow(log: ArchiveHarness.id, state: nil, term: Term(5))
-        (point.offsets, point.transactions) = ([row], [row])
+        point.offsets = [row]
+        point.transactions = [row]
         row.state = state
         row.lastTerm = Term(4)
         row.coverage = .complete(upTo: Timestamp(milliseconds: 800))

@@ -28,8 +28,10 @@ final class ArchiveHarness {
         let disk = SimulatedFileSystem(modelsPowerCuts: false)
         try disk.createDirectory("/log")
         var settings = LogSettings()
-        (settings.commitRule, settings.segmentSizeMax) = (.byCaller, segmentSize)
-        (settings.archive.mode, settings.archive.localSize) = (.uploading, 0)
+        settings.commitRule = .byCaller
+        settings.segmentSizeMax = segmentSize
+        settings.archive.mode = .uploading
+        settings.archive.localSize = 0
         change(&settings)
         self.bucket = bucket
         log = try Log(
@@ -196,8 +198,10 @@ final class ArchiveHarness {
     func records(
         from start: Offset? = nil, bytesMax: Int = 500, _ isolation: Isolation = .uncommitted
     ) throws -> [Record] {
-        let (whole, start) = (whole.limited(to: isolation), start ?? log.logStartOffset)
-        var (records, next) = ([Record](), start)
+        let whole = whole.limited(to: isolation)
+        let start = start ?? log.logStartOffset
+        var records = [Record]()
+        var next = start
         while next < whole.highWatermark {
             let batches = try whole.read(from: next, bytesMax: bytesMax)
             try #require(batches.nextOffset > next)

@@ -11,8 +11,8 @@ package struct StoredMetadata: Sendable {
     private(set) var events: [ClusterEvent] = []
     /// The term of the latest leader election in the log.
     ///
-    /// Releases without a journal of votes held no elections, so their logs stay at the initial
-    /// term.
+    /// A log from a release without a journal of votes records no election, so the term is Raft's
+    /// initial term.
     private(set) var electedTerm = Term.zero
     /// The error of the first event that this release does not know.
     private(set) var unsupported: Fault?

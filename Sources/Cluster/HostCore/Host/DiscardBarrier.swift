@@ -53,12 +53,12 @@ struct DiscardBarrier {
         guard node.journalRecord(of: .metadata)?.commit ?? .zero >= commit else {
             return node.recordCommit(commit, of: metadata) ? nil : .forced
         }
-        let (count, syncedCount) = node.commons.journal.with { ($0.count, $0.syncedCount) }
-        let wanted = recordCount ?? count
+        let journal = node.commons.journal.with { (count: $0.count, syncedCount: $0.syncedCount) }
+        let wanted = recordCount ?? journal.count
         recordCount = wanted
         // Wait for no more records than the journal of votes has now: it may have been compacted
         // during the wait.
-        if syncedCount >= min(wanted, count) { return .granted }
+        if journal.syncedCount >= min(wanted, journal.count) { return .granted }
         node.syncJournal()
         return nil
     }

@@ -203,11 +203,14 @@ struct ArchiveInspectionTests {
         #expect(try inventory(of: harness).flaw == nil)
         var inspection = try harness.inspection()
         var found: [ArchiveLoss.DamagedObject] = []
-        var (start, parts) = (Offset?.some(.zero), 0)
+        var start = Offset?.some(.zero)
+        var parts = 0
         while let offset = start {
             inspection.reading = .init(from: offset, sizeMax: 2000)
             let part = try inspection.run(harness.bucket)
-            (start, found, parts) = (part.unreadStart, found + part.damaged, parts + 1)
+            start = part.unreadStart
+            found += part.damaged
+            parts += 1
         }
         #expect(parts > 2 && found == [.init(random: row.object.random, block: 0)])
         #expect(try mend(harness, damaged: found) == 1)
@@ -272,7 +275,8 @@ struct ArchiveInspectionTests {
     @Test(
         "an archive repair ignores objects that the original cluster uploaded after the restore")
     func otherHistory() throws {
-        let (source, bucket) = (try uploaded(), SimulatedBucket())
+        let source = try uploaded()
+        let bucket = SimulatedBucket()
         for key in source.bucket.keys { bucket[key] = source.bucket[key] }
         let restored = try ArchiveHarness(bucket)
         try restored.follow(source)

@@ -11,7 +11,8 @@ import Testing
 struct TailReaderTests {
     /// A log that is built from the bucket alone.
     private func restored(from harness: ArchiveHarness) throws -> ArchiveHarness {
-        let (archive, copy) = (try harness.archive(), try ArchiveHarness(harness.bucket))
+        let archive = try harness.archive()
+        let copy = try ArchiveHarness(harness.bucket)
         let end = archive.state.end
         if end.index > LogIndex(1) {
             try copy.log.reset(
@@ -60,7 +61,8 @@ struct TailReaderTests {
             $0.compaction = CompactionSettings()
             $0.compaction?.dirtyRatioMin = 0
         }
-        let (log, now) = (harness.log, ArchiveHarness.now)
+        let log = harness.log
+        let now = ArchiveHarness.now
         func latest(_ records: [Record]) -> [Record] {
             records.filter { record in records.last { $0.key == record.key } == record }
         }

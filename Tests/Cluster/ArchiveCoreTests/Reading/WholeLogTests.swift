@@ -12,7 +12,8 @@ import Testing
 struct WholeLogTests {
     /// Compares records and lookups with the history of the appends.
     private func expectHistory(of harness: ArchiveHarness) throws {
-        let (whole, retained) = (harness.whole, harness.retained)
+        let whole = harness.whole
+        let retained = harness.retained
         let start = whole.logStartOffset
         try #require(try harness.records().elementsEqual(retained))
         for time in stride(from: 0, through: 520, by: 13).map(Timestamp.init(milliseconds:)) {
@@ -51,7 +52,8 @@ struct WholeLogTests {
             }
             try harness.settle()
             if draw(1...3) == 1 {
-                let (start, end) = (harness.log.logStartOffset, harness.log.highWatermark)
+                let start = harness.log.logStartOffset
+                let end = harness.log.highWatermark
                 let offset = Offset(min(end.rawValue, start.rawValue + draw(1...30)))
                 try harness.delete(before: offset)
                 try #require(harness.log.logStartOffset == offset)

@@ -125,7 +125,8 @@ extension Manifest.Row {
     static func sample(_ offset: Int) -> Self {
         var object = ObjectReference(
             serial: .init(term: Term(1), sequence: 2), cluster: 7, random: UInt64(offset))
-        (object.size, object.checksum) = (120, 0xc0ffee)
+        object.size = 120
+        object.checksum = 0xc0ffee
         return Self(
             object: object, size: 300,
             first: LogPosition(index: LogIndex(UInt64(offset + 1)), offset: Offset(Int64(offset))),

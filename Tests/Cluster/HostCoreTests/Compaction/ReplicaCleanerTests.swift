@@ -19,7 +19,8 @@ struct ReplicaCleanerTests {
         settings.cleanupPolicy = .compact
         cluster = try HostCluster(settings: settings)
         var cleaning = CleanerSettings()
-        (cleaning.interval, cleaning.bytesPerSecond) = (1000, nil)
+        cleaning.interval = 1000
+        cleaning.bytesPerSecond = nil
         cluster[1].cleaner.configure(cleaning, seed: 1)
         var builder = BatchBuilder()
         for value: UInt8 in [1, 2] { builder.append(key: [0], value: [value], timestamp: .none) }

@@ -18,7 +18,8 @@ struct DiscardBarrierTests {
     func waits() throws {
         var builder = BatchBuilder()
         builder.append(key: nil, value: [1], timestamp: .init(milliseconds: 1))
-        let (host, before) = (cluster[1], cluster.replica(1).raft.commit)
+        let host = cluster[1]
+        let before = cluster.replica(1).raft.commit
         _ = try host.node.append([builder.finish()], bytes: 100, to: cluster.replica(1))
         for _ in 0..<100 where cluster.replica(1).raft.commit == before {
             cluster.run(milliseconds: 10)

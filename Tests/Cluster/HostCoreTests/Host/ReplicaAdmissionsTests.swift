@@ -79,7 +79,8 @@ struct ReplicaAdmissionsTests {
             batch.buffer = try #require(batch.buffer.headerOfRetry(isTransactional: true))
             return batch
         }
-        let (retry, next) = (try header(0), try header(1))
+        let retry = try header(0)
+        let next = try header(1)
         let isParked = admissions.park(retry, after: .notAdmitted, at: leader)
         #expect(!isParked)
         try grant(step(records(0), retry))

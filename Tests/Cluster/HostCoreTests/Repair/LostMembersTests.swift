@@ -22,7 +22,8 @@ struct LostMembersTests {
         var (directory, spec) = cluster.stores[0]
         var record = try #require(cluster[1].node.journalRecord(of: HostCluster.group))
         record.durable.index = LogIndex(5)
-        (spec.hasCopies, spec.quietTicks) = (true, 20)
+        spec.hasCopies = true
+        spec.quietTicks = 20
         replica = try spec.open(in: directory, record: record, now: .none, seed: 1)
         let node = ReplicaNode(
             ReplicaNode.Settings(node: 1, cluster: 7, incarnation: 2),

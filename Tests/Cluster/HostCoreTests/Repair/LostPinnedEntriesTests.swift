@@ -18,8 +18,10 @@ struct LostPinnedEntriesTests {
         let cluster = try HostCluster(voters: [1])
         var (directory, spec) = cluster.stores[0]
         var record = try #require(cluster[1].node.journalRecord(of: HostCluster.group))
-        (record.commit, record.pinnedCount) = (LogIndex(1), pinnedCount)
-        (spec.hasCopies, spec.quietTicks) = (true, 20)
+        record.commit = LogIndex(1)
+        record.pinnedCount = pinnedCount
+        spec.hasCopies = true
+        spec.quietTicks = 20
         let replica = try spec.open(in: directory, record: record, now: .none, seed: 1)
         let node = ReplicaNode(
             ReplicaNode.Settings(node: 1, cluster: 7, incarnation: 2),

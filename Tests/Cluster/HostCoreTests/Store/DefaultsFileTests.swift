@@ -24,7 +24,8 @@ struct DefaultsFileTests {
         "a missing or changed line in the file of topic defaults is detected as damage",
         arguments: 0..<4)
     func damaged(line: Int) {
-        var (shorter, changed) = (golden, golden)
+        var shorter = golden
+        var changed = golden
         shorter.remove(at: line)
         changed[line] += "0"
         #expect(DefaultsFile(lines: shorter) == nil && DefaultsFile(lines: changed) == nil)
