@@ -11,6 +11,6 @@
 // refers to the log's current `Manifest`. The metadata log lists the retained `RestorePoint`s. So
 // the bucket needs no conditional writes.
 //
-// An `Upload` writes objects, a `WholeLog` reads records from them, and a `Sweep` deletes
+// An `Upload` writes objects, a `UnifiedLog` reads records from them, and a `BucketSweep` deletes
 // unreferenced objects. An `ArchiveInspection` finds missing and damaged objects. All four block on
 // a `Bucket`, so their callers run them on dedicated threads.

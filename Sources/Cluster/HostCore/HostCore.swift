@@ -2,7 +2,7 @@
 
 // A server's data directory and the replicas in it, without threads.
 //
-// control plane ──ReplicaCommand──▶ shard's thread ──ShardOrder──▶ ShardLoop ──▶ ReplicaHost
+// control plane ──ReplicaCommand──▶ shard's thread ──ShardCommand──▶ ShardLoop ──▶ ReplicaHost
 //       ▲                                                                            │
 //       └───────────────────────────── ReplicaReport ◀───────────────────────────────┘
 //
@@ -12,5 +12,5 @@
 // - `DataDirectory` reads and writes the server's files other than logs.
 // - `ReplicaSpec` opens a replica.
 // - `ReplicaHost` runs the open replicas of a shard on a `ReplicaNode`. It changes the members and
-//   the leader of each Raft group to match the group's `GroupGoal`.
+//   the leader of each Raft group to match the group's `RaftGroupTarget`.
 // - `ShardLoop` decides when the shard's commands and background jobs run.

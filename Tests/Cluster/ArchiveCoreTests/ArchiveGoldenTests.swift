@@ -31,7 +31,7 @@ struct ArchiveGoldenTests {
         }
     }
 
-    private func decode<Value: ObjectDescription>(_: Value.Type, _ bytes: [UInt8]) -> Value? {
+    private func decode<Value: ObjectMetadata>(_: Value.Type, _ bytes: [UInt8]) -> Value? {
         try? ObjectPart(key: "", range: bytes.indices, checksum: 0).decode(bytes)
     }
 
@@ -64,7 +64,7 @@ struct ArchiveGoldenTests {
         let sample = Manifest.Row.sample(4)
         let state = ArchiveState(
             manifest: sample.object, start: Offset(1), end: sample.first, tailEnd: sample.end)
-        var row = PointRow(log: ArchiveHarness.id, state: nil, term: Term(5))
+        var row = RestorePointRow(log: ArchiveHarness.id, state: nil, term: Term(5))
         point.offsets = [row]
         point.transactions = [row]
         row.state = state

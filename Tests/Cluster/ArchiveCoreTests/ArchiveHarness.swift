@@ -180,7 +180,7 @@ final class ArchiveHarness {
 
     // MARK: Reading
 
-    var whole: WholeLog { WholeLog(log.snapshot, of: Self.id, from: UncachedSource(bucket)) }
+    var whole: UnifiedLog { UnifiedLog(log.snapshot, of: Self.id, from: UncachedSource(bucket)) }
 
     func archive() throws -> LogArchive {
         LogArchive(of: Self.id, try #require(log.archive), from: UncachedSource(bucket))

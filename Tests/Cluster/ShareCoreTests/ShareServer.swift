@@ -222,13 +222,13 @@ final class ShareServer: ShareHost {
         }
     }
 
-    private var whole: WholeLog {
-        WholeLog(log.snapshot, of: LogID(topic: TopicID(high: 0, low: 1), partition: 0), from: nil)
+    private var whole: UnifiedLog {
+        UnifiedLog(log.snapshot, of: LogID(topic: TopicID(high: 0, low: 1), partition: 0), from: nil)
     }
 
     func find(
         in partition: GroupPartition,
-        _ query: @escaping @Sendable (WholeLog, Int) throws(WholeLogError) -> Offset,
+        _ query: @escaping @Sendable (UnifiedLog, Int) throws(UnifiedLogError) -> Offset,
         then completion: @escaping Completion<Offset>
     ) { later(completion) { try query(self.whole, 1 << 20) } }
 

@@ -75,7 +75,7 @@ struct TestServer {
                 topic: GroupsTopic.name,
                 content: .partition(
                     ReplicaFolder(topic: GroupsTopic.id, partition: number), settings),
-                place: ReplicaPlace(only: identity.replica), hasPeers: false)
+                place: InitialMembership(only: identity.replica), hasPeers: false)
         }
     }
 

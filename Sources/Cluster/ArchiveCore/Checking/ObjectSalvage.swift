@@ -10,7 +10,8 @@ internal import Records
 ///
 /// Objects contain only committed entries, and each object's footer gives the range of its entries.
 /// So any object from the log's current history can fill a hole, which is a range of entries that
-/// the manifest lacks. A ``Sweep`` deletes no object of a log while the log's manifest has holes.
+/// the manifest lacks. A ``BucketSweep`` deletes no object of a log while the log's manifest has
+/// holes.
 struct ObjectSalvage {
     /// The numbers of bytes to read from the end of an object, in turn, until its footer is found.
     private static let footerSizes = [1 << 17, 1 << 22, ObjectReference.sizeMax]

@@ -31,7 +31,7 @@ struct ReadAheadSource: ObjectSource {
         return try results[0].get()
     }
 
-    func description<Value: ObjectDescription>(_ part: ObjectPart) throws(BucketError) -> Value {
+    func description<Value: ObjectMetadata>(_ part: ObjectPart) throws(BucketError) -> Value {
         try UncachedSource(bucket).description(part)
     }
 
@@ -40,5 +40,5 @@ struct ReadAheadSource: ObjectSource {
     /// Records which blocks will be read; they are loaded on demand.
     func prefetch(blocks: [ObjectPart]) { state.with { $0.blocks = blocks } }
 
-    func prefetch<Value: ObjectDescription>(description part: ObjectPart) -> Value? { nil }
+    func prefetch<Value: ObjectMetadata>(description part: ObjectPart) -> Value? { nil }
 }

@@ -31,7 +31,7 @@ package import Records
 ///       97     8  highest record timestamp
 ///      105     8  time from which retention measures the age
 /// ```
-package struct Manifest: ObjectDescription, Equatable, ByteCodable {
+package struct Manifest: ObjectMetadata, Equatable, ByteCodable {
     /// The description of one object in a manifest: which log entries it covers, and their size.
     package struct Row: Sendable, Equatable {
         /// Whether the object is a page, which holds the manifest rows of older segments.

@@ -5,7 +5,7 @@ package import CommitLog
 package import Disk
 internal import Sharing
 
-extension SliceFooter: ObjectDescription {}
+extension SliceFooter: ObjectMetadata {}
 
 /// Presents an object in the bucket as a read-only file.
 ///

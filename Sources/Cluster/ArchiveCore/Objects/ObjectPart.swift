@@ -42,7 +42,7 @@ package struct ObjectPart: Sendable, Hashable {
     }
 
     /// Decodes the bytes of a manifest or a footer.
-    package func decode<Value: ObjectDescription>(_ bytes: [UInt8]) throws(BucketError) -> Value {
+    package func decode<Value: ObjectMetadata>(_ bytes: [UInt8]) throws(BucketError) -> Value {
         var reader = ByteReader(bytes)
         guard let value = try? Value(&reader), reader.isAtEnd else {
             throw .damaged(key, "its format is unknown to this release")
@@ -53,7 +53,7 @@ package struct ObjectPart: Sendable, Hashable {
 
 /// Metadata that is decoded from an object: a manifest, a manifest page, or the footer of an object
 /// with log entries.
-package protocol ObjectDescription: Sendable {
+package protocol ObjectMetadata: Sendable {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed)
 }
 

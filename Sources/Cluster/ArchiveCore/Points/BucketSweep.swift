@@ -28,7 +28,7 @@ internal import Records
 ///
 /// The invariants hold for any content of the bucket, so only a bug in this code or in its caller
 /// can violate them.
-package struct Sweep: Sendable {
+package struct BucketSweep: Sendable {
     /// The oldest and the newest version of one log's archive among the retained restore points.
     package struct Bounds: Sendable, Equatable {
         /// The archive state whose manifest was uploaded first.

@@ -37,13 +37,13 @@ package struct RestorePoint: Sendable, Equatable {
     /// The time at which the controller began to collect the states of the logs.
     package var time: Timestamp
     /// The states of the consumer group logs, from which committed offsets are restored.
-    package var offsets: [PointRow] = []
+    package var offsets: [RestorePointRow] = []
     /// The states of the consumer group logs, captured a second time after `offsets`.
     ///
     /// A restore reads these states to find the transactions that were being committed or aborted.
-    package var transactions: [PointRow] = []
+    package var transactions: [RestorePointRow] = []
     /// The states of the partitions of all user topics, captured after `transactions`.
-    package var partitions: [PointRow] = []
+    package var partitions: [RestorePointRow] = []
     /// The cluster's metadata, such as its topics.
     package var state = ClusterState()
 
@@ -54,7 +54,7 @@ package struct RestorePoint: Sendable, Equatable {
     }
 
     /// All log states in the restore point, in the order in which they were captured.
-    package var rows: [PointRow] { offsets + transactions + partitions }
+    package var rows: [RestorePointRow] { offsets + transactions + partitions }
 
     /// The restore point's name and times, as the metadata log stores them.
     package var summary: RemoteState.Point {

@@ -6,7 +6,7 @@ package import CommitLog
 package import Records
 
 /// The state of one log in a restore point.
-package struct PointRow: Sendable, Equatable {
+package struct RestorePointRow: Sendable, Equatable {
     /// How much of the log a restore point covers.
     package enum Coverage: Sendable, Equatable {
         /// The log's new records are not uploaded, because its topic is not tiered.
@@ -42,7 +42,7 @@ package struct PointRow: Sendable, Equatable {
     package var isTiered: Bool { coverage != .notTiered }
 }
 
-extension PointRow.Coverage {
+extension RestorePointRow.Coverage {
     /// The time as the restore point's header and a restore's preview state it; `nil` if the log is
     /// not tiered.
     ///
@@ -56,7 +56,7 @@ extension PointRow.Coverage {
     }
 }
 
-extension PointRow.Coverage: ByteCodable {
+extension RestorePointRow.Coverage: ByteCodable {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         let time = try reader.read(Timestamp.self)
         switch time.rawValue {
@@ -78,7 +78,7 @@ extension PointRow.Coverage: ByteCodable {
 /// - `coverage` (i64): -1 if the log is not tiered, 0 before its first upload, otherwise the time
 /// - `start` (i64)
 /// - 1 (u8) followed by the archive state, or 0 (u8) if the log has no archive
-extension PointRow: ByteCodable {
+extension RestorePointRow: ByteCodable {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         log = try reader.read()
         term = try reader.read()

@@ -4,7 +4,7 @@ package import ClusterCore
 internal import CommitLog
 package import Records
 
-extension WholeLog {
+extension UnifiedLog {
     /// A segment on the disk or in the bucket.
     private struct Segment {
         /// Where a segment is; an `evicted` segment exists only in the bucket.
@@ -22,7 +22,7 @@ extension WholeLog {
     ///
     /// Retention deletes whole segments. A segment without usable timestamps counts as expired.
     package func forecast(under limits: RetentionForecast.Limits, now: Timestamp)
-        throws(WholeLogError)
+        throws(UnifiedLogError)
         -> RetentionForecast
     {
         let segments = try segments()
@@ -47,7 +47,7 @@ extension WholeLog {
     }
 
     /// All segments, oldest first.
-    private func segments() throws(WholeLogError) -> [Segment] {
+    private func segments() throws(UnifiedLogError) -> [Segment] {
         let evicted = try evictedObjects().map {
             Segment(
                 location: .evicted, end: min($0.end.offset, snapshot.localStart), size: $0.size,

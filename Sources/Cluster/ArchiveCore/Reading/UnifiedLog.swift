@@ -10,7 +10,7 @@ package import Records
 ///
 /// The methods mirror those of ``CommitLog/LogSnapshot``. They block on the bucket only if they
 /// need records that were evicted from the disk, and they read one object at a time.
-package struct WholeLog: Sendable {
+package struct UnifiedLog: Sendable {
     /// The offset and the timestamp of a record that a search by timestamp has found.
     package typealias Match = (offset: Offset, timestamp: Timestamp)
 
@@ -38,8 +38,8 @@ package struct WholeLog: Sendable {
     package var highWatermark: Offset { snapshot.highWatermark }
 
     /// Returns the part of the log that is visible at an isolation level.
-    package func limited(to isolation: Isolation) -> WholeLog {
-        WholeLog(snapshot.limited(to: isolation), of: log, from: source)
+    package func limited(to isolation: Isolation) -> UnifiedLog {
+        UnifiedLog(snapshot.limited(to: isolation), of: log, from: source)
     }
 
     /// The offset before which records are read from the archive instead of the disk.
@@ -48,7 +48,7 @@ package struct WholeLog: Sendable {
     // MARK: Records
 
     /// Reads whole batches into heap memory; a read of archived batches stays within one object.
-    package func read(from offset: Offset, bytesMax: Int) throws(WholeLogError) -> FetchedBatches {
+    package func read(from offset: Offset, bytesMax: Int) throws(UnifiedLogError) -> FetchedBatches {
         var next = offset
         while snapshot.isArchived(next) {
             let row = try row(of: next)
@@ -96,7 +96,7 @@ package struct WholeLog: Sendable {
     }
 
     /// The first record with a timestamp at or after `time`; `nil` if all records are older.
-    package func firstRecord(atOrAfter time: Timestamp, inflatedSizeMax: Int) throws(WholeLogError)
+    package func firstRecord(atOrAfter time: Timestamp, inflatedSizeMax: Int) throws(UnifiedLogError)
         -> Match?
     {
         var next = evictedTimestampMax.map { $0 >= time } == true ? logStartOffset : end
@@ -113,7 +113,7 @@ package struct WholeLog: Sendable {
     }
 
     /// The first record with the highest timestamp; `nil` without records.
-    package func recordWithMaxTimestamp(inflatedSizeMax: Int) throws(WholeLogError) -> Match? {
+    package func recordWithMaxTimestamp(inflatedSizeMax: Int) throws(UnifiedLogError) -> Match? {
         var best = try onDisk { () throws(LogError) in
             try snapshot.recordWithMaxTimestamp(inflatedSizeMax: inflatedSizeMax)
         }
@@ -148,7 +148,7 @@ package struct WholeLog: Sendable {
     }
 
     /// The term of the batch that contains an offset; `nil` if there is none.
-    package func term(at offset: Offset) throws(WholeLogError) -> Term? {
+    package func term(at offset: Offset) throws(UnifiedLogError) -> Term? {
         guard snapshot.isArchived(offset) else {
             return try onDisk { () throws(LogError) in try snapshot.term(at: offset) }
         }
@@ -158,7 +158,7 @@ package struct WholeLog: Sendable {
 
     /// Returns the highest term that has records and is at most `term`, with that term's end
     /// offset.
-    package func endOffset(ofTerm term: Term) throws(WholeLogError) -> (term: Term, offset: Offset)
+    package func endOffset(ofTerm term: Term) throws(UnifiedLogError) -> (term: Term, offset: Offset)
     {
         let start = logStartOffset
         guard snapshot.isArchived(start),
@@ -181,7 +181,7 @@ package struct WholeLog: Sendable {
     // MARK: Objects
 
     /// The segment objects whose retained records exist only in the bucket, ascending.
-    func evictedObjects() throws(WholeLogError) -> [Manifest.Row] {
+    func evictedObjects() throws(UnifiedLogError) -> [Manifest.Row] {
         guard snapshot.isArchived(logStartOffset) else { return [] }
         let isEvicted = { (row: Manifest.Row) in
             row.end.offset > logStartOffset && row.first.offset < end
@@ -193,7 +193,7 @@ package struct WholeLog: Sendable {
     }
 
     /// The manifest row of the object that contains an offset which is no longer on the disk.
-    private func row(of offset: Offset) throws(WholeLogError) -> Manifest.Row {
+    private func row(of offset: Offset) throws(UnifiedLogError) -> Manifest.Row {
         let row = try firstListedRow(from: offset) { _ in true }
         if let row, row.first.offset <= offset { return row }
         throw Self.error(
@@ -204,7 +204,7 @@ package struct WholeLog: Sendable {
     /// The first segment object that has evicted records at or after an offset and satisfies a
     /// condition.
     private func firstRow(from offset: Offset, where matches: (Manifest.Row) -> Bool)
-        throws(WholeLogError) -> Manifest.Row?
+        throws(UnifiedLogError) -> Manifest.Row?
     {
         guard offset < end else { return nil }
         let row = try firstListedRow(from: offset, where: matches)
@@ -216,7 +216,7 @@ package struct WholeLog: Sendable {
     /// - Parameter matches: Must hold for a manifest page if it holds for any object that the page
     ///   lists.
     private func firstListedRow(from offset: Offset, where matches: (Manifest.Row) -> Bool)
-        throws(WholeLogError) -> Manifest.Row?
+        throws(UnifiedLogError) -> Manifest.Row?
     {
         func isWanted(_ row: Manifest.Row) -> Bool {
             row.end.offset > max(offset, row.first.offset) && matches(row)
@@ -231,7 +231,7 @@ package struct WholeLog: Sendable {
     /// Expands a manifest row: returns the rows of its page, or `[row]` if it is not a page.
     ///
     /// If the page is lost, the error names only the offsets that the page covers.
-    private func rows(of row: Manifest.Row) throws(WholeLogError) -> [Manifest.Row] {
+    private func rows(of row: Manifest.Row) throws(UnifiedLogError) -> [Manifest.Row] {
         try inArchive(max(row.first.offset, logStartOffset)..<row.end.offset) {
             archive throws(BucketError) in try archive.rows(of: row)
         }
@@ -240,7 +240,7 @@ package struct WholeLog: Sendable {
     /// Runs a query on a snapshot that contains only the retained records of one object.
     private func query<Value>(
         _ row: Manifest.Row, _ body: (LogSnapshot, ObjectFile) throws(LogError) -> Value
-    ) throws(WholeLogError) -> Value {
+    ) throws(UnifiedLogError) -> Value {
         let offsets = max(row.first.offset, logStartOffset)..<row.end.offset
         return try inArchive(offsets) { archive throws(BucketError) in
             let file = try archive.open(row, as: .segment)
@@ -259,7 +259,7 @@ package struct WholeLog: Sendable {
     /// unreadable.
     private func inArchive<Value>(
         _ offsets: Range<Offset>? = nil, _ body: (LogArchive) throws(BucketError) -> Value
-    ) throws(WholeLogError) -> Value {
+    ) throws(UnifiedLogError) -> Value {
         guard let source, var state = snapshot.archive else { throw .needsBucket }
         state.start = logStartOffset
         do throws(BucketError) {
@@ -269,14 +269,14 @@ package struct WholeLog: Sendable {
         }
     }
 
-    /// Runs an operation on the local log, and wraps its error in a `WholeLogError`.
-    private func onDisk<Value>(_ body: () throws(LogError) -> Value) throws(WholeLogError) -> Value
+    /// Runs an operation on the local log, and wraps its error in a `UnifiedLogError`.
+    private func onDisk<Value>(_ body: () throws(LogError) -> Value) throws(UnifiedLogError) -> Value
     {
-        try Result(catching: body).mapError(WholeLogError.local).get()
+        try Result(catching: body).mapError(UnifiedLogError.local).get()
     }
 
     /// Converts a bucket error, and names the unreadable offsets if an object is lost.
-    private static func error(_ error: BucketError, at offsets: Range<Offset>) -> WholeLogError {
+    private static func error(_ error: BucketError, at offsets: Range<Offset>) -> UnifiedLogError {
         guard error.isLoss else { return .bucketUnavailable(reason: "cannot be read: \(error)") }
         let damage = Damage(
             offsets: offsets.lowerBound.rawValue..<offsets.upperBound.rawValue, path: "the bucket",

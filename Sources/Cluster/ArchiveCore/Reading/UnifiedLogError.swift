@@ -2,9 +2,9 @@
 
 package import CommitLog
 
-/// An error of a ``WholeLog``, which distinguishes failures of the disk from failures of the
+/// An error of a ``UnifiedLog``, which distinguishes failures of the disk from failures of the
 /// bucket.
-package enum WholeLogError: Error, Equatable {
+package enum UnifiedLogError: Error, Equatable {
     /// The local log has failed, or has refused the request.
     case local(LogError)
     /// The call needs records that exist only in the bucket, but no bucket was provided.
@@ -33,7 +33,7 @@ package enum WholeLogError: Error, Equatable {
     private static let missingBucketReason = "has these records, but remote.bucket is not set"
 }
 
-extension WholeLogError: CustomStringConvertible {
+extension UnifiedLogError: CustomStringConvertible {
     package var description: String {
         switch self {
         case .local(let error): error.description

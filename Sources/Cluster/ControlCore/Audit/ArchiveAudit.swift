@@ -56,7 +56,7 @@ final class ArchiveAudit {
     /// The cluster state's `AuditTriggers` at the last call of `follow()`, for detecting changes.
     private var lastTriggers: AuditTriggers?
     /// The lost objects that this server's replicas were last told about.
-    private var reportedLosses = KnownLosses()
+    private var reportedLosses = KnownArchiveLosses()
     /// A copy of the cluster state's list of lost objects, by which `follow()` detects changes.
     private var recordedLosses: [ArchiveLoss] = []
     /// The description of each loss that was found but cannot be committed, because the cluster's
@@ -211,7 +211,7 @@ final class ArchiveAudit {
 
     /// Sends the known lost objects to this server's replicas, if they have changed.
     private func tellReplicas() {
-        var known = KnownLosses(context.state.remote)
+        var known = KnownArchiveLosses(context.state.remote)
         known.unrecorded = unrecorded.sorted { $0.key < $1.key }.map { log, reason in
             ServerReport.Failure(topic: log.topic, partition: log.partition, reason: reason)
         }

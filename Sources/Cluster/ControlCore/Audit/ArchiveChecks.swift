@@ -77,7 +77,7 @@ final class ArchiveChecks {
         // its directory cannot be read; the check then reports that it has no leader.
         let hasGroupLog =
             !context.settings.layout.hasPeers
-            && (try? GroupFolder(in: context.directory).exists()) != false
+            && (try? ConsumerGroupsFolder(in: context.directory).exists()) != false
         return (partitions + (hasGroupLog ? [.standaloneGroups] : [])).sorted()
     }
 

@@ -11,17 +11,17 @@ struct LogReplicas {
     /// The servers with a replica, ascending.
     let servers: [UInt32]
     /// The offsets that each responding replica has on its disk and in the bucket, by server.
-    var holdings: [UInt32: ArchiveHolding] = [:]
+    var holdings: [UInt32: ReplicaArchiveStatus] = [:]
 
     /// The leading replica; if two replicas claim to lead, the replica with the later manifest.
-    var leader: (server: UInt32, holding: ArchiveHolding)? {
+    var leader: (server: UInt32, holding: ReplicaArchiveStatus)? {
         let none = ObjectReference.Serial(term: .zero, sequence: 0)
         return responses.filter(\.holding.leads).max {
             $0.holding.state?.manifest.serial ?? none < $1.holding.state?.manifest.serial ?? none
         }
     }
 
-    private var responses: [(server: UInt32, holding: ArchiveHolding)] {
+    private var responses: [(server: UInt32, holding: ReplicaArchiveStatus)] {
         servers.compactMap { server in holdings[server].map { (server, $0) } }
     }
 

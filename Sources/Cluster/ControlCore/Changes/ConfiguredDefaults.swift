@@ -49,7 +49,7 @@ final class ConfiguredDefaults {
     func start() throws(Fault) {
         guard followsConfiguration else { return }
         let configured = context.settings.topicDefaults
-        if let last = try DefaultsFile(in: context.directory).defaults {
+        if let last = try TopicDefaultsFile(in: context.directory).defaults {
             guard last.entries != configured.entries else { return }
             try change(from: last, to: configured)
         } else if context.settings.layout.hasPeers {
@@ -96,7 +96,7 @@ final class ConfiguredDefaults {
                     return complete(then: next)
                 }
                 if context.heldDefaults != nil {
-                    try DefaultsFile(context.settings.topicDefaults).write(in: context.directory)
+                    try TopicDefaultsFile(context.settings.topicDefaults).write(in: context.directory)
                 }
                 context.heldDefaults = nil
                 isFileOutdated = false
@@ -138,7 +138,7 @@ final class ConfiguredDefaults {
     private func updateFile() {
         guard isFileOutdated, context.failure == nil else { return }
         do throws(Fault) {
-            try DefaultsFile(context.heldDefaults ?? context.settings.topicDefaults)
+            try TopicDefaultsFile(context.heldDefaults ?? context.settings.topicDefaults)
                 .write(in: context.directory)
             isFileOutdated = false
         } catch {

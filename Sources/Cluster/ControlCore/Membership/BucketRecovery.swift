@@ -95,8 +95,8 @@ struct BucketRecovery {
     /// should be restored from the bucket.
     ///
     /// Returns `nil` if a remaining replica is at least as complete as the restore point.
-    func row(of group: RaftGroupID, in source: RestoreSource?, besides replicas: [RemainingReplica])
-        -> PointRow?
+    func row(of group: RaftGroupID, in source: RestoreSource?, besides replicas: [SurvivingReplica])
+        -> RestorePointRow?
     {
         guard let source, let row = source.rows[LogID(group)], let end = row.state?.tailEnd else {
             return nil

@@ -24,7 +24,7 @@ internal import Replication
 /// Any remaining server can run the recovery. If it is interrupted, the same command resumes it.
 package final class MajorityRecovery {
     /// The open replicas on the remaining servers, by Raft group.
-    typealias ReplicasByGroup = [RaftGroupID: [RemainingReplica]]
+    typealias ReplicasByGroup = [RaftGroupID: [SurvivingReplica]]
 
     /// The data that a recovery can use: the open replicas and unopened files of the remaining
     /// servers, and the newest restore point.

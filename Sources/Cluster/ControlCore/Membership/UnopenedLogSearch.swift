@@ -81,7 +81,7 @@ final class UnopenedLogSearch {
     }
 
     /// The directories of a Raft group that would prevent its restore if they had files.
-    private func suspects(of group: RaftGroupID, _ open: [RemainingReplica]) -> [Finding] {
+    private func suspects(of group: RaftGroupID, _ open: [SurvivingReplica]) -> [Finding] {
         let outlook = Survivors.outlook(of: open.map(\.survivor))
         guard outlook != .election else { return [] }
         let source = open.first { outlook == .restoration($0.survivor.id) }

@@ -39,7 +39,7 @@ final class Controller {
     private var termState = TermState()
     /// The members that the metadata log's Raft group should have; `nil` unless this server is the
     /// controller.
-    private var goal: GroupGoal?
+    private var goal: RaftGroupTarget?
     /// Whether a proposal of maintenance events is in progress.
     private var isTicking = false
     /// Whether a proposal that records completed reassignments is in progress.
@@ -63,7 +63,7 @@ final class Controller {
     /// Records in the metadata log that the reassignments of the given Raft groups are complete.
     ///
     /// The leaders of the groups repeat their report until the event is committed.
-    func settle(_ groups: [SettledGroup]) {
+    func settle(_ groups: [CompletedReassignment]) {
         guard !isSettling else { return }
         isSettling = true
         proposals.offer { state in
@@ -83,7 +83,7 @@ final class Controller {
 
     /// Lets local leaders change the members of their Raft groups, once this server has caught up
     /// with the controller.
-    func confirm(_ goals: [UnconfirmedGoal]) {
+    func confirm(_ goals: [UnconfirmedTarget]) {
         // A catch-up that is already running may have begun before these leaders asked, so it could
         // miss a newer assignment. The leaders will ask again.
         guard !isConfirming else { return }
@@ -176,7 +176,7 @@ final class Controller {
             }
         }
         setGoal(
-            GroupGoal(
+            RaftGroupTarget(
                 members: Configuration(voters: ids(members.voters), learners: ids(members.learners))
             ))
     }
@@ -184,7 +184,7 @@ final class Controller {
     /// Tells the local replica of the metadata log which members its Raft group should have.
     ///
     /// Does nothing if the replica was already told the same members.
-    private func setGoal(_ wanted: GroupGoal?) {
+    private func setGoal(_ wanted: RaftGroupTarget?) {
         guard wanted != goal else { return }
         goal = wanted
         context.command(.setGoal(wanted, of: .metadata))

@@ -32,16 +32,16 @@ final class BucketIdentity {
     private var lastCheck: CheckResult?
     /// Where this server last saw the cluster's identity object, and the token in that object's
     /// key.
-    private var sighting: BucketMark.Sighting?
+    private var sighting: BucketIdentityFile.TokenLocation?
     /// The content of the local `cluster.bucket` file, which remembers `sighting` across restarts.
-    private var mark: BucketMark?
+    private var mark: BucketIdentityFile?
 
     init(_ context: ControlContext, _ log: OwnershipProposals) {
         self.context = context
         self.log = log
         // Ignore a failed read. The server then treats an emptied bucket like wrong settings, and
         // waits for an operator, which is safe.
-        mark = try? BucketMark.read(in: context.directory.path, on: context.directory.fileSystem)
+        mark = try? BucketIdentityFile.read(in: context.directory.path, on: context.directory.fileSystem)
         sighting = mark?.sighting
     }
 
@@ -55,7 +55,7 @@ final class BucketIdentity {
     /// file.
     func record() {
         guard token != nil || mark != nil else { return }
-        let present = BucketMark(of: context.clusterID, context.state.remote, sighting: sighting)
+        let present = BucketIdentityFile(of: context.clusterID, context.state.remote, sighting: sighting)
         // Ignore a failed write: the next call tries again. If the disk has failed, other code that
         // writes to it reports the failure.
         guard present != mark, (try? present.write(in: context.directory)) != nil else { return }
@@ -152,7 +152,7 @@ final class BucketIdentity {
     }
 
     /// Pairs an identity token with the bucket location that is configured on this server.
-    private func sighting(of token: UInt64) -> BucketMark.Sighting {
+    private func sighting(of token: UInt64) -> BucketIdentityFile.TokenLocation {
         .init(token: token, location: context.settings.remote?.location ?? "")
     }
 }

@@ -13,9 +13,9 @@ struct ReplicaOffsets {
     static let surveyTimeout: Int64 = 5000
 
     /// For each log, what each responding replica has on its disk and in the bucket.
-    private let logs: [LogID: [ArchiveHolding]]
+    private let logs: [LogID: [ReplicaArchiveStatus]]
 
-    init(_ holdings: [ArchiveHolding]) { logs = Dictionary(grouping: holdings, by: \.log) }
+    init(_ holdings: [ReplicaArchiveStatus]) { logs = Dictionary(grouping: holdings, by: \.log) }
 
     /// Asks all reachable servers for the offsets and archive states of their replicas of all
     /// topics.
@@ -72,7 +72,7 @@ struct ReplicaOffsets {
         return losses
     }
 
-    private func replicas(of topic: ClusterState.Topic, _ number: Int) -> [ArchiveHolding] {
+    private func replicas(of topic: ClusterState.Topic, _ number: Int) -> [ReplicaArchiveStatus] {
         logs[LogID(topic: topic.id, partition: UInt32(number))] ?? []
     }
 }

@@ -17,7 +17,7 @@ package struct ArchiveCall: PeerCall {
     /// The new restore point's entries for the logs that are ready, encoded as in the restore point
     /// itself.
     package struct Response: ByteCodable {
-        var rows: [PointRow]
+        var rows: [RestorePointRow]
     }
 
     package static let kind = PeerCallKind.archive

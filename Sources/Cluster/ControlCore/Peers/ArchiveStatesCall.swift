@@ -23,7 +23,7 @@ package struct ArchiveStatesCall: PeerCall {
     /// - the first and the end offset of the records that the replica could upload (i64 each)
     /// - whether the log has an archive (u8), and if so the archive's state
     package struct Response: ByteCodable {
-        var holdings: [ArchiveHolding]
+        var holdings: [ReplicaArchiveStatus]
     }
 
     package static let kind = PeerCallKind.archiveStates
@@ -48,7 +48,7 @@ extension ArchiveStatesCall.Response {
     package func append(to bytes: inout [UInt8]) { bytes.write(toEnd: holdings) }
 }
 
-extension ArchiveHolding: ByteCodable {
+extension ReplicaArchiveStatus: ByteCodable {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         self.init(
             log: try reader.read(), leads: try reader.read(), offsets: try reader.read(),

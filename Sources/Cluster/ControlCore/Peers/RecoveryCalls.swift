@@ -23,7 +23,7 @@ package struct RemainsCall: PeerCall {
     /// - the log end offset (i64)
     /// - the lists of voters, outgoing voters and learners
     package struct Response: ByteCodable {
-        var replicas: [RemainingReplica]
+        var replicas: [SurvivingReplica]
     }
 
     package static let kind = PeerCallKind.remains
@@ -57,7 +57,7 @@ extension RemainsCall.Response {
     package func append(to bytes: inout [UInt8]) { bytes.write(toEnd: replicas) }
 }
 
-extension RemainingReplica: ByteCodable {
+extension SurvivingReplica: ByteCodable {
     private struct Flags: OptionSet, ByteCodable {
         let rawValue: UInt32
 

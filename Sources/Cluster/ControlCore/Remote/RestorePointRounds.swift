@@ -240,7 +240,7 @@ final class RestorePointRounds {
         /// When this pass stops waiting for leaders, in milliseconds of the monotonic clock.
         let deadline: Int64
         /// The log states that the leaders have reported so far.
-        var rows: [LogID: PointRow] = [:]
+        var rows: [LogID: RestorePointRow] = [:]
         var backoff = RestorePointRounds.pollBackoff
         /// Whether the leaders have been asked at least once in this pass.
         var hasPolled = false
@@ -264,7 +264,7 @@ final class RestorePointRounds {
     ///
     /// Throws while a standalone server's groups are being moved to the groups topic.
     private func groupLogs() throws(Fault) -> [WantedLog] {
-        let hasFolder = try GroupFolder(in: context.directory).exists()
+        let hasFolder = try ConsumerGroupsFolder(in: context.directory).exists()
         guard context.settings.layout.hasPeers else {
             return hasFolder ? [(LogID(.consumerGroups), true)] : []
         }
@@ -287,8 +287,8 @@ final class RestorePointRounds {
     /// Polls the leaders until each has reported what its logs have in the bucket, or the deadline
     /// has passed.
     private func poll(
-        _ pass: Pass, for logs: [WantedLog], after earlier: [PointRow],
-        then completion: @escaping Completion<[PointRow]>
+        _ pass: Pass, for logs: [WantedLog], after earlier: [RestorePointRow],
+        then completion: @escaping Completion<[RestorePointRow]>
     ) {
         guard metadata.leadership?.term == pass.round.term else {
             return completion(.failure(Proposals.noController))
@@ -361,11 +361,11 @@ final class RestorePointRounds {
     ///
     /// If a log's leader has not responded, the state and its time are copied from the previous
     /// restore point.
-    private func rows(of logs: [WantedLog], _ pass: Pass, after earlier: [PointRow]) -> [PointRow] {
+    private func rows(of logs: [WantedLog], _ pass: Pass, after earlier: [RestorePointRow]) -> [RestorePointRow] {
         let earlier = Dictionary(earlier.map { ($0.log, $0) }) { first, _ in first }
         return logs.map { log, isUploaded in
             let known = context.view.leader(of: log.group)?.term ?? .zero
-            var row = pass.rows[log] ?? earlier[log] ?? PointRow(log: log, state: nil, term: known)
+            var row = pass.rows[log] ?? earlier[log] ?? RestorePointRow(log: log, state: nil, term: known)
             row.term = max(row.term, known)
             if !isUploaded || pass.rows[log] != nil {
                 row.coverage = isUploaded ? .complete(upTo: pass.round.time) : .notTiered

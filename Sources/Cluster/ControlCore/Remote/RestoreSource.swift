@@ -20,7 +20,7 @@ struct RestoreSource: Sendable {
     /// The state of each log in the restore point.
     ///
     /// Consumer group logs appear twice in a restore point; this holds their later state.
-    let rows: [LogID: PointRow]
+    let rows: [LogID: RestorePointRow]
 
     /// For each log, the serial (upload number) of its manifest in the previous restore point.
     ///
@@ -39,14 +39,14 @@ struct RestoreSource: Sendable {
     var clusters: [StoreID] { point.state.remote.ancestors + [point.cluster] }
 
     /// The restore point's log states, without duplicates and without logs that have no archive.
-    var archivedRows: [PointRow] {
+    var archivedRows: [RestorePointRow] {
         let offsets = point.offsets.filter { $0.state != rows[$0.log]?.state }
         return (offsets + point.transactions + point.partitions).filter { $0.state != nil }
     }
 
     /// Returns the inspection that checks a log's objects in the bucket; `nil` if the log has no
     /// archive.
-    func inspection(of row: PointRow, now: Timestamp) -> ArchiveInspection? {
+    func inspection(of row: RestorePointRow, now: Timestamp) -> ArchiveInspection? {
         guard var state = row.state else { return nil }
         state.start = max(state.start, row.start)
         return ArchiveInspection(of: row.log, state, in: clusters, now: now)
@@ -71,7 +71,7 @@ struct RestoreSource: Sendable {
     /// Inspects the objects from which a log is restored; blocks on the bucket.
     ///
     /// - Throws: ``Faults/ErrorCode/dataLoss`` if records are missing, unless they are to be skipped.
-    func inventory(of row: PointRow, skipsMissing: Bool, in bucket: any Bucket, now: Timestamp)
+    func inventory(of row: RestorePointRow, skipsMissing: Bool, in bucket: any Bucket, now: Timestamp)
         throws(Fault) -> ArchiveInventory?
     {
         guard var inspection = inspection(of: row, now: now), let state = row.state else {
@@ -90,7 +90,7 @@ struct RestoreSource: Sendable {
     ///
     /// Deletion spares the objects of a log's oldest manifest among the retained restore points. It
     /// also spares the objects of all later manifests.
-    func mayHaveSwept(_ replica: RemainingReplica) -> Bool {
+    func mayHaveSwept(_ replica: SurvivingReplica) -> Bool {
         let log = LogID(replica.group)
         guard let upload = replica.latestUpload, let newest = rows[log]?.state?.manifest.serial else {
             return false

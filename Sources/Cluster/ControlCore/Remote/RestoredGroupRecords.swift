@@ -56,7 +56,7 @@ struct RestoredGroupRecords {
     /// Reads an archived consumer group log, and returns the latest value of each key.
     ///
     /// The log is this partition of the groups topic, or the single log of a standalone server.
-    private func replay(_ rows: [PointRow], at now: Timestamp) throws(Fault) -> [(
+    private func replay(_ rows: [RestorePointRow], at now: Timestamp) throws(Fault) -> [(
         key: [UInt8], value: [UInt8]
     )] {
         var latest: [[UInt8]: [UInt8]] = [:]

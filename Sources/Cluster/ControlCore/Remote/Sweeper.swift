@@ -27,9 +27,9 @@ final class Sweeper {
     private enum Listing {
         /// These clusters use objects in the folder, so nothing may be deleted.
         case inherited(by: [StoreID])
-        /// The logs that have objects in the folder, and the `Sweep` with the retained restore
-        /// points loaded.
-        case logs([LogID], Sweep)
+        /// The logs that have objects in the folder, and the `BucketSweep` with the retained
+        /// restore points loaded.
+        case logs([LogID], BucketSweep)
     }
 
     private let context: ControlContext
@@ -75,7 +75,7 @@ final class Sweeper {
             return decided()
         }
         phase = .deciding
-        let sweep = Sweep(of: context.clusterID, remote)
+        let sweep = BucketSweep(of: context.clusterID, remote)
         context.inBucket { bucket throws(BucketError) in try Self.list(for: sweep, in: bucket) }
             .then { [self] listing, next throws(Fault) in
                 try confirm(listing, madeIn: remote, then: next)
@@ -101,7 +101,7 @@ final class Sweeper {
     }
 
     /// Deletes the expired restore points, then lists the logs in the bucket; blocks on the bucket.
-    private static func list(for sweep: Sweep, in bucket: any Bucket) throws(BucketError) -> Listing
+    private static func list(for sweep: BucketSweep, in bucket: any Bucket) throws(BucketError) -> Listing
     {
         var sweep = sweep
         let heirs = try sweep.expirePoints(in: bucket)
@@ -157,7 +157,7 @@ final class Sweeper {
     }
 
     /// Deletes the unreferenced objects of each log that needs it, and then ends the sweep.
-    private func delete(_ logs: [LogID], by sweep: Sweep) {
+    private func delete(_ logs: [LogID], by sweep: BucketSweep) {
         phase = .deleting
         var topics = sweep.topics.union(context.state.topics.map(\.id))
         if !context.settings.layout.hasPeers { topics.insert(RaftGroupID.consumerGroups.topic) }
@@ -197,7 +197,7 @@ final class Sweeper {
     /// - Parameter isOrphan: Whether the log's topic no longer exists, so that all its objects are
     ///   deleted.
     private func deleteGarbage(
-        of log: LogID, isOrphan: Bool, by sweep: Sweep, then completion: @escaping Completion<Int>
+        of log: LogID, isOrphan: Bool, by sweep: BucketSweep, then completion: @escaping Completion<Int>
     ) {
         guard sweep.mayContinue(in: context.state.remote) else {
             return completion(.failure(.disputed))
@@ -217,7 +217,7 @@ final class Sweeper {
     /// Whether deletions are suspended for a log because it has recently lost objects.
     ///
     /// They resume once a restore point is new enough to refer to the replacement objects.
-    private func isHeld(_ log: LogID, from sweep: Sweep) -> Bool {
+    private func isHeld(_ log: LogID, from sweep: BucketSweep) -> Bool {
         pointNumberOfLoss[log].map { !sweep.knowsPoint(after: $0) } ?? false
     }
 

@@ -15,7 +15,7 @@ internal import Records
 ///
 /// Three values set a lower bound for new terms, and each is part of a stored format:
 /// ``ClusterCore/ClusterState/termFloor``, the term of the metadata log, and the `termFloor` in a
-/// standalone server's ``HostCore/DeletionCount``.
+/// standalone server's ``HostCore/TopicDeletionCount``.
 ///
 /// Invariant: on a standalone server, no term exceeds the metadata log's term plus the number of
 /// topic deletions. This holds because each restart raises all terms by one. If the server founds a
@@ -23,12 +23,12 @@ internal import Records
 struct DeletedTerms {
     private let directory: DataDirectory
     private let isStandalone: Bool
-    private var deletions: DeletionCount
+    private var deletions: TopicDeletionCount
 
     init(in directory: DataDirectory, isStandalone: Bool) {
         self.directory = directory
         self.isStandalone = isStandalone
-        deletions = DeletionCount(in: directory)
+        deletions = TopicDeletionCount(in: directory)
     }
 
     /// The term of the first leader of a new partition.
@@ -43,7 +43,7 @@ struct DeletedTerms {
     mutating func countDeletion(metadataTerm: Term) throws(Fault) {
         deletions.count += 1
         deletions.termFloor = firstTerm(metadataTerm: metadataTerm)
-        if deletions.termFloor > ClusterState.termFloorMax { deletions = DeletionCount() }
+        if deletions.termFloor > ClusterState.termFloorMax { deletions = TopicDeletionCount() }
         try deletions.write(in: directory)
     }
 

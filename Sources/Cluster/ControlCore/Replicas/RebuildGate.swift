@@ -71,7 +71,7 @@ final class RebuildGate {
     /// status reports.
     ///
     /// A damaged replica is reported repeatedly until it is rebuilt.
-    func submit(_ replicas: [UnsoundReplica]) {
+    func submit(_ replicas: [DamagedReplica]) {
         let now = context.now.milliseconds
         unsound = unsound.filter { now - $0.value.time < Self.reportAge }
         for replica in replicas {
@@ -105,7 +105,7 @@ final class RebuildGate {
 
     /// Whether a damaged leader has been unable to commit for too long, and the healthy voters can
     /// elect a successor.
-    private func blocksItsGroup(_ replica: UnsoundReplica) -> Bool {
+    private func blocksItsGroup(_ replica: DamagedReplica) -> Bool {
         let now = context.now.milliseconds
         guard let since = unsound[replica.group]?.stalledSince, now - since >= Self.stallTimeout
         else { return false }

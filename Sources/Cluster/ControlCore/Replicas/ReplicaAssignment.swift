@@ -65,12 +65,12 @@ struct ReplicaAssignment {
     }
 
     /// The Raft id of a local replica, and the initial members of its Raft group.
-    private func place(of folder: ReplicaFolder, _ placement: Placement) -> ReplicaPlace {
-        guard hasPeers else { return ReplicaPlace(only: identity.replica) }
+    private func place(of folder: ReplicaFolder, _ placement: Placement) -> InitialMembership {
+        guard hasPeers else { return InitialMembership(only: identity.replica) }
         // Only a partition's initial replicas start with a list of members; later replicas learn
         // the members from the log.
         let first = folder.assignment == 1 ? placement.first : nil
-        return ReplicaPlace(
+        return InitialMembership(
             id: ReplicaID(identity.server, of: identity.store, assignment: folder.assignment),
             voters: first?.voters.map(firstID) ?? [], learners: first?.learners.map(firstID) ?? [])
     }
@@ -89,9 +89,9 @@ struct ReplicaAssignment {
 
     /// The members and the leader that a partition's Raft group should have; `nil` if this server
     /// is standalone or has no replica.
-    func goal(of placement: Placement) -> GroupGoal? {
+    func goal(of placement: Placement) -> RaftGroupTarget? {
         guard hasPeers, replica(in: placement) != nil else { return nil }
-        var goal = GroupGoal(leader: placement.wanted.voters.first)
+        var goal = RaftGroupTarget(leader: placement.wanted.voters.first)
         guard !placement.isSettled else { return goal }
         func members(_ role: Placement.Role) -> [ReplicaID] {
             placement.replicas.filter { $0.role == role }.compactMap { replica in

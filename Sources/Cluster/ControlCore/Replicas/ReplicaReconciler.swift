@@ -26,7 +26,7 @@ final class ReplicaReconciler {
         var folders: [ReplicaFolder?]
         /// The members and leader that each partition's Raft group should have, by partition
         /// number.
-        var goals: [GroupGoal?]
+        var goals: [RaftGroupTarget?]
     }
 
     /// The changes that the local replicas need in order to match the cluster state.

@@ -28,7 +28,7 @@ final class RetentionGate {
     private var submitted: [RaftGroupID: ExpiredRecords] = [:]
     /// The planned compactions to run once this server has next caught up with the controller's
     /// metadata.
-    private var passes: [RaftGroupID: PlannedPass] = [:]
+    private var passes: [RaftGroupID: PlannedCompaction] = [:]
     private var failureCount = 0
 
     init(_ context: ControlContext, _ proposals: Proposals) {
@@ -48,7 +48,7 @@ final class RetentionGate {
     /// settings.
     ///
     /// If catching up fails, the replica plans the compaction again.
-    func submit(_ pass: PlannedPass) {
+    func submit(_ pass: PlannedCompaction) {
         passes[pass.group] = pass
         confirm()
     }

@@ -9,7 +9,7 @@ package import Replication
 /// The missing or damaged objects in the bucket, as recorded in the metadata log.
 ///
 /// Replicas that still have the records of these objects upload the records again.
-package struct KnownLosses: Sendable, Equatable {
+package struct KnownArchiveLosses: Sendable, Equatable {
     /// The lost objects of each Raft group's log.
     package private(set) var byGroup: [RaftGroupID: ArchiveLoss] = [:]
     /// The clusters from which this cluster was restored.
@@ -55,7 +55,7 @@ package struct SuspectArchive: Sendable, Equatable {
 }
 
 /// A replica's report of which records are on its disk, and which records are in the bucket.
-package struct ArchiveHolding: Sendable, Equatable {
+package struct ReplicaArchiveStatus: Sendable, Equatable {
     package var log: LogID
     /// Whether the replica is the leader; a follower's `state` may be outdated.
     package var leads: Bool

@@ -40,7 +40,7 @@ final class LastCopyGuard {
     /// Whether the server has a bucket.
     var isActive = false
     /// The objects in the bucket that are known to be missing or damaged.
-    var losses = KnownLosses()
+    var losses = KnownArchiveLosses()
 
     private let node: ReplicaNode
     private var states: [RaftGroupID: State] = [:]

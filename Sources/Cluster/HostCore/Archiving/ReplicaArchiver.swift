@@ -46,9 +46,9 @@ package final class ReplicaArchiver {
     /// The control plane's decision on whether this server may upload and evict.
     var permit = ArchivePermit() { didSet { evictor.bucket = ownsBucket ? bucket : nil } }
     /// The objects in the bucket that are known to be missing or damaged.
-    var losses = KnownLosses() { didSet { applyLosses(after: oldValue) } }
+    var losses = KnownArchiveLosses() { didSet { applyLosses(after: oldValue) } }
     /// The uploads that the controller waits for while it creates a restore point.
-    let goals: ArchiveGoals
+    let goals: RestorePointUploads
     let lastCopyGuard: LastCopyGuard
 
     private let node: ReplicaNode
@@ -80,7 +80,7 @@ package final class ReplicaArchiver {
     init(_ node: ReplicaNode, repairs: ReplicaRepairs) {
         self.node = node
         self.repairs = repairs
-        goals = ArchiveGoals(node)
+        goals = RestorePointUploads(node)
         lastCopyGuard = LastCopyGuard(node)
         evictor = ReplicaEvictor(node, repairs: repairs)
     }
@@ -173,7 +173,7 @@ package final class ReplicaArchiver {
     /// Passes the new list of lost objects to the evictor and the last-copy guard.
     ///
     /// If a log's lost objects have changed, the log's repair starts over.
-    private func applyLosses(after earlier: KnownLosses) {
+    private func applyLosses(after earlier: KnownArchiveLosses) {
         evictor.losses = losses
         lastCopyGuard.losses = losses
         mendedTerms = mendedTerms.filter { losses.byGroup[$0.key] == earlier.byGroup[$0.key] }

@@ -58,7 +58,7 @@ package final class ReplicaEvictor {
     /// Milliseconds before a failed check is retried.
     var retryPause: Int64 = 5000
     /// The objects in the bucket that are known to be missing or damaged.
-    var losses = KnownLosses()
+    var losses = KnownArchiveLosses()
 
     private let node: ReplicaNode
     private let repairs: ReplicaRepairs

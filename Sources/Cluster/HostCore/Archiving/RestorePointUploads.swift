@@ -15,7 +15,7 @@ internal import Replication
 ///
 /// The log's row in the restore point therefore covers every record that was committed before the
 /// controller's first request.
-final class ArchiveGoals {
+final class RestorePointUploads {
     /// The upload of one log that a restore point waits for.
     private struct Goal {
         /// The id of the controller's attempt to create a restore point.
@@ -61,12 +61,12 @@ final class ArchiveGoals {
     ///
     /// `round` identifies one attempt to create a restore point. The first call for each attempt
     /// starts the leadership confirmation and the upload.
-    func row(of group: RaftGroupID, for round: UInt64) -> PointRow? {
+    func row(of group: RaftGroupID, for round: UInt64) -> RestorePointRow? {
         guard let replica = node.replica(of: group), replica.isReady, replica.log.isArchiveSettled
         else { return nil }
         let log = replica.log
         let term = replica.raft.term
-        var row = PointRow(log: LogID(group), state: log.archive, term: term)
+        var row = RestorePointRow(log: LogID(group), state: log.archive, term: term)
         guard replica.isUploaded || row.state != nil else { return row }
         guard let goal = goals[group], goal.round == round, goal.term == term else {
             lastRead += 1

@@ -24,8 +24,8 @@ extension StoreCheck {
     /// Whether an offline repair can recreate the file or folder with this name.
     private func isRepairable(_ name: String) -> Bool {
         switch name {
-        case DeletionCount.fileName, DefaultsFile.fileName, DataDirectory.groupsName: true
-        case StoreMark.fileName, HardStateJournal.name: isAlone
+        case TopicDeletionCount.fileName, TopicDefaultsFile.fileName, DataDirectory.groupsName: true
+        case StoreIDFile.fileName, HardStateJournal.name: isAlone
         default: false
         }
     }
@@ -36,18 +36,18 @@ extension StoreCheck {
     /// - Returns: The paths of the new files.
     package func repair(newID: StoreID) throws(Fault) -> [String] {
         let lost = losses.map(\.name).filter { isRepairable($0) && $0 != DataDirectory.groupsName }
-        let mark = lost.contains(StoreMark.fileName) ? restoredMark(newID: newID) : mark
+        let mark = lost.contains(StoreIDFile.fileName) ? restoredMark(newID: newID) : mark
         for name in lost {
             do throws(FileError) {
                 if names.contains(name) {
-                    try files.rename(path + "/" + name, to: path + "/" + name + AsideFolder.suffix)
+                    try files.rename(path + "/" + name, to: path + "/" + name + DamagedLogFolder.suffix)
                 }
-                if name == StoreMark.fileName, let mark {
+                if name == StoreIDFile.fileName, let mark {
                     try LineFile(name, in: path, on: files).write(mark.lines)
-                } else if name == DeletionCount.fileName {
+                } else if name == TopicDeletionCount.fileName {
                     try LineFile(name, in: path, on: files).write(restoredDeletions.lines)
-                } else if name == DefaultsFile.fileName {
-                    try LineFile(name, in: path, on: files).write(DefaultsFile(nil).lines)
+                } else if name == TopicDefaultsFile.fileName {
+                    try LineFile(name, in: path, on: files).write(TopicDefaultsFile(nil).lines)
                 } else {
                     let incarnation =
                         mark?.id.incarnation(assignment: 1) ?? recordedIncarnation ?? 0
@@ -65,12 +65,12 @@ extension StoreCheck {
     ///
     /// If the old feature level is lost, the new file states the highest level that this release
     /// knows.
-    private func restoredMark(newID: StoreID) -> StoreMark {
+    private func restoredMark(newID: StoreID) -> StoreIDFile {
         var id = mark?.id ?? newID
         if let incarnation = recordedIncarnation {
             id.rawValue = (id.rawValue >> 64) << 64 | UInt128(incarnation)
         }
-        return StoreMark(
+        return StoreIDFile(
             id: metadata.state.clusterID ?? id,
             featureLevel: mark?.featureLevel ?? ClusterState.knownLevel)
     }
@@ -79,8 +79,8 @@ extension StoreCheck {
     ///
     /// The true count and term are lost, so the new file has upper bounds. The bounds assume that
     /// every metadata event deleted a topic.
-    private var restoredDeletions: DeletionCount {
-        var deletions = DeletionCount()
+    private var restoredDeletions: TopicDeletionCount {
+        var deletions = TopicDeletionCount()
         let term = records.map(\.state.term).reduce(metadata.electedTerm, max).rawValue
         deletions.count = min(UInt64(metadata.end), ClusterState.termFloorMax)
         deletions.termFloor = min(term + deletions.count + 1, ClusterState.termFloorMax)

@@ -40,7 +40,7 @@ package final class StoreCheck {
     /// The names of the files and folders in `partitions/`.
     let partitionNames: [String]
     /// The content of `store.id`; `nil` if the file is missing or damaged.
-    let mark: StoreMark?
+    let mark: StoreIDFile?
     /// The content of `cluster.id`; `nil` if the file is missing or cannot be parsed.
     let membership: StoreMembership?
     /// Whether ``UnusedStore`` is emptying the directory; missing files are then no damage.
@@ -85,7 +85,7 @@ package final class StoreCheck {
             unreadable.append(Loss(name, in: path, "is damaged"))
             return nil
         }
-        mark = try read(StoreMark.fileName) { StoreMark($0) }
+        mark = try read(StoreIDFile.fileName) { StoreIDFile($0) }
         try mark?.requireKnownLevel(in: path)
         let membershipLines = try LineFile(DataDirectory.membershipName, in: path, on: files)
             .readLines()
@@ -95,8 +95,8 @@ package final class StoreCheck {
             _ = try read(DataDirectory.promiseName, as: DataDirectory.promise)
         }
         _ = try read(DataDirectory.lostName, as: DataDirectory.lostServers)
-        _ = try read(DeletionCount.fileName) { DeletionCount(lines: $0) }
-        _ = try read(DefaultsFile.fileName) { DefaultsFile(lines: $0) }
+        _ = try read(TopicDeletionCount.fileName) { TopicDeletionCount(lines: $0) }
+        _ = try read(TopicDefaultsFile.fileName) { TopicDefaultsFile(lines: $0) }
         // A server adds its startup id to `cluster.id` before it votes. So if that file lists no
         // startup, the server has never voted.
         let mayHaveVoted = membership.map { $0.lineage != StartLineage() } ?? false
@@ -175,13 +175,13 @@ package final class StoreCheck {
     private var identityLoss: Loss? {
         guard let id = mark?.id else {
             return hasLogs || !records.isEmpty
-                ? Loss(StoreMark.fileName, in: path, "is missing") : nil
+                ? Loss(StoreIDFile.fileName, in: path, "is missing") : nil
         }
         if !isMember, !isAlone { return Loss(DataDirectory.membershipName, in: path, "is missing") }
         let identity = NodeIdentity(store: id, membership: membership)
         if isMember, membership == nil { return nil }
         if identity.contradicts(metadata.state, asMemberOf: membership?.cluster) {
-            return Loss(StoreMark.fileName, in: path, "or cluster.id contradicts the metadata log")
+            return Loss(StoreIDFile.fileName, in: path, "or cluster.id contradicts the metadata log")
         }
         return foreignJournal
     }
@@ -196,7 +196,7 @@ package final class StoreCheck {
         else {
             return nil
         }
-        return Loss(StoreMark.fileName, in: path, "is damaged, or hardstate is of another store")
+        return Loss(StoreIDFile.fileName, in: path, "is damaged, or hardstate is of another store")
     }
 
     /// The problem to report if the journal of votes is older than the logs.

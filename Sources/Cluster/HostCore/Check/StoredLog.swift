@@ -115,7 +115,7 @@ extension StoreCheck {
         if let fault = metadata.unsupported { throw fault }
         // Ignore the journal of a member that has lost its votes: other servers will repair its logs.
         let known = Dictionary((hasLostVotes ? [] : records).map { ($0.group, $0) }) { $1 }
-        let trustsID = !losses.contains { $0.name == StoreMark.fileName }
+        let trustsID = !losses.contains { $0.name == StoreIDFile.fileName }
         func log(_ name: String, _ id: RaftGroupID, _ hash: UInt64, assignment: UInt32 = 1)
             -> StoredLog
         {
@@ -123,7 +123,7 @@ extension StoreCheck {
             log.group = hash
             // Ignore the log's record in the journal of votes if the log is being rebuilt, or if
             // the record belongs to an earlier replica.
-            guard (try? files.status(of: log.path + AsideFolder.suffix)) == nil else { return log }
+            guard (try? files.status(of: log.path + DamagedLogFolder.suffix)) == nil else { return log }
             guard let record = known[id] else {
                 log.needsFolder = isJournalLost && !isMember && id != .consumerGroups
                 return log

@@ -14,7 +14,7 @@ package enum CleaningEvent: Sendable, Equatable {
 
 /// A compaction pass that waits for the control plane to confirm that the topic's settings are
 /// current.
-package struct PlannedPass: Sendable, Equatable {
+package struct PlannedCompaction: Sendable, Equatable {
     package var group: RaftGroupID
     /// The sequence number of the compaction pass on its shard; the control plane's confirmation
     /// repeats it.

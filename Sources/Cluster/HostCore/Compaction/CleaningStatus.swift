@@ -4,7 +4,7 @@ package import ClusterCore
 package import Replication
 
 /// The state of a replica's compaction, for metrics and the cluster's health.
-package struct CleaningFacts: Sendable {
+package struct CleaningStatus: Sendable {
     package var group: RaftGroupID
     /// The estimated bytes of closed segments that were never compacted.
     package var dirtySize: UInt64
@@ -20,7 +20,7 @@ package struct CleaningFacts: Sendable {
 
 extension ServerReport {
     /// Adds the compaction failures and delays of the server's replicas.
-    package mutating func add(_ cleanings: [CleaningFacts]) {
+    package mutating func add(_ cleanings: [CleaningStatus]) {
         for facts in cleanings {
             let topic = facts.group.topic
             let partition = facts.group.partition

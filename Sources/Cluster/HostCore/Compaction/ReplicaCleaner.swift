@@ -58,7 +58,7 @@ package final class ReplicaCleaner {
     private var settings = CleanerSettings()
     private let node: ReplicaNode
     private let repairs: ReplicaRepairs
-    private let reconciler: GroupReconciler
+    private let reconciler: RaftGroupReconciler
     private var random = SplitMix64(seed: 0)
     private var current: ActivePass?
     /// The number of compaction passes for which the control plane was asked to confirm the topic's
@@ -67,7 +67,7 @@ package final class ReplicaCleaner {
     /// The planned compaction pass that has yet to be reported to the control plane.
     ///
     /// The control plane then confirms that the topic's settings are current.
-    private var unreportedPass: PlannedPass?
+    private var unreportedPass: PlannedCompaction?
     /// Whether this shard has, or waits for, the right to compact; only one shard of a server
     /// compacts at a time.
     private var wantsCleaningTurn = false
@@ -80,7 +80,7 @@ package final class ReplicaCleaner {
     private var nextStepTime: Int64 = 0
     private var events: [(RaftGroupID, CleaningEvent)] = []
 
-    init(_ node: ReplicaNode, repairs: ReplicaRepairs, reconciler: GroupReconciler) {
+    init(_ node: ReplicaNode, repairs: ReplicaRepairs, reconciler: RaftGroupReconciler) {
         self.node = node
         self.repairs = repairs
         self.reconciler = reconciler
@@ -108,10 +108,10 @@ package final class ReplicaCleaner {
     }
 
     /// The compaction state of each replica of a compacted topic.
-    package var facts: [CleaningFacts] {
+    package var facts: [CleaningStatus] {
         compacted.map { replica in
             let isLate = replica.log.horizonWait >= Self.intervalsUntilLate * settings.interval
-            return CleaningFacts(
+            return CleaningStatus(
                 group: replica.group, dirtySize: replica.log.dirtySize,
                 horizonWait: replica.log.horizonWait,
                 failure: failures[replica.group].map { "\($0.error)" },
@@ -133,13 +133,13 @@ package final class ReplicaCleaner {
 
     /// Removes and returns the planned compaction pass whose topic settings the control plane must
     /// confirm.
-    func takePlanned() -> PlannedPass? { unreportedPass.take() }
+    func takePlanned() -> PlannedCompaction? { unreportedPass.take() }
 
     /// Lets a planned compaction pass run, after the control plane has confirmed the topic's
     /// settings.
     ///
     /// The log now has the current settings, and checks each segment replacement against them.
-    func confirm(_ pass: PlannedPass) {
+    func confirm(_ pass: PlannedCompaction) {
         guard pass.number == passCount, case .unconfirmed = current?.phase else { return }
         current?.phase = .awaitingLog
     }
@@ -229,7 +229,7 @@ package final class ReplicaCleaner {
             guard node.settings.confirmsRetention else { return }
             passCount += 1
             current?.phase = .unconfirmed(deadline: now + Self.confirmationTimeout)
-            unreportedPass = PlannedPass(group: group, number: passCount)
+            unreportedPass = PlannedCompaction(group: group, number: passCount)
             return
         }
         endPass()

@@ -7,7 +7,7 @@ internal import Replication
 
 /// Says whether a server may delete the Raft votes and the folders of replicas that are no longer
 /// assigned to it.
-package enum DiscardPermit: Sendable {
+package enum DeletionPermit: Sendable {
     /// Votes and folders may be deleted: the metadata events that remove the replicas are durable.
     case granted
     /// Only folders may be deleted, to free space: the disk is full, so the metadata events that
@@ -23,7 +23,7 @@ package enum DiscardPermit: Sendable {
 /// After a crash, a server applies only the events that its journal records as committed. These may
 /// be fewer events than it had applied before the crash. The server could then reopen a deleted
 /// replica under the same id, but without the replica's votes and records.
-struct DiscardBarrier {
+struct DeletionBarrier {
     /// The commit index of the metadata log when the wait began; `nil` while nothing waits.
     private var awaitedCommit: LogIndex?
     /// The number of records in the journal of votes that must be synced to make `awaitedCommit`
@@ -37,14 +37,14 @@ struct DiscardBarrier {
     ///
     /// Before this method returns `nil`, it starts the missing write or sync of the journal. After
     /// any other result, the next call begins a new wait.
-    mutating func pass(at node: ReplicaNode) -> DiscardPermit? {
+    mutating func pass(at node: ReplicaNode) -> DeletionPermit? {
         guard let permit = decide(at: node) else { return nil }
         awaitedCommit = nil
         recordCount = nil
         return permit
     }
 
-    private mutating func decide(at node: ReplicaNode) -> DiscardPermit? {
+    private mutating func decide(at node: ReplicaNode) -> DeletionPermit? {
         guard node.journalFailure == nil, let metadata = node.replica(of: .metadata),
             metadata.log.failure == nil, !metadata.raft.isRebuilding
         else { return .withheld }

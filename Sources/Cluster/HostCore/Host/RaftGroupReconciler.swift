@@ -8,15 +8,15 @@ internal import Replication
 
 /// Changes the members and the leader of Raft groups to those that the control plane has chosen.
 ///
-/// The chosen members and leader are the Raft group's goal, a ``GroupGoal``. The reconciler acts
-/// only on the Raft groups that this shard leads. It changes the members before the leader.
+/// The chosen members and leader are the Raft group's goal, a ``RaftGroupTarget``. The reconciler
+/// acts only on the Raft groups that this shard leads. It changes the members before the leader.
 ///
 /// If Raft refuses a change that is not possible yet, the reconciler retries at the next tick.
 ///
 /// Invariant: a leader changes the members only toward a goal that was current at some time in the
 /// leader's term. An older goal could undo an earlier leader's change, and bring back replicas that
 /// are being deleted.
-final class GroupReconciler {
+final class RaftGroupReconciler {
     /// The reconciler's state for an open replica.
     private final class ReplicaState {
         /// The log's sync policy while no other server has a replica of the log.
@@ -26,7 +26,7 @@ final class GroupReconciler {
         var isRelaxed = false
         /// Whether the replica waits to be rebuilt, so that another replica should lead.
         var isUnsound = false
-        var changeTracker = ChangeTracker()
+        var changeTracker = ReplicaChangeTracker()
         /// The in-sync voters that were last reported to the control plane, and the term of that
         /// report.
         var inSync: (term: Term, servers: [UInt32])?
@@ -61,11 +61,11 @@ final class GroupReconciler {
     ///
     /// They are kept apart from `states`, because a goal may arrive before its replica opens, and
     /// must survive when the replica is reopened.
-    private var goals: [RaftGroupID: GroupGoal] = [:]
+    private var goals: [RaftGroupID: RaftGroupTarget] = [:]
     /// The Raft groups whose wanted members may be outdated.
     ///
     /// The next tick asks the control plane to confirm that their goals are current.
-    private var unconfirmed: [UnconfirmedGoal] = []
+    private var unconfirmed: [UnconfirmedTarget] = []
     /// The conditions for leadership transfers; `nil` until the control plane has set them.
     var policy: LeaderPolicy? { didSet { version &+= 1 } }
     /// A counter that is incremented whenever a goal or the leader policy changes.
@@ -92,7 +92,7 @@ final class GroupReconciler {
 
     func remove(_ group: RaftGroupID) { states[group] = nil }
 
-    func setGoal(_ goal: GroupGoal?, of group: RaftGroupID) {
+    func setGoal(_ goal: RaftGroupTarget?, of group: RaftGroupID) {
         goals[group] = goal
         version &+= 1
     }
@@ -100,7 +100,7 @@ final class GroupReconciler {
     /// Starts the membership changes for goals that the control plane has confirmed as current.
     ///
     /// Skips a Raft group whose leader or term has changed since it asked for the confirmation.
-    func confirm(_ goals: [UnconfirmedGoal]) {
+    func confirm(_ goals: [UnconfirmedTarget]) {
         for goal in goals {
             guard let replica = node.replica(of: goal.group), replica.isReady,
                 replica.raft.term == goal.term
@@ -122,7 +122,7 @@ final class GroupReconciler {
         guard let goal = goals[leader.group] else { return true }
         guard leader.isReady, goal.members == nil else { return false }
         if states[leader.group]?.confirmedTerm == leader.raft.term { return true }
-        unconfirmed.append(UnconfirmedGoal(group: leader.group, term: leader.raft.term))
+        unconfirmed.append(UnconfirmedTarget(group: leader.group, term: leader.raft.term))
         return false
     }
 
@@ -142,7 +142,7 @@ final class GroupReconciler {
     /// replicas.
     func tick(into reports: inout [ReplicaReport]) -> [Replica] {
         var active: [Replica] = []
-        var settled: [SettledGroup] = []
+        var settled: [CompletedReassignment] = []
         for replica in node.sortedReplicas {
             guard let state = states[replica.group],
                 state.changeTracker.isDue(inputCount: replica.inputCount, view: version)
@@ -156,14 +156,14 @@ final class GroupReconciler {
             if let goal = goals[group], let wanted = goal.members, replica.raft.membersAreSettled {
                 if replica.raft.configuration == wanted {
                     if let assignment = goal.assignment {
-                        settled.append(SettledGroup(group: group, assignment: assignment))
+                        settled.append(CompletedReassignment(group: group, assignment: assignment))
                     }
                 } else if group == .metadata || state.confirmedTerm == term {
                     // The metadata log's goal needs no confirmation: the log's leader is the
                     // controller, which sets that goal.
                     changeMembers(of: replica)
                 } else {
-                    unconfirmed.append(UnconfirmedGoal(group: group, term: term))
+                    unconfirmed.append(UnconfirmedTarget(group: group, term: term))
                 }
             }
             reportInSyncVoters(of: replica, state, into: &reports)

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Decides whether the ``GroupReconciler`` must check a replica's members and leader again.
+/// Decides whether the ``RaftGroupReconciler`` must check a replica's members and leader again.
 ///
 /// Checking every replica once a second would keep a server with a thousand idle partitions busy.
 /// So a replica is skipped while neither it nor the cluster changes.
-struct ChangeTracker {
+struct ReplicaChangeTracker {
     /// The values that ``isDue(inputCount:view:)`` was given at the last check of the replica.
     private var lastChecked: (inputCount: UInt64, view: UInt64)?
     /// The number of checks since `lastChecked` last changed.

@@ -30,12 +30,12 @@ package enum ReplicaCommand: Sendable {
 /// A command to a ``ReplicaHost``.
 package enum HostCommand: Sendable {
     /// Set the members and the leader that a Raft group should have; `nil` clears the goal.
-    case setGoal(GroupGoal?, of: RaftGroupID)
+    case setGoal(RaftGroupTarget?, of: RaftGroupID)
     /// Start the membership changes of these Raft groups, whose goals the control plane has
     /// confirmed as current.
     ///
     /// This command answers a ``ReplicaReport/unconfirmed(_:)`` report.
-    case confirmGoals([UnconfirmedGoal])
+    case confirmGoals([UnconfirmedTarget])
     case setLeaderPolicy(LeaderPolicy)
     /// Stop exchanging messages with these servers, which were declared permanently lost.
     case refuse(Set<UInt32>)
@@ -48,7 +48,7 @@ package enum HostCommand: Sendable {
     case applyRetention([ExpiredRecords])
     /// Run the compaction pass of a ``ReplicaReport/planned(_:)`` report: the topic's settings are
     /// now known to be current.
-    case clean(PlannedPass)
+    case clean(PlannedCompaction)
     /// Limit the rate at which records are sent to replicas that are new or far behind.
     case setCopyRate(bytesPerSecond: Int)
     /// Stop the damaged replicas of a ``ReplicaReport/unsound(_:)`` report: their Raft groups have
@@ -63,7 +63,7 @@ package enum HostCommand: Sendable {
     /// Set whether the server may upload to the bucket and evict archived segments.
     case permitArchiving(ArchivePermit)
     /// Set the archived objects that are known to be missing or damaged.
-    case noteLosses(KnownLosses)
+    case noteLosses(KnownArchiveLosses)
 
     /// Whether the command may overtake earlier commands that wait for the disk.
     package var isUrgent: Bool {
@@ -113,22 +113,22 @@ package enum HostRequest: Sendable {
 /// The response to a ``HostRequest``; ``add(_:)`` merges the responses of several hosts.
 package struct HostResponse: Sendable {
     /// The log end and Raft state of each open replica; set by ``HostRequest/listReplicas``.
-    package var replicas: [RemainingReplica] = []
+    package var replicas: [SurvivingReplica] = []
     /// The Raft groups that this server leads, with the state of their followers.
     package var leaderships: [ServerReport.Leadership] = []
     /// The replicas that are being repaired or wait for a repair; set by
     /// ``HostRequest/listLeaderships``.
     package var failures: [ServerReport.Failure] = []
     /// The compaction state of each compacted replica; set by ``HostRequest/listLeaderships``.
-    package var cleanings: [CleaningFacts] = []
+    package var cleanings: [CleaningStatus] = []
     /// The Raft groups whose leadership transfer has begun.
     package var transfers: [RaftGroupID] = []
     /// The permissions for damaged replicas to stop, which the leaders on this server have given.
     package var permits: [StopPermit] = []
     /// For each log whose upload has finished, the row that describes the log in the restore point.
-    package var archived: [PointRow] = []
+    package var archived: [RestorePointRow] = []
     /// For each requested replica, which records are on its disk and which are in the bucket.
-    package var archives: [ArchiveHolding] = []
+    package var archives: [ReplicaArchiveStatus] = []
     /// The state of each mirrored partition's log after the requested append.
     package var mirrored: [MirrorPosition] = []
     /// The server's errors with the bucket; set by ``HostRequest/listLeaderships``.
@@ -162,7 +162,7 @@ package struct HostResponse: Sendable {
 }
 
 /// The members and the leader that a Raft group should have.
-package struct GroupGoal: Sendable, Equatable {
+package struct RaftGroupTarget: Sendable, Equatable {
     /// The members that the group should have; `nil` if no change is pending.
     package var members: Configuration?
     /// The sequence number of the replica assignment that asks for `members`.

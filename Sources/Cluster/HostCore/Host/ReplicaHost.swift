@@ -30,7 +30,7 @@ package final class ReplicaHost {
     let mirrors: ReplicaMirrors
     /// The schedule for asking transaction coordinators about long-running transactions.
     package var inquiries = InquirySchedule()
-    private let reconciler: GroupReconciler
+    private let reconciler: RaftGroupReconciler
     private let stopPermits: StopPermits
     /// The name of each replica, for error messages.
     private var names: [RaftGroupID: String] = [:]
@@ -47,7 +47,7 @@ package final class ReplicaHost {
     ///
     /// It is `nil` on a standalone server, which treats its whole metadata log as committed at each
     /// startup.
-    private var barrier: DiscardBarrier?
+    private var barrier: DeletionBarrier?
     /// The replica folders whose removal was not permitted yet, and must be retried.
     private var withheldFolders: [ReplicaFolder] = []
     /// Whether the metadata log's voters must still be reported to the control plane, once that log
@@ -63,7 +63,7 @@ package final class ReplicaHost {
         repairs = ReplicaRepairs(node)
         stopPermits = StopPermits(node)
         archiver = ReplicaArchiver(node, repairs: repairs)
-        reconciler = GroupReconciler(
+        reconciler = RaftGroupReconciler(
             node, permits: stopPermits, lastCopyGuard: archiver.lastCopyGuard,
             leaderPause: leaderPause)
         cleaner = ReplicaCleaner(node, repairs: repairs, reconciler: reconciler)
@@ -80,7 +80,7 @@ package final class ReplicaHost {
         mirrors.configure(replica.group, spec.topicSettings?.mirror)
         reconciler.add(replica, syncingAlone: spec.syncingAlone, isRelaxed: spec.relaxesReplication)
         reportControllers(of: replica)
-        if replica.group == .metadata, node.settings.isClusterMember { barrier = DiscardBarrier() }
+        if replica.group == .metadata, node.settings.isClusterMember { barrier = DeletionBarrier() }
         repairs.add(replica)
     }
 
@@ -90,13 +90,13 @@ package final class ReplicaHost {
     /// The shard with the metadata log decides for all shards. The result is `nil` while the
     /// decision waits for a sync of the journal of votes. The caller then asks again after each
     /// sync.
-    package func permitDiscard() -> DiscardPermit? {
+    package func permitDiscard() -> DeletionPermit? {
         barrier == nil ? .granted : barrier?.pass(at: node)
     }
 
     /// Returns the replica folders that may be removed now, and keeps the other folders for
     /// ``takeWithheldFolders()``.
-    package func filterRemovable(_ folders: [ReplicaFolder], by permit: DiscardPermit)
+    package func filterRemovable(_ folders: [ReplicaFolder], by permit: DeletionPermit)
         -> [ReplicaFolder]
     {
         guard permit == .withheld else { return folders }
@@ -123,7 +123,7 @@ package final class ReplicaHost {
     }
 
     /// Removes a replica; if `permit` is `.granted`, also deletes its Raft term and vote.
-    package func remove(_ group: RaftGroupID, discardingBy permit: DiscardPermit? = nil) {
+    package func remove(_ group: RaftGroupID, discardingBy permit: DeletionPermit? = nil) {
         // Without permission, keep the vote in the journal. If the replica is opened again, the
         // vote reveals that the replica's records are gone.
         node.remove(group, forgetting: permit == .granted)
@@ -179,7 +179,7 @@ package final class ReplicaHost {
         var response = HostResponse()
         switch request {
         case .flush: break
-        case .listReplicas: response.replicas = node.sortedReplicas.map(RemainingReplica.init)
+        case .listReplicas: response.replicas = node.sortedReplicas.map(SurvivingReplica.init)
         case .listLeaderships:
             response.leaderships = node.sortedReplicas.filter(\.isReady)
                 .map { ServerReport.Leadership($0, stopPermits) }
@@ -192,7 +192,7 @@ package final class ReplicaHost {
         case .archive(let groups, let round):
             response.archived = groups.compactMap { archiver.goals.row(of: $0, for: round) }
         case .listArchives(let groups):
-            response.archives = groups.compactMap(node.replica(of:)).map(ArchiveHolding.init)
+            response.archives = groups.compactMap(node.replica(of:)).map(ReplicaArchiveStatus.init)
         case .mirror(let steps): response.mirrored = steps.compactMap(mirrors.perform)
         case .findDurableEvents:
             response.durableEventsEnd =
@@ -370,7 +370,7 @@ package final class ReplicaHost {
     }
 }
 
-extension RemainingReplica {
+extension SurvivingReplica {
     fileprivate init(_ replica: Replica) {
         var survivor = replica.raft.survivor
         if replica.isDamaged || replica.log.failure != nil { survivor.canLead = false }

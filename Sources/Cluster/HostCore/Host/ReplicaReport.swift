@@ -22,21 +22,21 @@ package enum ReplicaReport: Sendable {
     case controlling((term: Term, end: Offset)?)
     /// The reassignments of these Raft groups are complete; the report is repeated until their
     /// goals change.
-    case settled([SettledGroup])
+    case settled([CompletedReassignment])
     /// Leaders on this server ask the control plane whether the wanted members of their Raft groups
     /// are current.
     ///
     /// A leader needs this confirmation before it changes the members.
-    case unconfirmed([UnconfirmedGoal])
+    case unconfirmed([UnconfirmedTarget])
     /// Records have exceeded their retention, and are deleted once the settings are confirmed as
     /// current.
     case expired([ExpiredRecords])
     /// A compaction pass is planned, and runs once the topic's settings are confirmed as current.
-    case planned(PlannedPass)
+    case planned(PlannedCompaction)
     /// A leadership transfer that ``HostRequest/handOver`` began has succeeded or failed.
     case transferEnded(RaftGroupID)
     /// Replicas need a rebuild; repeated until they are rebuilt.
-    case unsound([UnsoundReplica])
+    case unsound([DamagedReplica])
     /// Replicas have found missing or damaged objects in the bucket.
     case suspectArchives([SuspectArchive])
 
@@ -52,7 +52,7 @@ package enum ReplicaReport: Sendable {
 
 /// A completed reassignment: the members of a Raft group that this server leads now match their
 /// assignment.
-package struct SettledGroup: Sendable, Equatable {
+package struct CompletedReassignment: Sendable, Equatable {
     package var group: RaftGroupID
     /// The sequence number of the replica assignment that is now complete.
     package var assignment: UInt32
@@ -61,13 +61,13 @@ package struct SettledGroup: Sendable, Equatable {
 /// A leader's request to confirm that the wanted members of its Raft group are current.
 ///
 /// The confirmation is valid only in the leader's term.
-package struct UnconfirmedGoal: Sendable, Equatable {
+package struct UnconfirmedTarget: Sendable, Equatable {
     package var group: RaftGroupID
     package var term: Term
 }
 
 /// A replica that survives the loss of other servers, with the offset after its last record.
-package struct RemainingReplica: Sendable, Equatable {
+package struct SurvivingReplica: Sendable, Equatable {
     /// When the replica's latest archive manifest was uploaded.
     package enum LatestUpload: Sendable, Equatable {
         /// The upload dates from an earlier term than the log's last entry.

@@ -41,7 +41,7 @@ package protocol QueuedBatch {
 ///
 /// The caller appends the batches from ``takeGranted(at:)`` before its own queued batches. It
 /// passes each refused batch to ``park(_:after:at:)``.
-package struct ReplicaAdmissions<Batch: QueuedBatch> {
+package struct TransactionalBatchGate<Batch: QueuedBatch> {
     /// The parked batches, and the pending requests to their transaction coordinators.
     private var gate = AdmissionGate<Batch>()
     /// The term in which the batches were parked.

@@ -10,7 +10,7 @@ package import Replication
 ///
 /// After a log is reopened or rebuilt, readers keep their snapshot of the old log until the new log
 /// has caught up.
-package struct Publisher {
+package struct ReplicaPublisher {
     /// The state of a replica to make visible to producers and consumers.
     package struct Publication {
         /// The snapshot of the log that readers see next.

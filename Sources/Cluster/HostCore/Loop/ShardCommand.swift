@@ -6,13 +6,13 @@ package import Replication
 
 /// A command from the control plane to a ``ShardLoop``; commands take effect in the order of their
 /// arrival.
-package enum ShardOrder<Handle> {
+package enum ShardCommand<Handle> {
     /// Close the replicas of these Raft groups permanently.
     ///
-    /// The command waits for a ``DiscardPermit``, and for all syncs and jobs that use the replicas'
-    /// files.
+    /// The command waits for a ``DeletionPermit``, and for all syncs and jobs that use the
+    /// replicas' files.
     case release([RaftGroupID], because: Fault)
-    /// Remove the folders of replicas; the command waits for a ``DiscardPermit``.
+    /// Remove the folders of replicas; the command waits for a ``DeletionPermit``.
     case remove([ReplicaFolder])
     /// Reopen a partition's log later; `after` is the error of the last attempt to open it.
     case reopen(Handle, ReplicaSpec, after: Fault?)
@@ -23,4 +23,4 @@ package enum ShardOrder<Handle> {
     case stop
 }
 
-extension ShardOrder: Sendable where Handle: Sendable {}
+extension ShardCommand: Sendable where Handle: Sendable {}

@@ -34,7 +34,7 @@ package final class ShardLoop<Open: ShardReplica> {
 
     /// A queued command, or a queued request with the callback for its response.
     private enum BacklogItem {
-        case order(ShardOrder<Open.Handle>)
+        case order(ShardCommand<Open.Handle>)
         case request(HostRequest, (Result<HostResponse, Fault>) -> Void)
     }
 
@@ -58,9 +58,9 @@ package final class ShardLoop<Open: ShardReplica> {
     /// For each queued `release` or `remove` command, the decision on whether it may delete data.
     ///
     /// The decisions are in the same order as the commands.
-    private var permits: Deque<DiscardPermit> = []
+    private var permits: Deque<DeletionPermit> = []
     /// The callbacks of the shards that wait for this shard's permission to delete replicas.
-    private var permitRequests: Deque<(DiscardPermit) -> Void> = []
+    private var permitRequests: Deque<(DeletionPermit) -> Void> = []
     /// The partitions whose logs are closed and wait to be reopened.
     private var reopens: [RaftGroupID: PendingReopen<Open.Handle>] = [:]
     private var jobs = JobLimits()
@@ -73,7 +73,7 @@ package final class ShardLoop<Open: ShardReplica> {
 
     /// Whether the shard accepts new records.
     package var isRunning: Bool { phase == .running }
-    /// Whether everything is durable after a ``ShardOrder/stop``, so that ``close()`` may be
+    /// Whether everything is durable after a ``ShardCommand/stop``, so that ``close()`` may be
     /// called.
     package var isFinished: Bool { phase == .vouching && node.isSynced }
     /// Whether the loop has released all replicas, and accepts no new replicas.
@@ -134,7 +134,7 @@ package final class ShardLoop<Open: ShardReplica> {
     /// Queues a command from the control plane, and runs it as soon as possible.
     ///
     /// An urgent command skips the queue.
-    package func submit(_ order: ShardOrder<Open.Handle>) {
+    package func submit(_ order: ShardCommand<Open.Handle>) {
         switch order {
         case .host(let command) where command.isUrgent: return host.perform(command)
         case .release, .remove: if !isClosed { outputs.append(.needsPermit) }
@@ -162,7 +162,7 @@ package final class ShardLoop<Open: ShardReplica> {
     ///
     /// The answer waits until the metadata events committed so far are durable, or until they
     /// cannot be made durable.
-    package func issuePermit(to requester: @escaping (DiscardPermit) -> Void) {
+    package func issuePermit(to requester: @escaping (DeletionPermit) -> Void) {
         permitRequests.append(requester)
         runBacklog()
     }
@@ -170,7 +170,7 @@ package final class ShardLoop<Open: ShardReplica> {
     /// Receives the decision on whether replicas may be deleted.
     ///
     /// The decision answers the oldest unanswered ``ShardOutput/needsPermit``.
-    package func receive(_ permit: DiscardPermit) { permits.append(permit) }
+    package func receive(_ permit: DeletionPermit) { permits.append(permit) }
 
     /// Handles the result of a job; the replicas may have changed since the job started.
     package func end(_ ended: ShardJob.Ended) {
@@ -370,7 +370,7 @@ package final class ShardLoop<Open: ShardReplica> {
     }
 
     /// Closes a Raft group's replica permanently; its files are not touched afterwards.
-    private func release(_ group: RaftGroupID, because fault: Fault, by permit: DiscardPermit?) {
+    private func release(_ group: RaftGroupID, because fault: Fault, by permit: DeletionPermit?) {
         let open = replica(of: group)
         if let partition = partition(of: group) {
             outputs.append(.ended(partition, open, because: fault, permit))

@@ -21,7 +21,7 @@ package enum ShardOutput<Open: ShardReplica> {
     /// Fail the callers of a replica, since Raft terms and votes cannot be saved.
     case journalFailed(Open, FileError)
     /// Fail the callers of a partition permanently.
-    case ended(Open.Handle, Open?, because: Fault, DiscardPermit?)
+    case ended(Open.Handle, Open?, because: Fault, DeletionPermit?)
     /// The Raft group's replica was closed permanently, so a new replica may be opened.
     ///
     /// The second value is the Raft group's term and vote from the journal. It is `nil` if the

@@ -43,7 +43,7 @@ package enum RepairEvent: Sendable, Equatable {
 }
 
 /// A damaged replica that needs a rebuild, as reported to the control plane.
-package struct UnsoundReplica: Sendable, Equatable {
+package struct DamagedReplica: Sendable, Equatable {
     package var group: RaftGroupID
     /// Whether the replica has stopped taking part in its Raft group.
     package var isStopped: Bool

@@ -287,7 +287,7 @@ package final class ReplicaRepairs {
     /// start.
     ///
     /// After too many recent rebuilds, a replica is reported only if it leads and cannot commit.
-    private func report(of group: RaftGroupID) -> UnsoundReplica? {
+    private func report(of group: RaftGroupID) -> DamagedReplica? {
         guard let repair = states[group], repair.rebuildReason != nil, !repair.isContradicted,
             node.journalFailure == nil
         else { return nil }
@@ -295,7 +295,7 @@ package final class ReplicaRepairs {
         let stalled = replica.map(stalledVoters) ?? []
         guard replica != nil || repair.isUnopened, !keepsFailing(group) || !stalled.isEmpty
         else { return nil }
-        return UnsoundReplica(
+        return DamagedReplica(
             group: group, isStopped: replica?.raft.hasFailed ?? true, stalledVoters: stalled)
     }
 
@@ -355,7 +355,7 @@ package final class ReplicaRepairs {
 
     /// Returns the replicas that need a rebuild, for the control plane; empty unless a report is
     /// due.
-    func takeUnsound() -> [UnsoundReplica] {
+    func takeUnsound() -> [DamagedReplica] {
         guard isReportDue else { return [] }
         isReportDue = false
         return states.keys.sorted().compactMap(report)

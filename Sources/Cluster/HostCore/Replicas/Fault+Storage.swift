@@ -96,7 +96,7 @@ extension Fault {
     }
 
     /// The fault for a failed read of a log or its archive.
-    package init(_ error: WholeLogError, of name: String) {
+    package init(_ error: UnifiedLogError, of name: String) {
         switch error {
         case .local(let error): self.init(error, of: name)
         case .needsBucket, .bucketUnavailable, .objectUnreadable:

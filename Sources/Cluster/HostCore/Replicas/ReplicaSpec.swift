@@ -9,7 +9,7 @@ package import Records
 package import Replication
 
 /// A replica's id, and the initial members of its Raft group.
-package struct ReplicaPlace: Sendable, Equatable {
+package struct InitialMembership: Sendable, Equatable {
     package var id: ReplicaID
     /// The initial voters, starting with the preferred leader.
     ///
@@ -46,7 +46,7 @@ package struct ReplicaSpec: Sendable, Equatable {
     package var topic: String
     package var content: Content
     /// The replica's id, and the initial members of its Raft group.
-    package var place: ReplicaPlace
+    package var place: InitialMembership
     /// The term before the Raft group's first election.
     package var initialTerm = Term.zero
     /// The number of idle ticks after which the Raft group stops sending heartbeats; `nil` for
@@ -74,7 +74,7 @@ package struct ReplicaSpec: Sendable, Equatable {
     package var limits = HistoryLimits()
 
     package init(
-        group: RaftGroupID, topic: String, content: Content, place: ReplicaPlace, hasPeers: Bool
+        group: RaftGroupID, topic: String, content: Content, place: InitialMembership, hasPeers: Bool
     ) {
         self.group = group
         self.topic = topic
@@ -104,7 +104,7 @@ package struct ReplicaSpec: Sendable, Equatable {
             group: .metadata, topic: "__cordwood_metadata",
             // "cordmeta" in ASCII.
             content: .own(folder: "meta", logGroup: 0x636f_7264_6d65_7461, settings),
-            place: ReplicaPlace(id: identity.replica, voters: isFounder ? [identity.replica] : []),
+            place: InitialMembership(id: identity.replica, voters: isFounder ? [identity.replica] : []),
             hasPeers: hasPeers)
         spec.hasCopies = !isFounder
         return spec
@@ -142,8 +142,8 @@ package struct ReplicaSpec: Sendable, Equatable {
     }
 
     /// The `.damaged` folder that keeps the replica's old files during a rebuild.
-    private func aside(in directory: DataDirectory) -> AsideFolder {
-        AsideFolder(of: path(in: directory), on: directory.fileSystem)
+    private func aside(in directory: DataDirectory) -> DamagedLogFolder {
+        DamagedLogFolder(of: path(in: directory), on: directory.fileSystem)
     }
 
     /// Prepares another attempt to open the replica; blocks.
@@ -213,7 +213,7 @@ package struct ReplicaSpec: Sendable, Equatable {
         // Keep the metadata log's term above the terms of all deleted topics. New partitions derive
         // their first term from the metadata log's term.
         if group == .metadata, hasPeers {
-            settings.termMin = Term(DeletionCount(in: directory).termFloor)
+            settings.termMin = Term(TopicDeletionCount(in: directory).termFloor)
         }
         guard isMarked, folder == nil, formerMembers == nil else {
             settings.isRebuilding = isMarked
@@ -339,7 +339,7 @@ package struct ReplicaSpec: Sendable, Equatable {
         // acknowledgement only after its sync. Only the initial members are known here. If members
         // were added later, the host tightens the sync policy.
         settings.syncing =
-            place == ReplicaPlace(only: place.id) || relaxesReplication ? syncingAlone : .always
+            place == InitialMembership(only: place.id) || relaxesReplication ? syncingAlone : .always
         settings.leadsFirst = place.voters.first == place.id
         settings.initialTerm = initialTerm
         settings.formerMembers = formerMembers ?? []

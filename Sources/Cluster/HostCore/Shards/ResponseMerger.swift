@@ -3,7 +3,7 @@
 package import Faults
 
 /// Merges the responses of several shards; the first failure becomes the result.
-package struct ResponseSum: Sendable {
+package struct ResponseMerger: Sendable {
     /// The number of shards that have yet to respond.
     private var missingCount: Int
     /// The merged responses so far, or the first failure.

@@ -52,7 +52,7 @@ package struct ShardRouter: Sendable {
         }
     }
 
-    /// Splits a request into at least one part; a ``ResponseSum`` merges the responses.
+    /// Splits a request into at least one part; a ``ResponseMerger`` merges the responses.
     package func split(_ request: HostRequest) -> [(shard: Int, request: HostRequest)] {
         switch request {
         case .transfer(let group, _): [(shard(of: group), request)]

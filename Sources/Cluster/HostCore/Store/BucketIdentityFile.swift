@@ -12,9 +12,9 @@ package import Faults
 /// The file has the cluster's identity token, and the location at which this server last found that
 /// token. With the location, the server can tell an emptied bucket from wrong bucket settings.
 /// `cordwood remote check` also reads the file; earlier releases ignore it.
-package struct BucketMark: Sendable, Equatable {
+package struct BucketIdentityFile: Sendable, Equatable {
     /// An identity token that the server has found in a bucket, with the bucket's location.
-    package struct Sighting: Sendable, Equatable {
+    package struct TokenLocation: Sendable, Equatable {
         package var token: UInt64
         /// The endpoint, the bucket and the prefix, in one line.
         package var location: String
@@ -34,12 +34,12 @@ package struct BucketMark: Sendable, Equatable {
     /// or has claimed the prefix.
     package var isDisputed: Bool
     /// The token that this server last found in a bucket, and where it found the token.
-    package var sighting: Sighting?
+    package var sighting: TokenLocation?
 
     private static let fileName = "cluster.bucket"
     private static let header = "cordwood-bucket-mark-1"
 
-    package init(of cluster: StoreID, _ remote: RemoteState, sighting: Sighting?) {
+    package init(of cluster: StoreID, _ remote: RemoteState, sighting: TokenLocation?) {
         self.cluster = cluster
         self.sighting = sighting
         token = remote.token
@@ -48,7 +48,7 @@ package struct BucketMark: Sendable, Equatable {
 
     /// Reads the file of a data directory; `nil` if it is missing or damaged.
     package static func read(in path: String, on fileSystem: any FileSystem) throws(Fault)
-        -> BucketMark?
+        -> BucketIdentityFile?
     {
         try LineFile(fileName, in: path, on: fileSystem).readLines().flatMap(Self.init(lines:))
     }
@@ -61,7 +61,7 @@ package struct BucketMark: Sendable, Equatable {
         token = UInt64(lines[2], radix: 16)
         isDisputed = lines[3] == "disputed"
         guard lines.count == 6, let token = UInt64(lines[4], radix: 16) else { return }
-        sighting = Sighting(token: token, location: String(lines[5]))
+        sighting = TokenLocation(token: token, location: String(lines[5]))
     }
 
     var lines: [String] {

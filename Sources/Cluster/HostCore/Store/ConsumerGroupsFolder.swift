@@ -8,7 +8,7 @@ internal import Replication
 /// The folder `groups/`, in which a standalone server keeps the log of its consumer groups.
 ///
 /// All methods block.
-package struct GroupFolder: Sendable {
+package struct ConsumerGroupsFolder: Sendable {
     private let directory: DataDirectory
 
     package init(in directory: DataDirectory) { self.directory = directory }
@@ -28,7 +28,7 @@ package struct GroupFolder: Sendable {
             content: .own(
                 folder: DataDirectory.groupsName, logGroup: RaftGroupID.consumerGroups.high,
                 settings),
-            place: ReplicaPlace(only: identity.replica), hasPeers: false)
+            place: InitialMembership(only: identity.replica), hasPeers: false)
     }
 
     package func exists() throws(Fault) -> Bool {

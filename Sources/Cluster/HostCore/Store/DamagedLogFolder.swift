@@ -7,7 +7,7 @@ internal import Disk
 /// The folder's existence also records durably that a rebuild is in progress. While the folder
 /// exists, the replica starts without the right to vote. It may vote again only if its new log was
 /// started empty after the latest loss of entries, and has caught up since.
-struct AsideFolder {
+struct DamagedLogFolder {
     /// The suffix that is appended to the name of the replica's folder.
     static let suffix = ".damaged"
 

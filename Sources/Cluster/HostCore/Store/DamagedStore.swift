@@ -54,16 +54,16 @@ package struct DamagedStore {
             try files.syncDirectory(directory.path)
             try move([HardStateJournal.name])
             let groups = DataDirectory.groupsName
-            let aside = AsideFolder.suffix
+            let aside = DamagedLogFolder.suffix
             try move([
                 "meta", "meta" + aside, "partitions", DataDirectory.walName, groups,
                 DataDirectory.arrivalsName, DataDirectory.lostName, DataDirectory.promiseName,
             ])
             try files.createDirectory(directory.metadata)
             try files.createDirectory(directory.path + "/partitions")
-            var mark = StoreMark(id: successor.storeID)
+            var mark = StoreIDFile(id: successor.storeID)
             mark.featureLevel = level ?? mark.featureLevel
-            try LineFile(StoreMark.fileName, in: directory.path, on: files).write(mark.lines)
+            try LineFile(StoreIDFile.fileName, in: directory.path, on: files).write(mark.lines)
         } catch {
             throw Fault(error)
         }

@@ -25,7 +25,7 @@ extension DataDirectory {
     private var isReplaced: Bool {
         // An unreadable `store.id` is no evidence that the directory was replaced.
         do throws(Fault) {
-            let found = try file(StoreMark.fileName).read(as: StoreMark.init)?.id
+            let found = try file(StoreIDFile.fileName).read(as: StoreIDFile.init)?.id
             return found != storeID && found?.successor != storeID
         } catch {
             return false
@@ -96,13 +96,13 @@ extension DataDirectory {
 
     /// The feature level in `store.id`; levels below 3 are reported as 3.
     package func readFeatureLevel() throws(Fault) -> UInt16 {
-        try file(StoreMark.fileName).read(as: StoreMark.init)?.featureLevel
-            ?? StoreMark.unmarkedLevel
+        try file(StoreIDFile.fileName).read(as: StoreIDFile.init)?.featureLevel
+            ?? StoreIDFile.unmarkedLevel
     }
 
     /// Records a feature level in `store.id`; the directory may then contain that level's file
     /// formats.
     package func write(featureLevel: UInt16) throws(Fault) {
-        try write(StoreMark(id: storeID, featureLevel: featureLevel).lines, to: StoreMark.fileName)
+        try write(StoreIDFile(id: storeID, featureLevel: featureLevel).lines, to: StoreIDFile.fileName)
     }
 }

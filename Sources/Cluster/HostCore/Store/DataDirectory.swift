@@ -78,14 +78,14 @@ package struct DataDirectory: Sendable {
     package init(_ path: String, on fileSystem: any FileSystem, newID: StoreID) throws(Fault) {
         self.path = path
         self.fileSystem = fileSystem
-        let file = LineFile(StoreMark.fileName, in: path, on: fileSystem)
+        let file = LineFile(StoreIDFile.fileName, in: path, on: fileSystem)
         let found = try Self.readMark(in: path, on: fileSystem)
         if found == nil { try StoreCheck(path, on: fileSystem).requireStandaloneStore() }
         storeID = found?.id ?? newID
         do throws(FileError) {
             try fileSystem.createDirectory(path + "/meta")
             try fileSystem.createDirectory(path + "/partitions")
-            if found == nil { try file.write(StoreMark(id: newID).lines) }
+            if found == nil { try file.write(StoreIDFile(id: newID).lines) }
             try fileSystem.syncDirectory(path)
             // Sync `partitions/`: a killed server may have created folders that are only in the
             // page cache.
@@ -108,9 +108,9 @@ package struct DataDirectory: Sendable {
     /// Reads `store.id`; throws if this release does not support the feature level in it.
     private static func readMark(
         in path: String, on fileSystem: any FileSystem
-    ) throws(Fault) -> StoreMark? {
-        let mark = try LineFile(StoreMark.fileName, in: path, on: fileSystem).read(
-            as: StoreMark.init)
+    ) throws(Fault) -> StoreIDFile? {
+        let mark = try LineFile(StoreIDFile.fileName, in: path, on: fileSystem).read(
+            as: StoreIDFile.init)
         try mark?.requireKnownLevel(in: path)
         return mark
     }
@@ -135,7 +135,7 @@ package struct DataDirectory: Sendable {
         var known: [ReplicaFolder] = []
         var strays: [String] = []
         for name in names {
-            let own = Self.isAside(name) ? String(name.dropLast(AsideFolder.suffix.count)) : name
+            let own = Self.isAside(name) ? String(name.dropLast(DamagedLogFolder.suffix.count)) : name
             if let folder = ReplicaFolder(name: own) {
                 if own == name || !names.contains(own) { known.append(folder) }
             } else {
@@ -146,7 +146,7 @@ package struct DataDirectory: Sendable {
     }
 
     /// Whether a folder holds the old files of a log that is being rebuilt.
-    package static func isAside(_ name: String) -> Bool { name.hasSuffix(AsideFolder.suffix) }
+    package static func isAside(_ name: String) -> Bool { name.hasSuffix(DamagedLogFolder.suffix) }
 
     /// Makes the folders of replicas, durably.
     package func make(_ folders: [ReplicaFolder]) throws(FileError) {
@@ -194,7 +194,7 @@ package struct DataDirectory: Sendable {
     /// Removes all files of a replica; a missing folder is no error.
     package func remove(_ folder: ReplicaFolder) throws(FileError) {
         let folder = path(of: folder)
-        try AsideFolder(of: folder, on: fileSystem).remove()
+        try DamagedLogFolder(of: folder, on: fileSystem).remove()
         guard try fileSystem.status(of: folder) != nil else { return }
         try fileSystem.removeTree(folder)
         try syncPartitions()

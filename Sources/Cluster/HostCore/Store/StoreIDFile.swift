@@ -13,10 +13,10 @@ internal import Faults
 ///
 /// Releases that support only feature level 3 or lower refuse to start with version 2. This keeps
 /// them from mistaking newer file formats for damage.
-struct StoreMark {
+struct StoreIDFile {
     var id: StoreID
     /// The highest feature level whose file formats the directory may contain.
-    var featureLevel = StoreMark.unmarkedLevel
+    var featureLevel = StoreIDFile.unmarkedLevel
 
     static let fileName = "store.id"
     /// The feature level that version 1 of the file implies, since that version has no line for the
@@ -45,7 +45,7 @@ struct StoreMark {
     }
 }
 
-extension StoreMark {
+extension StoreIDFile {
     /// Reads the lines of a file; `nil` if they are invalid.
     init?(_ lines: [Substring]) {
         guard lines.count >= 2, let id = StoreID(text: String(lines[1])) else { return nil }

@@ -13,7 +13,7 @@ package import Faults
 /// ```
 ///
 /// Earlier releases ignore the file, so it does not prevent a rollback.
-package struct DefaultsFile {
+package struct TopicDefaultsFile {
     /// The last applied defaults; `nil` if the directory is new, was written by an earlier release,
     /// or has lost the file.
     package let defaults: TopicDefaults?
@@ -26,7 +26,7 @@ package struct DefaultsFile {
     /// Reads the file.
     package init(in directory: DataDirectory) throws(Fault) {
         let file = LineFile(Self.fileName, in: directory.path, on: directory.fileSystem)
-        self = try file.read(as: Self.init(lines:)) ?? DefaultsFile(nil)
+        self = try file.read(as: Self.init(lines:)) ?? TopicDefaultsFile(nil)
     }
 
     init?(lines: [Substring]) {

@@ -9,7 +9,7 @@ package import Faults
 /// The file also has an upper bound on the Raft terms of these topics.
 ///
 /// Earlier releases ignore the file, so a deletion does not prevent a rollback.
-package struct DeletionCount {
+package struct TopicDeletionCount {
     package var count: UInt64 = 0
     /// A Raft term above the terms of all deleted topics.
     package var termFloor: UInt64 = 0
@@ -22,7 +22,7 @@ package struct DeletionCount {
     /// Reads the file; ignores damage, which ``StoreCheck`` has already reported.
     package init(in directory: DataDirectory) {
         let file = LineFile(Self.fileName, in: directory.path, on: directory.fileSystem)
-        self = (try? file.read(as: Self.init(lines:))) ?? DeletionCount()
+        self = (try? file.read(as: Self.init(lines:))) ?? TopicDeletionCount()
     }
 
     init?(lines: [Substring]) {

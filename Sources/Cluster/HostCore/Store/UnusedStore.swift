@@ -117,14 +117,14 @@ package struct UnusedStore {
             try files.syncDirectory(directory.metadata)
             for name in try files.list(directory.path)
             where name.hasPrefix(HardStateJournal.name)
-                || [DataDirectory.arrivalsName, DefaultsFile.fileName].contains(name)
+                || [DataDirectory.arrivalsName, TopicDefaultsFile.fileName].contains(name)
             {
                 try files.remove(directory.path + "/" + name)
             }
             try directory.wal.remove()
             // Reset the feature level: the directory no longer holds any newer format.
-            try LineFile(StoreMark.fileName, in: directory.path, on: files)
-                .write(StoreMark(id: directory.storeID).lines)
+            try LineFile(StoreIDFile.fileName, in: directory.path, on: files)
+                .write(StoreIDFile(id: directory.storeID).lines)
             try files.remove(path)
             try files.syncDirectory(directory.path)
         } catch {

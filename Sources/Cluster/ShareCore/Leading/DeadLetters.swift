@@ -46,9 +46,9 @@ package struct DeadLetters: Sendable {
     ///
     /// - Parameter sizeMax: The dead-letter topic's limit for a batch, in bytes.
     package func batch(
-        for topic: GroupTopic, sizeMax: Int, from log: WholeLog, inflatedSizeMax: Int,
+        for topic: GroupTopic, sizeMax: Int, from log: UnifiedLog, inflatedSizeMax: Int,
         at time: Timestamp
-    ) throws(WholeLogError) -> Batch {
+    ) throws(UnifiedLogError) -> Batch {
         let first = Offset(spans[0].offsets.lowerBound)
         let copySizeLimit = min(sizeMax, Self.copySizeMax) - BatchHeader.size - letterOverhead
         var sourceRecords = SourceRecords()
@@ -112,8 +112,8 @@ package struct DeadLetters: Sendable {
 
     /// Reads from the log the original records that need dead letters, beginning at `first`.
     private func read(
-        from first: Offset, of log: WholeLog, sizeMax: Int, _ inflatedSizeMax: Int
-    ) throws(WholeLogError) -> SourceRecords {
+        from first: Offset, of log: UnifiedLog, sizeMax: Int, _ inflatedSizeMax: Int
+    ) throws(UnifiedLogError) -> SourceRecords {
         guard first >= log.logStartOffset else {
             return SourceRecords(end: log.logStartOffset.rawValue)
         }

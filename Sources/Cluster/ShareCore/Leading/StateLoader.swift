@@ -44,7 +44,7 @@ struct StateLoader {
         let now = context.host.time.wallTime
         context.host.find(
             in: key.partition,
-            { snapshot, sizeMax throws(WholeLogError) in
+            { snapshot, sizeMax throws(UnifiedLogError) in
                 let log = snapshot.limited(to: settings.isolation)
                 switch settings.start {
                 case .latest: return log.highWatermark
@@ -77,7 +77,7 @@ struct StateLoader {
         guard let state = answer.state else { throw fault(for: answer.error) }
         context.host.find(
             in: key.partition,
-            { [term] log, _ throws(WholeLogError) in
+            { [term] log, _ throws(UnifiedLogError) in
                 guard let stored = state.term, stored < term else { return log.highWatermark }
                 return try log.endOffset(ofTerm: stored).offset
             },

@@ -43,7 +43,7 @@ package protocol ShareHost: AnyObject {
     func find(
         in partition: GroupPartition,
         _ query:
-            @escaping @Sendable (WholeLog, _ inflatedSizeMax: Int) throws(WholeLogError) -> Offset,
+            @escaping @Sendable (UnifiedLog, _ inflatedSizeMax: Int) throws(UnifiedLogError) -> Offset,
         then completion: @escaping Completion<Offset>)
 
     /// Asks the group's coordinator to load or write the state of a share partition.

@@ -39,7 +39,7 @@ extension Settings {
         var steps = BucketCheck.run(on: access.prompt).map { BucketCheckStep($0.name, $0.error) }
         guard steps.allSatisfy({ $0.failure == nil }) else { return steps }
         do throws(Fault) {
-            guard let mark = try BucketMark.read(in: dataDirectory, on: PosixFileSystem()),
+            guard let mark = try BucketIdentityFile.read(in: dataDirectory, on: PosixFileSystem()),
                 mark.token != nil
             else { return steps }
             steps.append(

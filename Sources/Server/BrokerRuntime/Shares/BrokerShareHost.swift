@@ -131,7 +131,7 @@ final class BrokerShareHost: ShareHost, NodeHost {
 
     func find(
         in key: GroupPartition,
-        _ query: @escaping @Sendable (WholeLog, Int) throws(WholeLogError) -> Offset,
+        _ query: @escaping @Sendable (UnifiedLog, Int) throws(UnifiedLogError) -> Offset,
         then completion: @escaping Completion<Offset>
     ) {
         start(in: .lookups, then: completion) { [router] () throws(Fault) in

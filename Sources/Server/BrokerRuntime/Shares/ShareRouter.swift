@@ -114,7 +114,7 @@ struct ShareRouter: Sendable {
         defer { withExtendedLifetime(reserved) {} }
         let now = queries.replicas.disk.clock.now
         let batch = try await partition(letters.key.partition).inspect {
-            log, inflatedSizeMax throws(WholeLogError) in
+            log, inflatedSizeMax throws(UnifiedLogError) in
             try letters.batch(
                 for: topic, sizeMax: sizeMax, from: log, inflatedSizeMax: inflatedSizeMax, at: now)
         }

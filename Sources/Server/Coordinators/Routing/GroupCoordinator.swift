@@ -164,7 +164,7 @@ public final class GroupCoordinator: Sendable {
     ///
     /// Also removes what an interrupted move has left.
     package static func needsMove(in directory: DataDirectory) throws(Fault) -> Bool {
-        let folder = GroupFolder(in: directory)
+        let folder = ConsumerGroupsFolder(in: directory)
         try folder.finishRemoval()
         return try folder.exists()
     }

@@ -33,7 +33,7 @@ struct GroupMove: Sendable {
                 _ = try answers.takeOne()?.get()
             }
         }
-        try GroupFolder(in: replicas.disk.directory).remove()
+        try ConsumerGroupsFolder(in: replicas.disk.directory).remove()
     }
 
     /// Replays the old log and closes it; `nil` if it was renamed already.

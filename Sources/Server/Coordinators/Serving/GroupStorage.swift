@@ -31,7 +31,7 @@ struct GroupStorage: Sendable {
     let replicas: ReplicaManager
     let location: Location
 
-    private var folder: GroupFolder { GroupFolder(in: replicas.disk.directory) }
+    private var folder: ConsumerGroupsFolder { ConsumerGroupsFolder(in: replicas.disk.directory) }
 
     /// Opens the log if it exists; blocks.
     func openExisting() throws(Fault) -> Partition? {
@@ -55,7 +55,7 @@ struct GroupStorage: Sendable {
 
     private func openFolder() throws(Fault) -> Partition {
         try replicas.openInternal(
-            GroupFolder.spec(of: replicas.identity), batchSizeMax: GroupsTopic.batchSizeMax)
+            ConsumerGroupsFolder.spec(of: replicas.identity), batchSizeMax: GroupsTopic.batchSizeMax)
     }
 
     /// Asks a majority whether this server still leads the log in the coordinator's term.

@@ -204,7 +204,7 @@ package final class ReplicaManager: Sendable {
         then respond: @escaping @Sendable (Result<HostResponse, Fault>) -> Void
     ) {
         let parts = router.split(request)
-        let sum = Shared(ResponseSum(of: parts.count), SystemLock.make)
+        let sum = Shared(ResponseMerger(of: parts.count), SystemLock.make)
         for (shard, part) in parts {
             shards[shard].request(part) { response in
                 if let total = sum.with({ $0.add(response) }) { respond(total) }

@@ -65,8 +65,8 @@ extension Partition {
     private func readArchive(_ snapshot: LogSnapshot, from offset: Offset, bytesMax: Int)
         throws(Fault) -> FetchedBatches
     {
-        do throws(WholeLogError) {
-            let found = try WholeLog(snapshot, of: LogID(group), from: disk.remote?.cache)
+        do throws(UnifiedLogError) {
+            let found = try UnifiedLog(snapshot, of: LogID(group), from: disk.remote?.cache)
                 .read(from: offset, bytesMax: bytesMax)
             disk.remote?.noteRead(failure: nil)
             published.withLock { published in
@@ -84,18 +84,18 @@ extension Partition {
     /// Runs a query on a reader thread, and again on one of the bucket's if it needs that.
     func query<Value: Sendable>(
         _ snapshot: LogSnapshot,
-        _ body: @escaping @Sendable (WholeLog) throws(WholeLogError) -> Value
+        _ body: @escaping @Sendable (UnifiedLog) throws(UnifiedLogError) -> Value
     ) async throws(Fault) -> Value {
         let log = LogID(group)
         let local = try await disk.readers.run {
-            Result { () throws(WholeLogError) in try body(WholeLog(snapshot, of: log, from: nil)) }
+            Result { () throws(UnifiedLogError) in try body(UnifiedLog(snapshot, of: log, from: nil)) }
         }
         guard case .failure(.needsBucket) = local, let remote = disk.remote else {
             return try local.mapError(readFault).get()
         }
         return try await remote.readers.run { () throws(Fault) in
-            try Result { () throws(WholeLogError) in
-                try body(WholeLog(snapshot, of: log, from: remote.cache))
+            try Result { () throws(UnifiedLogError) in
+                try body(UnifiedLog(snapshot, of: log, from: remote.cache))
             }
             .mapError(self.readFault).get()
         }

@@ -55,7 +55,7 @@ extension Partition {
     }
 
     /// The fault for a failed read of the log or its archive.
-    func readFault(for error: WholeLogError) -> Fault {
+    func readFault(for error: UnifiedLogError) -> Fault {
         if let reason = error.bucketFailure {
             disk.remote?.noteRead(failure: "evicted records \(reason)")
         }
@@ -69,7 +69,7 @@ extension Partition {
             // The remedy for a lost object deletes records, which another bucket may still have.
             guard disk.remote?.isOwn.load(ordering: .relaxed) == true else {
                 let reason = "is not confirmed as this cluster's: \(damage.reason)"
-                return Fault(WholeLogError.bucketUnavailable(reason: reason), of: name)
+                return Fault(UnifiedLogError.bucketUnavailable(reason: reason), of: name)
             }
             reportLostObject(damage)
             return Fault(error, of: name)

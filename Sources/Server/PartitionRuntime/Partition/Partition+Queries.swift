@@ -41,7 +41,7 @@ extension Partition {
         case .last(let count):
             found.offset = try await offset(ofLast: count, in: snapshot, isolation: isolation)
         case .timestamp(let timestamp):
-            let record = try await inspect(snapshot) { log, sizeMax throws(WholeLogError) in
+            let record = try await inspect(snapshot) { log, sizeMax throws(UnifiedLogError) in
                 try log.firstRecord(atOrAfter: timestamp, inflatedSizeMax: sizeMax)
             }
             if let record {
@@ -64,7 +64,7 @@ extension Partition {
     package func recordWithMaxTimestamp(isolation: Isolation) async throws(Fault) -> (
         offset: Offset, timestamp: Timestamp
     )? {
-        try await inspect { snapshot, sizeMax throws(WholeLogError) in
+        try await inspect { snapshot, sizeMax throws(UnifiedLogError) in
             try snapshot.limited(to: isolation).recordWithMaxTimestamp(inflatedSizeMax: sizeMax)
         }
     }
@@ -72,7 +72,7 @@ extension Partition {
     /// Runs a query that decompresses batches; after a failure it runs again with the highest limit.
     package func inspect<Value: Sendable>(
         _ body:
-            @escaping @Sendable (WholeLog, _ inflatedSizeMax: Int) throws(WholeLogError) -> Value
+            @escaping @Sendable (UnifiedLog, _ inflatedSizeMax: Int) throws(UnifiedLogError) -> Value
     ) async throws(Fault) -> Value {
         try await inspect(snapshot(), body)
     }
@@ -80,12 +80,12 @@ extension Partition {
     /// Runs such a query on a given snapshot.
     package func inspect<Value: Sendable>(
         _ snapshot: LogSnapshot,
-        _ body: @escaping @Sendable (WholeLog, Int) throws(WholeLogError) -> Value
+        _ body: @escaping @Sendable (UnifiedLog, Int) throws(UnifiedLogError) -> Value
     ) async throws(Fault) -> Value {
-        try await query(snapshot) { [disk] log throws(WholeLogError) in
+        try await query(snapshot) { [disk] log throws(UnifiedLogError) in
             // A turn at the gate of local lookups must not last as long as the bucket takes.
             let gate = log.hasSource ? disk.remoteLookupGate : disk.lookupGate
-            return try gate.run { sizeMax throws(WholeLogError) in
+            return try gate.run { sizeMax throws(UnifiedLogError) in
                 try body(log, sizeMax)
             } againAfter: {
                 switch $0 {
@@ -100,14 +100,14 @@ extension Partition {
     package func forecast(under limits: RetentionForecast.Limits) async throws(Fault)
         -> RetentionForecast
     {
-        try await query(snapshot()) { [now = disk.clock.now] log throws(WholeLogError) in
+        try await query(snapshot()) { [now = disk.clock.now] log throws(UnifiedLogError) in
             try log.forecast(under: limits, now: now)
         }
     }
 
     /// The term of the batch that holds an offset; `nil` if no batch does, as at the end.
     public func term(at offset: Offset) async throws(Fault) -> Term? {
-        try await query(snapshot()) { log throws(WholeLogError) in try log.term(at: offset) }
+        try await query(snapshot()) { log throws(UnifiedLogError) in try log.term(at: offset) }
     }
 
     /// The end offset of the records up to and including a term.
@@ -117,6 +117,6 @@ extension Partition {
     public func endOffset(
         ofTerm term: Term
     ) async throws(Fault) -> (term: Term, offset: Offset) {
-        try await query(snapshot()) { log throws(WholeLogError) in try log.endOffset(ofTerm: term) }
+        try await query(snapshot()) { log throws(UnifiedLogError) in try log.endOffset(ofTerm: term) }
     }
 }

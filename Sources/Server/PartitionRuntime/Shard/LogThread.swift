@@ -46,11 +46,11 @@ struct LogThread {
         case adopt(Handover)
         /// Send a permit to a shard; for the shard with the metadata log.
         case issuePermit(to: LogShard)
-        case permit(DiscardPermit)
+        case permit(DeletionPermit)
         case checkEnded(any BackgroundJob)
         /// Boxed like the next cases, so that the frequent commands stay small.
         indirect case jobEnded(ShardJob.Ended)
-        indirect case order(ShardOrder<Partition>)
+        indirect case order(ShardCommand<Partition>)
         indirect case request(HostRequest, then: @Sendable (Result<HostResponse, Fault>) -> Void)
         /// Runs after the earlier orders; for tests only.
         case inspect(@Sendable (ReplicaHost) -> Void)
@@ -92,7 +92,7 @@ struct LogThread {
             bytesPerSecond: (settings.scrubBytesPerSecond + shardCount - 1) / shardCount)
     }
 
-    /// Works until ``HostCore/ShardOrder/stop``, then closes the logs.
+    /// Works until ``HostCore/ShardCommand/stop``, then closes the logs.
     mutating func run() {
         while !loop.isFinished {
             let commands = shard.queue.takeAll(waiting: waitMilliseconds())

@@ -25,7 +25,7 @@ final class PartitionReplica: ShardReplica {
     /// Batches that wait for the coordinators of their transactions; they still count in the inbox.
     ///
     /// `nil` until the first batch of a transaction, since calls of a generic type are slow.
-    private var admissions: ReplicaAdmissions<Inbox.Entry>?
+    private var admissions: TransactionalBatchGate<Inbox.Entry>?
     /// An empty array for the inbox.
     private var spare: [Inbox.Entry] = []
     /// Measures how long the batches take.
@@ -36,7 +36,7 @@ final class PartitionReplica: ShardReplica {
     private(set) var isHeldBack = false
     private var hasReportedFailure = false
     var spec: ReplicaSpec
-    private var publisher: Publisher
+    private var publisher: ReplicaPublisher
     /// Callers that wait until the replica's leadership is confirmed.
     var confirmations = LeadershipConfirmations()
     /// Finds out which replicas keep up with the leader.
@@ -60,7 +60,7 @@ final class PartitionReplica: ShardReplica {
 
     init(partition: Partition, replica: Replica, spec: ReplicaSpec, isSucceeding: Bool) {
         self.spec = spec
-        publisher = Publisher(of: replica, isSucceeding: isSucceeding)
+        publisher = ReplicaPublisher(of: replica, isSucceeding: isSucceeding)
         self.partition = partition
         self.replica = replica
         arrivals = ArrivalWatch(replica, of: partition)
@@ -163,7 +163,7 @@ final class PartitionReplica: ShardReplica {
         _ entries: [Inbox.Entry], bytes: Int, to node: ReplicaNode
     ) throws(ProposalRefusal) -> Log.AppendResult {
         if admissions == nil, entries.contains(where: { $0.part != nil }) {
-            admissions = ReplicaAdmissions()
+            admissions = TransactionalBatchGate()
         }
         if let result = try admissions?.append(entries, bytes: bytes, to: replica, of: node) {
             return result

@@ -249,7 +249,7 @@ final class MirrorLedger {
     private func entries(of replica: Replica, _ isolation: Isolation) throws(Convergence.Difference)
         -> [Entry]
     {
-        let log = replica.wholeLog.limited(to: isolation)
+        let log = replica.unifiedLog.limited(to: isolation)
         var next = log.logStartOffset
         var found = [Entry]()
         while next < log.highWatermark {

@@ -21,8 +21,8 @@ extension LogSnapshot {
 
 extension Replica {
     /// The log with its archive, which is read without faults.
-    var wholeLog: WholeLog {
-        WholeLog(
+    var unifiedLog: UnifiedLog {
+        UnifiedLog(
             log.snapshot, of: LogID(group), from: callers?.partition.bucket.map(UncachedSource.init)
         )
     }
@@ -33,10 +33,10 @@ extension Replica {
         from start: Offset, isolation: Isolation = .committed,
         _ body: (Record) throws(Fault) -> Void
     ) throws(Fault) -> Offset {
-        let visible = wholeLog.limited(to: isolation)
+        let visible = unifiedLog.limited(to: isolation)
         var next = max(start, visible.logStartOffset)
         while next < visible.highWatermark {
-            let read = Result { () throws(WholeLogError) in
+            let read = Result { () throws(UnifiedLogError) in
                 try visible.read(from: next, bytesMax: 1 << 20)
             }
             let batches = try read.mapError { Fault($0, of: name) }.get()

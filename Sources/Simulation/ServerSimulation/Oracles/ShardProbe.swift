@@ -36,7 +36,7 @@ struct ShardProbe {
     }
 
     /// Checks a replica that has changed, before its callers learn of that.
-    func check(_ callers: ReplicaCallers, publishing next: Publisher.Publication) {
+    func check(_ callers: ReplicaCallers, publishing next: ReplicaPublisher.Publication) {
         let replica = callers.replica
         // The log also changes without an input of the core.
         (callers.checkedInputs, callers.hasFailed) = (nil, next.failure != nil)

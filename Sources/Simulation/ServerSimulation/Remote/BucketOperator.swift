@@ -40,7 +40,7 @@ final class BucketOperator {
             let cluster = world.clusterID, let store = world.store,
             world.running.allSatisfy({ process in
                 // A server without the file has seen nothing.
-                let mark = try? BucketMark.read(
+                let mark = try? BucketIdentityFile.read(
                     in: process.directory.path, on: process.machine.disk)
                 return mark?.sighting?.token != token
             })

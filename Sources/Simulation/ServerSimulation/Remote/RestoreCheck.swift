@@ -30,7 +30,7 @@ struct RestoreCheck {
     private var skipsMissing: Bool { heirs.contains { $0.archives?.skipsMissing == true } }
 
     /// The offsets that the restore was allowed to leave out, since no object of the point has them.
-    private func skipped(in row: PointRow) -> [Range<Offset>] {
+    private func skipped(in row: RestorePointRow) -> [Range<Offset>] {
         guard skipsMissing, let store = source.store, let state = row.state else { return [] }
         let archive = LogArchive(of: row.log, state, from: UncachedSource(store.intact))
         // The archive's ledger has read all objects of each point.
@@ -45,7 +45,7 @@ struct RestoreCheck {
     }
 
     /// The time on the timeline before which a row has everything; `nil` if it promises nothing.
-    private func promise(of row: PointRow) -> Int64? {
+    private func promise(of row: RestorePointRow) -> Int64? {
         guard let covered = row.coverage.encodedTime else { return nil }
         let time = covered.rawValue - World.epoch - source.plan.skewMax
         // The controller's clock may have jumped.
@@ -87,7 +87,7 @@ struct RestoreCheck {
     }
 
     /// Whether a log is uploaded in the point's row, and in its state, which is a little later.
-    private func isUploaded(_ row: PointRow) -> Bool {
+    private func isUploaded(_ row: RestorePointRow) -> Bool {
         guard row.isTiered, let topic = point.state.topic(id: row.log.topic) else {
             return false
         }
@@ -106,7 +106,7 @@ struct RestoreCheck {
 
     // MARK: Records
 
-    private func check(_ replica: Replica, _ log: RestoredLog, against row: PointRow) {
+    private func check(_ replica: Replica, _ log: RestoredLog, against row: RestorePointRow) {
         let (name, start) = ("the restored \(replica.name)", replica.log.logStartOffset)
         if replica.log.highWatermark < row.end || replica.raft.term <= row.term {
             timeline.fail("\(name) has an earlier end or term than its point")

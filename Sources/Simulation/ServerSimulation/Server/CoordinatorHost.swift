@@ -46,7 +46,7 @@ final class CoordinatorHost {
 
     init(_ process: ServerProcess) { self.process = process }
 
-    private var folder: GroupFolder { GroupFolder(in: process.directory) }
+    private var folder: ConsumerGroupsFolder { ConsumerGroupsFolder(in: process.directory) }
     private var time: GroupTime { GroupTime(process.time) }
 
     /// The log with the offsets of a consumer group.
@@ -70,7 +70,7 @@ final class CoordinatorHost {
 
     private func openFolder() throws(Fault) -> LogSnapshot {
         try process.shards.thread(of: .consumerGroups).openInternal(
-            GroupFolder.spec(of: process.identity))
+            ConsumerGroupsFolder.spec(of: process.identity))
     }
 
     func end() { (serving, hasEnded) = ([], true) }

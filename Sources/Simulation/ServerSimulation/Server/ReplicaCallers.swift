@@ -59,7 +59,7 @@ final class ReplicaCallers: ShardReplica {
     let partition: Readers
     let replica: Replica
     var spec: ReplicaSpec
-    var publisher: Publisher
+    var publisher: ReplicaPublisher
     /// Whether the last publication had a failure.
     var hasFailed = false
     /// The log start offset and the term of leadership that were published last.
@@ -73,7 +73,7 @@ final class ReplicaCallers: ShardReplica {
     var confirmation: Int?
     /// The number of the core's inputs at the last check of the invariants.
     var checkedInputs: UInt64?
-    var admissions = ReplicaAdmissions<Append>()
+    var admissions = TransactionalBatchGate<Append>()
 
     private var unanswered: Deque<(appended: Appended, completion: Completion<Appended>)> = []
     private var confirmations: [(id: ReadID, completion: Completion<Offset>)] = []
@@ -85,7 +85,7 @@ final class ReplicaCallers: ShardReplica {
         self.partition = partition
         self.replica = replica
         self.spec = spec
-        publisher = Publisher(of: replica, isSucceeding: isSucceeding)
+        publisher = ReplicaPublisher(of: replica, isSucceeding: isSucceeding)
     }
 
     var hasBatches: Bool { !partition.queued.isEmpty || admissions.hasGrants }

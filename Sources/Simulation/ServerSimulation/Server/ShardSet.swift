@@ -116,7 +116,7 @@ final class ShardSet {
 
     func ask(_ request: HostRequest, then completion: @escaping Completion<HostResponse>) {
         let parts = router.split(request)
-        var sum = ResponseSum(of: parts.count)
+        var sum = ResponseMerger(of: parts.count)
         for (shard, part) in parts {
             threads[shard].ask(part) { if let total = sum.add($0) { completion(total) } }
         }

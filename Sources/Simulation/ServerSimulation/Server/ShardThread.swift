@@ -124,7 +124,7 @@ final class ShardThread {
         waker.set(after: process.wakeTime()) { [self] in turn() }
     }
 
-    func order(_ order: ShardOrder<ReplicaCallers.Readers>) {
+    func order(_ order: ShardCommand<ReplicaCallers.Readers>) {
         if case .release(let groups, _) = order { releasing += groups }
         submit { $0.submit(order) }
     }

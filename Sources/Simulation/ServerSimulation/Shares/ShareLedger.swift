@@ -247,7 +247,7 @@ final class ShareLedger {
     // MARK: At rest
 
     /// Throws while a visible record lacks an acceptance or a dead letter since the last reset.
-    func checkSettled(_ partition: GroupPartition, in log: WholeLog) throws(Convergence
+    func checkSettled(_ partition: GroupPartition, in log: UnifiedLog) throws(Convergence
         .Difference)
     {
         guard let settings else { return }

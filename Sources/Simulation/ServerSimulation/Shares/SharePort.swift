@@ -23,7 +23,7 @@ final class SharePort: ShareHost, SimulatedNodeHost {
     private let lanes: CallLanes
     private var hasEnded = false
     /// The partitions that this server leads, as their shards have published them.
-    private var led: [RaftGroupID: (term: Term, log: WholeLog)] = [:]
+    private var led: [RaftGroupID: (term: Term, log: UnifiedLog)] = [:]
     private var watched: Set<GroupPartition> = []
     /// The state epoch of each partition's last write, which tells its share leaders apart.
     private var epochs: [GroupPartition: UInt64] = [:]
@@ -46,7 +46,7 @@ final class SharePort: ShareHost, SimulatedNodeHost {
     func note(_ replica: Replica, leading term: Term?) {
         let group = replica.group
         guard group != .metadata, group != .consumerGroups else { return }
-        led[group] = term.map { ($0, replica.wholeLog) }
+        led[group] = term.map { ($0, replica.unifiedLog) }
         let partition = GroupPartition(
             topicID: group.topic.number, partition: Int32(group.partition))
         if let term { ledger.noteStart(replica.log.logStartOffset, of: partition, in: term) }
@@ -160,7 +160,7 @@ final class SharePort: ShareHost, SimulatedNodeHost {
         _ reads: [ShareRead], then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void
     ) {
         let results = reads.map { read in
-            inspect(read.partition) { log throws(WholeLogError) in
+            inspect(read.partition) { log throws(UnifiedLogError) in
                 try log.limited(to: read.isolation).read(
                     from: read.offset, bytesMax: read.bytesMax)
             }
@@ -170,22 +170,22 @@ final class SharePort: ShareHost, SimulatedNodeHost {
 
     func find(
         in partition: GroupPartition,
-        _ query: @escaping @Sendable (WholeLog, Int) throws(WholeLogError) -> Offset,
+        _ query: @escaping @Sendable (UnifiedLog, Int) throws(UnifiedLogError) -> Offset,
         then completion: @escaping Completion<Offset>
     ) {
         lanes.run(in: .lookups, then: completion) { [self] finish in
             process.after(process.diskTime()) { [self] in
                 thread.returning(finish)(
-                    inspect(partition) { log throws(WholeLogError) in try query(log, 1 << 20) })
+                    inspect(partition) { log throws(UnifiedLogError) in try query(log, 1 << 20) })
             }
         }
     }
 
     private func inspect<Value>(
-        _ partition: GroupPartition, _ query: (WholeLog) throws(WholeLogError) -> Value
+        _ partition: GroupPartition, _ query: (UnifiedLog) throws(UnifiedLogError) -> Value
     ) -> Result<Value, Fault> {
         guard let log = led[partition.log]?.log else { return .failure(ReplicaCallers.notLeader) }
-        return Result { () throws(WholeLogError) in try query(log) }.mapError {
+        return Result { () throws(UnifiedLogError) in try query(log) }.mapError {
             Fault($0, of: partition.name)
         }
     }
@@ -230,7 +230,7 @@ final class SharePort: ShareHost, SimulatedNodeHost {
                 letters.target, in: state, prefix: DeadLetterTopic.defaultPrefix)
             let topic = GroupTopic(
                 id: found.id.number, name: found.name, partitionCount: found.partitionCount)
-            let batch = try inspect(source) { log throws(WholeLogError) in
+            let batch = try inspect(source) { log throws(UnifiedLogError) in
                 try letters.batch(
                     for: topic, sizeMax: 1024, from: log, inflatedSizeMax: 1 << 20,
                     at: process.time.wall)

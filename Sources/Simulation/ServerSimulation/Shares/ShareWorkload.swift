@@ -181,7 +181,7 @@ final class ShareWorkload {
             guard let replica = leader(of: partition.log)?.shards.replica(of: partition.log) else {
                 throw Convergence.Difference(text: "\(partition.name) has no leader")
             }
-            try world.shares.checkSettled(partition, in: replica.wholeLog)
+            try world.shares.checkSettled(partition, in: replica.unifiedLog)
         }
     }
 

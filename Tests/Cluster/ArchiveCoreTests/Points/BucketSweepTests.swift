@@ -9,7 +9,7 @@ import SimulatedDisk
 import Testing
 
 @Suite("A sweep, which deletes unneeded objects from the bucket")
-struct SweepTests {
+struct BucketSweepTests {
     private let id = ArchiveHarness.id
     private let cluster = ArchiveHarness.cluster
     private let harness: ArchiveHarness
@@ -40,7 +40,7 @@ struct SweepTests {
     {
         var point = RestorePoint(
             of: cluster, name: PointName(number: number, random: 9), time: ArchiveHarness.now)
-        point.partitions = [PointRow(log: id, state: archive, term: Term(1))]
+        point.partitions = [RestorePointRow(log: id, state: archive, term: Term(1))]
         point.partitions[0].start = start
         try point.write(to: bucket)
         state.apply(ClusterEvent(.announce(number: number)))
@@ -50,7 +50,7 @@ struct SweepTests {
     /// Sweeps, and returns the dependent clusters that have prevented the sweep.
     @discardableResult
     private func sweep() throws -> [StoreID] {
-        var sweep = Sweep(of: cluster, state.remote)
+        var sweep = BucketSweep(of: cluster, state.remote)
         let heirs = try sweep.expirePoints(in: bucket)
         guard heirs.isEmpty else { return heirs }
         try sweep.readPoints(in: bucket)

@@ -90,8 +90,8 @@ struct TailReaderTests {
 
     @Test(
         "restoring a log fails if an object with its newest records is missing or damaged",
-        arguments: WholeLogTests.Harm.allCases)
-    func damage(harm: WholeLogTests.Harm) throws {
+        arguments: UnifiedLogTests.Harm.allCases)
+    func damage(harm: UnifiedLogTests.Harm) throws {
         let harness = try ArchiveHarness.evicted()
         try harness.commit(harness.put(withTail: true))
         let key = try #require(harness.bucket.keys.last { $0.hasSuffix(".tail") })

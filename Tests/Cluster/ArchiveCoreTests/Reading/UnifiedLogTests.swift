@@ -9,7 +9,7 @@ import TestSupport
 import Testing
 
 @Suite("A log together with its archive")
-struct WholeLogTests {
+struct UnifiedLogTests {
     /// Compares records and lookups with the history of the appends.
     private func expectHistory(of harness: ArchiveHarness) throws {
         let whole = harness.whole
@@ -178,7 +178,7 @@ struct WholeLogTests {
     @Test("a read does not report an unavailable or unconfigured bucket as data loss")
     func outage() throws {
         let harness = try ArchiveHarness.evicted()
-        let detached = WholeLog(harness.log.snapshot, of: ArchiveHarness.id, from: nil)
+        let detached = UnifiedLog(harness.log.snapshot, of: ArchiveHarness.id, from: nil)
         // A failure hits the manifest, a page, a footer or a block.
         harness.bucket.failurePercent = 30
         let errors = ([detached] + Array(repeating: harness.whole, count: 40)).compactMap { whole in
@@ -195,9 +195,9 @@ struct WholeLogTests {
         #expect(try harness.records(from: local) == harness.retained.filter { $0.offset >= local })
     }
 
-    private func failure(of body: () throws -> Void) -> WholeLogError? {
+    private func failure(of body: () throws -> Void) -> UnifiedLogError? {
         if case .failure(let error) = Result(catching: body) {
-            error as? WholeLogError
+            error as? UnifiedLogError
         } else {
             nil
         }

@@ -70,11 +70,11 @@ struct UploadTests {
             return try part.read(from: bucket)
         }
 
-        func description<Value: ObjectDescription>(_ part: ObjectPart) throws(BucketError) -> Value
+        func description<Value: ObjectMetadata>(_ part: ObjectPart) throws(BucketError) -> Value
         { try part.decode(block(part)) }
         func aheadCount(in key: String) -> Int { 0 }
         func prefetch(blocks: [ObjectPart]) {}
-        func prefetch<Value: ObjectDescription>(description part: ObjectPart) -> Value? { nil }
+        func prefetch<Value: ObjectMetadata>(description part: ObjectPart) -> Value? { nil }
     }
 
     @Test("an upload or a read touches only a small part of a manifest with 100,000 objects")
@@ -110,8 +110,8 @@ struct UploadTests {
 
         // Only the pages exist, so the read ends at the right segment object.
         let source = CountingSource(harness.bucket)
-        let whole = WholeLog(harness.log.snapshot, of: ArchiveHarness.id, from: source)
-        let error = #expect(throws: WholeLogError.self) {
+        let whole = UnifiedLog(harness.log.snapshot, of: ArchiveHarness.id, from: source)
+        let error = #expect(throws: UnifiedLogError.self) {
             try whole.read(from: Offset(54_321), bytesMax: 1)
         }
         guard case .objectLost(let damage) = error else { throw try #require(error) }

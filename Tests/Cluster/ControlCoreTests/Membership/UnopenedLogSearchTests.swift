@@ -16,13 +16,13 @@ import Testing
 @Suite("The search for unopened logs before a recovery")
 struct UnopenedLogSearchTests {
     /// A replica of the metadata log of three servers.
-    private func replica(_ server: UInt64, term: UInt64, votes: Bool = true) -> RemainingReplica {
+    private func replica(_ server: UInt64, term: UInt64, votes: Bool = true) -> SurvivingReplica {
         let survivor = Survivor(
             id: ReplicaID(node: server), lastIndex: LogIndex(votes ? 5 : 0),
             lastTerm: Term(votes ? term : 0), term: Term(term),
             configuration: Configuration(voters: [1, 2, 3].map { ReplicaID(node: $0) }),
             votes: votes, canLead: votes)
-        return RemainingReplica(group: .metadata, survivor: survivor, end: .zero)
+        return SurvivingReplica(group: .metadata, survivor: survivor, end: .zero)
     }
 
     /// Searches servers 1 and 2, and returns the directories that are found.
@@ -31,7 +31,7 @@ struct UnopenedLogSearchTests {
     ///   - paths: The directories of the second server, each after its parent.
     ///   - fault: The response of the second server, if it gives no other.
     private func search(
-        besides open: [RemainingReplica], paths: [String], fault: Fault? = nil
+        besides open: [SurvivingReplica], paths: [String], fault: Fault? = nil
     ) throws -> [String] {
         let disk = SimulatedFileSystem(modelsPowerCuts: false)
         var identity = NodeIdentity(store: StoreID(rawValue: 1))

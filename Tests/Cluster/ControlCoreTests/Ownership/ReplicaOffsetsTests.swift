@@ -22,11 +22,11 @@ struct ReplicaOffsetsTests {
         state.apply(.topic(.create(id: log.topic, name: "a", partitions: partitions, settings: [])))
     }
 
-    private func holding(start: Int64, localStart: Int64) -> ArchiveHolding {
+    private func holding(start: Int64, localStart: Int64) -> ReplicaArchiveStatus {
         let manifest = ObjectReference(
             serial: .init(term: Term(1), sequence: 1), cluster: 1, random: 1)
         let end = LogPosition(index: LogIndex(9), offset: Offset(9))
-        return ArchiveHolding(
+        return ReplicaArchiveStatus(
             log: log, leads: false, offsets: Offset(localStart)..<Offset(99),
             state: ArchiveState(manifest: manifest, start: Offset(start), end: end, tailEnd: end))
     }

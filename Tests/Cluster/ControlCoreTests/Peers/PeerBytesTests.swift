@@ -71,7 +71,7 @@ struct PeerBytesTests {
         let log = LogID(topic: TopicID(high: 1, low: .max), partition: 7)
         check(ArchiveCall(round: 2, logs: [log]), "0000000000000002 \(narrowGroup)")
         check(
-            ArchiveCall.Response(rows: [PointRow(log: log, state: nil, term: Term(3))]),
+            ArchiveCall.Response(rows: [RestorePointRow(log: log, state: nil, term: Term(3))]),
             "\(narrowGroup) 0000000000000003 0000000000000000 ffffffffffffffff 0000000000000000 00"
         )
     }
@@ -84,7 +84,7 @@ struct PeerBytesTests {
             ArchiveStatesCall.kind.rawValue == 34 && LogID.standaloneGroups.group == .consumerGroups
         )
         check(ArchiveStatesCall(logs: [log]), narrowGroup)
-        let holding = ArchiveHolding(
+        let holding = ReplicaArchiveStatus(
             log: log, leads: true, offsets: Offset(5)..<Offset(6), state: nil)
         check(
             ArchiveStatesCall.Response(holdings: [holding]),
@@ -105,7 +105,7 @@ struct PeerBytesTests {
             0000000000000000 ffffffffffffffff 00
             """
         let log = LogID(topic: TopicID(high: 1, low: .max), partition: 7)
-        var row = PointRow(log: log, state: state, term: Term(3))
+        var row = RestorePointRow(log: log, state: state, term: Term(3))
         row.lastTerm = Term(2)
         row.coverage = .complete(upTo: Timestamp(milliseconds: 4))
         row.start = 6
@@ -115,7 +115,7 @@ struct PeerBytesTests {
             \(narrowGroup) 0000000000000003 0000000000000002 0000000000000004 0000000000000006
             01 \(stateHex)
             """)
-        let holding = ArchiveHolding(
+        let holding = ReplicaArchiveStatus(
             log: log, leads: false, offsets: Offset(5)..<Offset(6), state: state)
         check(
             ArchiveStatesCall.Response(holdings: [holding]),
@@ -222,7 +222,7 @@ struct PeerBytesTests {
         let survivor = Survivor(
             id: id, lastIndex: LogIndex(9), lastTerm: Term(2), term: Term(4),
             configuration: members, votes: true, canLead: false)
-        let replicas = [RemainingReplica(group: group, survivor: survivor, end: 17)]
+        let replicas = [SurvivingReplica(group: group, survivor: survivor, end: 17)]
         let response = RemainsCall.Response(replicas: replicas)
         check(
             response,

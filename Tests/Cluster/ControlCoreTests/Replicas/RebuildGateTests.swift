@@ -62,7 +62,7 @@ struct RebuildGateTests {
                 context.now = NodeTime(wall: .none, milliseconds: second * 1000)
                 context.outputs = []
                 gate.submit([
-                    UnsoundReplica(group: .metadata, isStopped: isStopped, stalledVoters: stalled)
+                    DamagedReplica(group: .metadata, isStopped: isStopped, stalledVoters: stalled)
                 ])
                 for case .call(let server, _, _, _, let ticket) in context.outputs
                 where !silent.contains(server) {

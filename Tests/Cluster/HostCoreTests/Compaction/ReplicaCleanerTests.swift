@@ -33,7 +33,7 @@ struct ReplicaCleanerTests {
     /// Runs the first server's compaction for some time; returns the planned compactions that wait
     /// for a confirmation.
     @discardableResult
-    private func clean(seconds: Int) -> [PlannedPass] {
+    private func clean(seconds: Int) -> [PlannedCompaction] {
         let cleaner = cluster[1].cleaner
         for _ in 0..<seconds {
             while let step = cleaner.nextStep() { cleaner.end(step, step.run()) }
@@ -59,12 +59,12 @@ struct ReplicaCleanerTests {
         if isGoalOutdated {
             // As if an earlier leader had followed a reassignment that this server has not seen.
             cluster.confirmsGoals = false
-            cluster.perform(.setGoal(GroupGoal(), of: HostCluster.group))
+            cluster.perform(.setGoal(RaftGroupTarget(), of: HostCluster.group))
             cluster[1].node.perform(
                 .changeMembers(voters: alone.voters, learners: []), of: HostCluster.group)
         } else {
             cluster.perform(
-                .setGoal(GroupGoal(members: alone, assignment: 2), of: HostCluster.group))
+                .setGoal(RaftGroupTarget(members: alone, assignment: 2), of: HostCluster.group))
         }
         cluster[1].perform(.clean(try #require(clean(seconds: 3).last)))
         clean(seconds: 5)
@@ -72,7 +72,7 @@ struct ReplicaCleanerTests {
         #expect(cluster.replica(1).log.horizon == .zero)
 
         cluster.confirmsGoals = true
-        cluster.perform(.setGoal(GroupGoal(), of: HostCluster.group))
+        cluster.perform(.setGoal(RaftGroupTarget(), of: HostCluster.group))
         clean(seconds: 3)
         #expect(cluster.replica(1).log.horizon == Offset(2))
     }

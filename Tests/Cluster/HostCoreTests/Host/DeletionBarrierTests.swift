@@ -8,7 +8,7 @@ import Replication
 import Testing
 
 @Suite("The removal of a replica's folder")
-struct DiscardBarrierTests {
+struct DeletionBarrierTests {
     private let cluster: HostCluster
     private let folder = ReplicaFolder(topic: HostCluster.group.topic, partition: 0)
 

@@ -55,7 +55,7 @@ final class HostCluster {
             let spec = ReplicaSpec(
                 group: group, topic: "logs",
                 content: .partition(ReplicaFolder(topic: group.topic, partition: 0), settings),
-                place: ReplicaPlace(
+                place: InitialMembership(
                     id: Self.id(server), voters: voters.contains(server) ? voters.map(Self.id) : []),
                 hasPeers: true)
             host.add(

@@ -5,11 +5,11 @@ import Testing
 @testable import HostCore
 
 @Suite("A replica's change tracker")
-struct ChangeTrackerTests {
+struct ReplicaChangeTrackerTests {
     @Test(
         "an idle replica is checked against its assignment twice after a change, and then skipped")
     func changes() {
-        var changeTracker = ChangeTracker()
+        var changeTracker = ReplicaChangeTracker()
         func looks(_ inputCount: UInt64, _ view: UInt64) -> [Bool] {
             (0..<3).map { _ in changeTracker.isDue(inputCount: inputCount, view: view) }
         }
@@ -21,7 +21,7 @@ struct ChangeTrackerTests {
 
     @Test("an unchanged replica is still checked against its assignment while it has pending work")
     func renewal() {
-        var changeTracker = ChangeTracker()
+        var changeTracker = ReplicaChangeTracker()
         for _ in 0..<5 {
             let isDue = changeTracker.isDue(inputCount: 1, view: 1)
             #expect(isDue)

@@ -30,7 +30,7 @@ struct ReplicaHostTests {
     func reachesMembers() throws {
         let cluster = try HostCluster(voters: [1])
         let wanted = members([1, 2, 3])
-        cluster.perform(.setGoal(GroupGoal(members: wanted, assignment: 2), of: group))
+        cluster.perform(.setGoal(RaftGroupTarget(members: wanted, assignment: 2), of: group))
         cluster.run(seconds: 1)
         #expect(settled(cluster, at: 1) == [])
         cluster.run(seconds: 20)
@@ -41,7 +41,7 @@ struct ReplicaHostTests {
         #expect(settled(cluster, at: 2) == [])
         cluster.run(seconds: 2)
         #expect(settled(cluster, at: 1) == [2])
-        cluster.perform(.setGoal(GroupGoal(), of: group))
+        cluster.perform(.setGoal(RaftGroupTarget(), of: group))
         cluster.run(seconds: 2)
         #expect(settled(cluster, at: 1) == [])
     }
@@ -51,7 +51,7 @@ struct ReplicaHostTests {
         let cluster = try HostCluster()
         cluster[3].perform(.refuse([1, 2]))
         cluster.run(seconds: 3)
-        cluster.perform(.setGoal(GroupGoal(members: members([1, 3]), assignment: 2), of: group))
+        cluster.perform(.setGoal(RaftGroupTarget(members: members([1, 3]), assignment: 2), of: group))
         cluster.run(seconds: 5)
         #expect(cluster.leaders == [1])
         #expect(cluster.replica(1).raft.configuration == members([1, 2, 3]))
@@ -65,7 +65,7 @@ struct ReplicaHostTests {
     func outdatedGoal() throws {
         let cluster = try HostCluster()
         cluster.confirmsGoals = false
-        cluster.perform(.setGoal(GroupGoal(members: members([1, 2]), assignment: 2), of: group))
+        cluster.perform(.setGoal(RaftGroupTarget(members: members([1, 2]), assignment: 2), of: group))
         cluster.run(seconds: 3)
         let earlier = cluster.take(from: 1) {
             if case .unconfirmed(let goals) = $0 { goals } else { nil }
@@ -92,7 +92,7 @@ struct ReplicaHostTests {
         }
         cluster.run(seconds: 5)
         #expect(reported() == [[1, 2, 3]])
-        cluster.perform(.setGoal(GroupGoal(members: members([1, 2]), assignment: 2), of: group))
+        cluster.perform(.setGoal(RaftGroupTarget(members: members([1, 2]), assignment: 2), of: group))
         cluster.run(seconds: 10)
         #expect(reported() == [[1, 2]])
     }
@@ -109,7 +109,7 @@ struct ReplicaHostTests {
         #expect(replica.syncing == .never)
         // Server 2 never answers, so it stays a learner.
         cluster[2].perform(.refuse([1]))
-        cluster.perform(.setGoal(GroupGoal(members: members([1, 2]), assignment: 2), of: group))
+        cluster.perform(.setGoal(RaftGroupTarget(members: members([1, 2]), assignment: 2), of: group))
         cluster.run(seconds: 3)
         #expect(replica.syncing == .always)
         #expect(replica.raft.configuration.learners == [HostCluster.id(2)])
@@ -122,9 +122,9 @@ struct ReplicaHostTests {
         cluster.run(seconds: 3)
         #expect(replica.syncing == .always)
 
-        cluster.perform(.setGoal(GroupGoal(members: members([1]), assignment: 3), of: group))
+        cluster.perform(.setGoal(RaftGroupTarget(members: members([1]), assignment: 3), of: group))
         cluster.run(seconds: 5)
-        cluster.perform(.setGoal(GroupGoal(), of: group))
+        cluster.perform(.setGoal(RaftGroupTarget(), of: group))
         cluster.run(seconds: 2)
         #expect(replica.syncing == .interval(milliseconds: 100))
     }
@@ -134,7 +134,7 @@ struct ReplicaHostTests {
     @Test("leadership moves to the preferred leader once it is eligible and no reassignment runs")
     func preferredLeader() throws {
         let cluster = try HostCluster()
-        cluster.perform(.setGoal(GroupGoal(leader: 3), of: group))
+        cluster.perform(.setGoal(RaftGroupTarget(leader: 3), of: group))
         cluster.run(seconds: 5)
         #expect(cluster.leaders == [1])
         let story: [(Set<UInt32>, isMoving: Bool, leader: UInt32)] = [
@@ -150,7 +150,7 @@ struct ReplicaHostTests {
     @Test("a new leader waits for the configured delay before it yields to the preferred leader")
     func leaderPause() throws {
         let cluster = try HostCluster(leaderPause: 20_000)
-        cluster.perform(.setGoal(GroupGoal(leader: 2), of: group))
+        cluster.perform(.setGoal(RaftGroupTarget(leader: 2), of: group))
         cluster.perform(.setLeaderPolicy(LeaderPolicy(eligible: [1, 2, 3], isMoving: false)))
         cluster.run(seconds: 15)
         #expect(cluster.leaders == [1])
@@ -161,7 +161,7 @@ struct ReplicaHostTests {
     @Test("a server that may no longer lead hands over its leaderships, even during a reassignment")
     func leaves() throws {
         let cluster = try HostCluster(leaderPause: 60_000)
-        cluster.perform(.setGoal(GroupGoal(leader: 1), of: group))
+        cluster.perform(.setGoal(RaftGroupTarget(leader: 1), of: group))
         cluster.perform(.setLeaderPolicy(LeaderPolicy(eligible: [2], isMoving: true)))
         cluster.run(seconds: 8)
         #expect(cluster.leaders == [2])

@@ -15,12 +15,12 @@ private struct Queued: QueuedBatch {
 }
 
 @Suite("The admission of transactional batches to a replica")
-struct ReplicaAdmissionsTests {
+struct TransactionalBatchGateTests {
     private let transaction = TransactionIdentity(
         id: TransactionalID("p") ?? .unknown, producer: ProducerIdentity(id: 7, epoch: 0),
         ticket: TransactionTicket(1))
     private let cluster: HostCluster
-    private var admissions = ReplicaAdmissions<Queued>()
+    private var admissions = TransactionalBatchGate<Queued>()
     private var leader: Replica { cluster.replica(1) }
 
     init() throws { cluster = try HostCluster() }

@@ -20,7 +20,7 @@ struct ReplicaRepairsTests {
         cluster[1].repairs.handle(.unrepairable(leader.raft.commit), of: leader)
         #expect(
             cluster[1].repairs.takeUnsound() == [
-                UnsoundReplica(group: HostCluster.group, isStopped: false, stalledVoters: [])
+                DamagedReplica(group: HostCluster.group, isStopped: false, stalledVoters: [])
             ])
     }
 }

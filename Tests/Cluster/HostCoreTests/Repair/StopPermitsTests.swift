@@ -119,7 +119,7 @@ struct StopPermitsTests {
         let cluster = try cluster(unsound: [2])
         let late = try ask(1, for: 2, in: cluster)
         let members = Configuration(voters: [HostCluster.id(1), HostCluster.id(2)])
-        cluster.perform(.setGoal(GroupGoal(members: members, assignment: 2), of: group))
+        cluster.perform(.setGoal(RaftGroupTarget(members: members, assignment: 2), of: group))
         cluster.run(seconds: 5)
         cluster[2].perform(.stop(late))
         cluster.run(seconds: 10)
@@ -132,7 +132,7 @@ struct StopPermitsTests {
         let cluster = try HostCluster(voters: [1])
         let members = Configuration(
             voters: [HostCluster.id(1)], learners: [HostCluster.id(2), HostCluster.id(3)])
-        cluster.perform(.setGoal(GroupGoal(members: members, assignment: 2), of: group))
+        cluster.perform(.setGoal(RaftGroupTarget(members: members, assignment: 2), of: group))
         cluster.run(seconds: 10)
         #expect(try (1...3).map { try ask(1, for: $0, in: cluster).count } == [0, 1, 1])
         cluster.run(seconds: 12)

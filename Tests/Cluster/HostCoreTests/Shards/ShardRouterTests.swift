@@ -67,11 +67,11 @@ struct ShardRouterTests {
     func sum() {
         var response = HostResponse()
         response.transfers = [group(0)]
-        var sum = ResponseSum(of: 2)
+        var sum = ResponseMerger(of: 2)
         #expect(sum.add(.success(response)) == nil)
         #expect((try? sum.add(.success(response))?.get())?.transfers.count == 2)
         let fault = Fault(.overloaded, "first")
-        sum = ResponseSum(of: 2)
+        sum = ResponseMerger(of: 2)
         _ = sum.add(.failure(fault))
         let total = sum.add(.success(response))
         #expect(throws: fault) { try total?.get() }

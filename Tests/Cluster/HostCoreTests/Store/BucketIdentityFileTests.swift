@@ -6,20 +6,20 @@ import Testing
 @testable import HostCore
 
 @Suite("The file that identifies a server's bucket")
-struct BucketMarkTests {
+struct BucketIdentityFileTests {
     @Test("the file that identifies a server's bucket has a fixed format")
     func lines() {
         var state = ClusterState()
         state.apply(ClusterEvent(.found(token: 0xab)))
         state.apply(ClusterEvent(.dispute))
-        let mark = BucketMark(
+        let mark = BucketIdentityFile(
             of: StoreID(rawValue: 7), state.remote, sighting: .init(token: 1, location: "b/p"))
         let lines = [
             "cordwood-bucket-mark-1", "00000000000000000000000000000007", "00000000000000ab",
             "disputed", "0000000000000001", "b/p",
         ]
-        #expect(mark.lines == lines && BucketMark(lines: lines.map { $0[...] }) == mark)
-        #expect(BucketMark(lines: lines.dropLast().map { $0[...] })?.sighting == nil)
-        #expect(BucketMark(lines: lines.dropFirst().map { $0[...] }) == nil)
+        #expect(mark.lines == lines && BucketIdentityFile(lines: lines.map { $0[...] }) == mark)
+        #expect(BucketIdentityFile(lines: lines.dropLast().map { $0[...] })?.sighting == nil)
+        #expect(BucketIdentityFile(lines: lines.dropFirst().map { $0[...] }) == nil)
     }
 }

@@ -201,11 +201,11 @@ struct DataDirectoryTests {
     func replaced(byStore: Bool) throws {
         let disk = SimulatedFileSystem()
         let directory = try DataDirectory("/own", on: disk, newID: StoreID(rawValue: 10))
-        try DeletionCount().write(in: directory)
+        try TopicDeletionCount().write(in: directory)
         for name in ["store.id", "deletions"] { try disk.remove("/own/" + name) }
         if byStore { _ = try DataDirectory("/own", on: disk, newID: StoreID(rawValue: 77)) }
         let names = try disk.list("/own")
-        #expect(throws: Fault.self) { try DeletionCount().write(in: directory) }
+        #expect(throws: Fault.self) { try TopicDeletionCount().write(in: directory) }
         #expect(throws: Fault.self) { try directory.write(featureLevel: 4) }
         #expect(try disk.list("/own") == names)
     }
