@@ -2,7 +2,7 @@
 
 // A server's data directory and the replicas in it, without threads.
 //
-// control plane ──ReplicaCommand──▶ shard's thread ──ShardCommand──▶ ShardLoop ──▶ ReplicaHost
+// control plane ──ReplicaCommand──▶ shard's thread ─ShardCommand─▶ ShardLoop ──▶ ReplicaHost
 //       ▲                                                                            │
 //       └───────────────────────────── ReplicaReport ◀───────────────────────────────┘
 //

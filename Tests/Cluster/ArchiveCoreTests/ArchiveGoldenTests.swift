@@ -65,8 +65,8 @@ struct ArchiveGoldenTests {
         let state = ArchiveState(
             manifest: sample.object, start: Offset(1), end: sample.first, tailEnd: sample.end)
         var row = RestorePointRow(log: ArchiveHarness.id, state: nil, term: Term(5))
-        point.offsets = [row]
-        point.transactions = [row]
+        point.groupLogs = [row]
+        point.laterGroupLogs = [row]
         row.state = state
         row.lastTerm = Term(4)
         row.coverage = .complete(upTo: Timestamp(milliseconds: 800))

@@ -17,7 +17,7 @@ final class ArchiveHarness {
 
     let bucket: SimulatedBucket
     let log: Log
-    var pageCount = 3
+    var rowsPerPage = 3
     /// The records that were appended, ascending.
     private(set) var history: [(record: Record, term: Term)] = []
 
@@ -136,7 +136,7 @@ final class ArchiveHarness {
     /// Writes the objects of an upload, and returns the state that would commit them.
     func put(withTail: Bool = false, seed: UInt64? = nil) throws -> ArchiveState {
         let plan = try #require(log.planUpload(withTail: withTail, now: Self.now))
-        return try #require(try run(plan, for: .continuing, seed: seed))
+        return try #require(try run(plan, for: .newEntries, seed: seed))
     }
 
     /// Runs an upload to its end; `nil` if it wrote no manifest.
@@ -145,7 +145,7 @@ final class ArchiveHarness {
     {
         var upload = Upload(
             plan, for: purpose, of: Self.id, in: Self.cluster, term: log.term.rawValue,
-            seed: seed ?? log.lastIndex.rawValue, pageCount: pageCount)
+            seed: seed ?? log.lastIndex.rawValue, rowsPerPage: rowsPerPage)
         while upload.progress == .running {
             try upload.step(bucket)
             upload.checkInvariants()

@@ -75,7 +75,7 @@ struct TestServer {
                 topic: GroupsTopic.name,
                 content: .partition(
                     ReplicaFolder(topic: GroupsTopic.id, partition: number), settings),
-                place: InitialMembership(only: identity.replica), hasPeers: false)
+                membership: InitialMembership(only: identity.replica), hasPeers: false)
         }
     }
 

@@ -57,7 +57,7 @@ struct TestServer {
             group: RaftGroupID(topic: id, partition: number), topic: name,
             content: .partition(
                 ReplicaFolder(topic: id, partition: number, assignment: assignment), settings),
-            place: InitialMembership(
+            membership: InitialMembership(
                 only: ReplicaID(1, of: StoreID(rawValue: 7), assignment: assignment)),
             hasPeers: false)
     }

@@ -16,7 +16,7 @@ package import Records
 /// only to avoid reads.
 package struct ArchiveInspection: Sendable {
     /// Selects the objects whose content is read and verified in full.
-    package struct Reading: Sendable {
+    package struct VerificationScope: Sendable {
         package var offsets: Range<Offset>
         /// The most bytes to verify; the object that crosses this limit is still verified to its
         /// end.
@@ -50,7 +50,7 @@ package struct ArchiveInspection: Sendable {
     private let clusters: [StoreID]
     private let now: Timestamp
     /// The objects to read and verify in full; `nil` to check only that the objects exist.
-    package var reading: Reading?
+    package var verification: VerificationScope?
     /// The objects that earlier inspections found damaged, which are verified again.
     package var damaged: [ArchiveLoss.DamagedObject] = []
 
@@ -157,17 +157,17 @@ package struct ArchiveInspection: Sendable {
     ) throws(BucketError) -> [LostRow] {
         let archive = LogArchive(of: log, state, from: UncachedSource(bucket))
         var lost: [LostRow] = []
-        var isProbed = true
+        var mustOpenNext = true
         for row in rows {
             let damagedBlock = damaged.first { $0.random == row.object.random }.map {
                 Int($0.block)
             }
-            let isRead = admitToReading(of: row, &inventory) || damagedBlock != nil
+            let isRead = admitToVerification(of: row, &inventory) || damagedBlock != nil
             // Always open the oldest object, and keep opening objects until one is intact.
             // Lifecycle rules and retired KMS keys make the oldest objects unreadable first, and a
             // bucket listing does not show that.
-            guard isRead || isProbed || !listing.has(row) else { continue }
-            isProbed = false
+            guard isRead || mustOpenNext || !listing.hasObject(of: row) else { continue }
+            mustOpenNext = false
             do throws(BucketError) {
                 let file = try archive.open(row, as: kind)
                 if isRead {
@@ -175,10 +175,10 @@ package struct ArchiveInspection: Sendable {
                 }
             } catch  where error.isLoss {
                 lost.append((row, error.description))
-                isProbed = true
+                mustOpenNext = true
                 // The bucket listing shows this lost object with the right size. Record the object
                 // as damaged, or later inspections would trust the listing and skip it.
-                if listing.has(row), inventory.damaged.last?.random != row.object.random {
+                if listing.hasObject(of: row), inventory.damaged.last?.random != row.object.random {
                     inventory.damaged.append(.init(random: row.object.random, block: 0))
                 }
             }
@@ -190,11 +190,11 @@ package struct ArchiveInspection: Sendable {
     ///
     /// Once the limit on verified bytes is reached, this method returns `false` and records the
     /// offset at which verification stopped.
-    private func admitToReading(of row: Manifest.Row, _ inventory: inout ArchiveInventory) -> Bool {
-        guard let reading, reading.includes(row), inventory.unreadStart == nil else { return false }
-        guard inventory.readSize >= reading.sizeMax, row.first.offset > reading.offsets.lowerBound
+    private func admitToVerification(of row: Manifest.Row, _ inventory: inout ArchiveInventory) -> Bool {
+        guard let verification, verification.includes(row), inventory.unverifiedStart == nil else { return false }
+        guard inventory.readSize >= verification.sizeMax, row.first.offset > verification.offsets.lowerBound
         else { return true }
-        inventory.unreadStart = row.first.offset
+        inventory.unverifiedStart = row.first.offset
         return false
     }
 

@@ -36,7 +36,7 @@ package struct ArchiveInventory: Sendable {
     package internal(set) var readSize: UInt64 = 0
     /// The offset at which verification stopped because of its byte limit; `nil` if verification
     /// was complete.
-    package internal(set) var unreadStart: Offset?
+    package internal(set) var unverifiedStart: Offset?
 
     /// The number of objects with log entries, plus one for the manifest.
     package var objectCount: Int { 1 + manifest.rows.count + manifest.tail.count }
@@ -45,7 +45,7 @@ package struct ArchiveInventory: Sendable {
 
     /// A description of the first problem that the inspection found; `nil` if the archive is
     /// intact.
-    package var flaw: String? { manifestDefect ?? gaps.first?.reason }
+    package var firstProblem: String? { manifestDefect ?? gaps.first?.reason }
 
     /// Asserts that the manifest is well formed, and that `gaps` reports all log entries that the
     /// manifest does not cover.

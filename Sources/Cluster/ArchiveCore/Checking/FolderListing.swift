@@ -47,7 +47,7 @@ struct FolderListing {
     func contains(_ object: ObjectReference) -> Bool { entries[object.random] != nil }
 
     /// Whether the bucket lists the object of a manifest row with the expected size.
-    func has(_ row: Manifest.Row) -> Bool {
+    func hasObject(of row: Manifest.Row) -> Bool {
         entries[row.object.random]?.size == Int(row.size) + row.object.size
     }
 }

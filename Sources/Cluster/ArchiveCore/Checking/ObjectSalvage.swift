@@ -67,7 +67,7 @@ struct ObjectSalvage {
         let archive = LogArchive(of: log, state, from: UncachedSource(bucket))
         for row in rows where !known.contains(row.object) && !row.object.serial.isRescue {
             for other in found where Self.mayConflict(row.object, other.object) {
-                guard try archive.contradict(row, other, as: kind) else { continue }
+                guard try archive.haveConflictingEntries(row, other, as: kind) else { continue }
                 rows.removeAll { $0.object == row.object }
                 break
             }
@@ -138,7 +138,7 @@ struct ObjectSalvage {
         var waiting: [Manifest.Row] = []
         for row in candidates where !remainingHoles.isEmpty {
             waiting.append(row)
-            while let part = waiting.compactMap({ part(of: $0, in: remainingHoles, between: rows) })
+            while let part = waiting.compactMap({ trimmedRow(of: $0, in: remainingHoles, between: rows) })
                 .first
             {
                 rows.insertReplacingOverlaps(part)
@@ -157,7 +157,7 @@ struct ObjectSalvage {
     ///
     /// An object from before a restore or a recovery may end with entries that the log has since
     /// discarded. Such an object is used only if it ends exactly where the next object begins.
-    private func part(
+    private func trimmedRow(
         of row: Manifest.Row, in holes: [Range<LogPosition>], between rows: [Manifest.Row]
     ) -> Manifest.Row? {
         guard let hole = holes.last(where: { $0.overlaps(row.first..<row.end) }) else { return nil }

@@ -31,14 +31,14 @@ struct ReadAheadSource: ObjectSource {
         return try results[0].get()
     }
 
-    func description<Value: ObjectMetadata>(_ part: ObjectPart) throws(BucketError) -> Value {
-        try UncachedSource(bucket).description(part)
+    func metadata<Value: ObjectMetadata>(_ part: ObjectPart) throws(BucketError) -> Value {
+        try UncachedSource(bucket).metadata(part)
     }
 
-    func aheadCount(in key: String) -> Int { Self.blocksPerRequest }
+    func prefetchBlockCount(in key: String) -> Int { Self.blocksPerRequest }
 
     /// Records which blocks will be read; they are loaded on demand.
     func prefetch(blocks: [ObjectPart]) { state.with { $0.blocks = blocks } }
 
-    func prefetch<Value: ObjectMetadata>(description part: ObjectPart) -> Value? { nil }
+    func prefetch<Value: ObjectMetadata>(metadata part: ObjectPart) -> Value? { nil }
 }

@@ -22,7 +22,7 @@ package struct LogArchive: Sendable {
 
     /// Reads the manifest, and leaves out the objects that lie outside the offsets of `state`.
     package func manifest() throws(BucketError) -> Manifest {
-        let stored: Manifest = try source.description(
+        let stored: Manifest = try source.metadata(
             ObjectPart(state.manifest, .manifest, in: log))
         return stored.clipped(by: state)
     }
@@ -31,8 +31,8 @@ package struct LogArchive: Sendable {
     /// not a page.
     package func rows(of row: Manifest.Row) throws(BucketError) -> [Manifest.Row] {
         guard row.isPage else { return [row] }
-        let part = row.description(as: .page, in: log)
-        let page: Manifest = try source.description(part)
+        let part = row.metadataRange(as: .page, in: log)
+        let page: Manifest = try source.metadata(part)
         guard !page.rows.contains(where: \.isPage) else {
             throw .damaged(part.key, "it lists a page")
         }
@@ -43,16 +43,16 @@ package struct LogArchive: Sendable {
     package func open(_ row: Manifest.Row, as kind: ObjectKeys.Kind) throws(BucketError)
         -> ObjectFile
     {
-        let part = row.description(as: kind, in: log)
+        let part = row.metadataRange(as: kind, in: log)
         return try ObjectFile(
-            part.key, length: Int(row.size), footer: try source.description(part), from: source)
+            part.key, length: Int(row.size), footer: try source.metadata(part), from: source)
     }
 
     /// Throws unless the bucket has the manifest and the segment objects for a range of offsets.
     ///
     /// This method reads only the footer of each object. The footer is written last, and has the
     /// checksums of all blocks.
-    package func confirm(_ offsets: Range<Offset>) throws(BucketError) {
+    package func requireObjects(for offsets: Range<Offset>) throws(BucketError) {
         var next = max(offsets.lowerBound, state.start)
         for listed in try manifest().rows
         where next < offsets.upperBound && listed.end.offset > next {

@@ -152,7 +152,7 @@ extension Manifest.Row {
     /// The byte range of the object's metadata.
     ///
     /// That is the footer of an object with log entries, or the whole of a manifest page.
-    func description(as kind: ObjectKeys.Kind, in log: LogID) -> ObjectPart {
+    func metadataRange(as kind: ObjectKeys.Kind, in log: LogID) -> ObjectPart {
         ObjectPart(object, kind, in: log, at: isPage ? 0 : Int(size))
     }
 }

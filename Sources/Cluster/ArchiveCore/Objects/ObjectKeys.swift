@@ -37,7 +37,7 @@ package struct ObjectKeys: Sendable {
     package var points: String { "\(cluster.text)/points/" }
     /// The key prefix of the marker objects of dependent clusters, which need this cluster's
     /// objects.
-    package var heirs: String { "\(cluster.text)/heirs/" }
+    package var dependentMarkers: String { "\(cluster.text)/heirs/" }
     /// The key prefix of the objects of all logs.
     package var logs: String { "\(cluster.text)/logs/" }
 
@@ -70,7 +70,7 @@ package struct ObjectKeys: Sendable {
     }
 
     /// The key of the marker object of a cluster that needs this cluster's objects.
-    package func heir(_ heir: StoreID) -> String { heirs + heir.text }
+    package func marker(ofDependent cluster: StoreID) -> String { dependentMarkers + cluster.text }
 
     /// The key of a restore point.
     package func point(_ name: PointName) -> String {

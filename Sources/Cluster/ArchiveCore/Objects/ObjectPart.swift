@@ -63,10 +63,10 @@ extension BucketError {
     }
 
     /// Whether the object is missing or damaged.
-    package var isDestruction: Bool { reason == .missingObject || reason == .damagedObject }
+    package var isMissingOrDamaged: Bool { reason == .missingObject || reason == .damagedObject }
 
     /// Whether the object is missing, damaged or unreadable.
     ///
     /// Retries fail until the object is uploaded again or an operator acts.
-    package var isLoss: Bool { isDestruction || reason == .unreadableObject }
+    package var isLoss: Bool { isMissingOrDamaged || reason == .unreadableObject }
 }

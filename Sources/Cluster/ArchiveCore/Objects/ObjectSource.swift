@@ -9,17 +9,17 @@ package protocol ObjectSource: Sendable {
     func block(_ part: ObjectPart) throws(BucketError) -> [UInt8]
 
     /// Returns a decoded manifest, manifest page or footer; waits for the bucket if necessary.
-    func description<Value: ObjectMetadata>(_ part: ObjectPart) throws(BucketError) -> Value
+    func metadata<Value: ObjectMetadata>(_ part: ObjectPart) throws(BucketError) -> Value
 
     /// The number of blocks that a sequential reader may prefetch.
-    func aheadCount(in key: String) -> Int
+    func prefetchBlockCount(in key: String) -> Int
 
     /// Begins to load consecutive blocks of an object, as memory allows.
     func prefetch(blocks: [ObjectPart])
 
     /// Returns a manifest, manifest page or footer if it is cached, and otherwise begins to load
     /// it.
-    func prefetch<Value: ObjectMetadata>(description part: ObjectPart) -> Value?
+    func prefetch<Value: ObjectMetadata>(metadata part: ObjectPart) -> Value?
 }
 
 /// An object source that reads every requested range from the bucket.
@@ -32,13 +32,13 @@ package struct UncachedSource: ObjectSource {
         try part.read(from: bucket)
     }
 
-    package func description<Value: ObjectMetadata>(_ part: ObjectPart) throws(BucketError)
+    package func metadata<Value: ObjectMetadata>(_ part: ObjectPart) throws(BucketError)
         -> Value
     {
         try part.decode(part.read(from: bucket))
     }
 
-    package func aheadCount(in key: String) -> Int { 0 }
+    package func prefetchBlockCount(in key: String) -> Int { 0 }
     package func prefetch(blocks: [ObjectPart]) {}
-    package func prefetch<Value: ObjectMetadata>(description part: ObjectPart) -> Value? { nil }
+    package func prefetch<Value: ObjectMetadata>(metadata part: ObjectPart) -> Value? { nil }
 }

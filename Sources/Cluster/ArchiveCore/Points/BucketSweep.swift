@@ -30,11 +30,11 @@ internal import Records
 /// can violate them.
 package struct BucketSweep: Sendable {
     /// The oldest and the newest version of one log's archive among the retained restore points.
-    package struct Bounds: Sendable, Equatable {
+    package struct RetainedStates: Sendable, Equatable {
         /// The archive state whose manifest was uploaded first.
-        package var lowest: ArchiveState
+        package var oldest: ArchiveState
         /// The archive state whose manifest was uploaded last.
-        var highest: ArchiveState
+        var newest: ArchiveState
         /// The lowest log start offset in the restore points.
         ///
         /// It may exceed the start offsets of both archive states, which change only with an
@@ -64,7 +64,7 @@ package struct BucketSweep: Sendable {
     /// The retained restore points, oldest first.
     private let points: [PointName]
     /// The oldest and the newest retained archive state of each log; set by `readPoints(in:)`.
-    package private(set) var bounds: [LogID: Bounds] = [:]
+    package private(set) var retainedStates: [LogID: RetainedStates] = [:]
     /// The topics in the retained restore points.
     package private(set) var topics: Set<TopicID> = []
     private var phase = Phase.created
@@ -97,10 +97,10 @@ package struct BucketSweep: Sendable {
     /// - Returns: The clusters that need the objects; the sweep must end if there are any.
     package mutating func expirePoints(in bucket: any Bucket) throws(BucketError) -> [StoreID] {
         precondition(phase == .created, "a sweep expires restore points in phase \(phase)")
-        var dependents = try heirs(in: bucket)
+        var dependents = try dependentClusters(in: bucket)
         if dependents.isEmpty, !points.isEmpty {
             for cluster in clusters { try deleteExpiredPoints(of: cluster, in: bucket) }
-            dependents = try heirs(in: bucket)
+            dependents = try dependentClusters(in: bucket)
         }
         if dependents.isEmpty { phase = .pointsExpired }
         return dependents
@@ -128,14 +128,14 @@ package struct BucketSweep: Sendable {
     }
 
     /// The clusters that still need objects in the swept folders, ascending.
-    private func heirs(in bucket: any Bucket) throws(BucketError) -> [StoreID] {
+    private func dependentClusters(in bucket: any Bucket) throws(BucketError) -> [StoreID] {
         var found: Set<StoreID> = []
         for cluster in clusters {
             let folder = ClusterFolder(of: cluster, in: bucket)
-            found.formUnion(try folder.heirs().filter { $0 == cluster || !lineage.contains($0) })
+            found.formUnion(try folder.dependentClusters().filter { $0 == cluster || !lineage.contains($0) })
             // If a cluster that this cluster was restored from is running again, it needs its own
             // objects.
-            if cluster != clusters[0], try !folder.yields(to: clusters[0]) { found.insert(cluster) }
+            if cluster != clusters[0], try !folder.isInactive(sinceClaimBy: clusters[0]) { found.insert(cluster) }
         }
         return found.sorted()
     }
@@ -150,11 +150,11 @@ package struct BucketSweep: Sendable {
             for row in point.rows {
                 guard let state = row.state else { continue }
                 var known =
-                    bounds[row.log] ?? Bounds(lowest: state, highest: state, start: row.start)
+                    retainedStates[row.log] ?? RetainedStates(oldest: state, newest: state, start: row.start)
                 known.start = min(known.start, row.start)
-                if state.manifest.serial < known.lowest.manifest.serial { known.lowest = state }
-                if state.manifest.serial > known.highest.manifest.serial { known.highest = state }
-                bounds[row.log] = known
+                if state.manifest.serial < known.oldest.manifest.serial { known.oldest = state }
+                if state.manifest.serial > known.newest.manifest.serial { known.newest = state }
+                retainedStates[row.log] = known
             }
         }
         phase = .pointsRead
@@ -185,22 +185,22 @@ package struct BucketSweep: Sendable {
     ///
     /// - Returns: The number of deleted objects; `nil` if missing objects or offsets prevent
     ///   deletion.
-    package func clean(_ log: LogID, in bucket: any Bucket) throws(BucketError) -> Int? {
+    package func deleteUnreferencedObjects(of log: LogID, in bucket: any Bucket) throws(BucketError) -> Int? {
         precondition(phase == .pointsRead, "a sweep cleans \(log.text) in phase \(phase)")
-        guard let bounds = bounds[log] else { return 0 }
-        guard let lowest = try objects(of: log, bounds.lowest, from: bounds.start, in: bucket),
-            let highest = bounds.lowest == bounds.highest
-                ? lowest : try objects(of: log, bounds.highest, from: bounds.start, in: bucket)
+        guard let states = retainedStates[log] else { return 0 }
+        guard let oldest = try objects(of: log, states.oldest, from: states.start, in: bucket),
+            let newest = states.oldest == states.newest
+                ? oldest : try objects(of: log, states.newest, from: states.start, in: bucket)
         else { return nil }
         let listing = try FolderListing(of: log, in: lineage, of: bucket)
-        guard highest.allSatisfy(listing.contains) else { return nil }
-        let needed = Set((lowest + highest).map(\.random))
+        guard newest.allSatisfy(listing.contains) else { return nil }
+        let needed = Set((oldest + newest).map(\.random))
         let garbage = listing.newestFirst.filter { entry in
-            entry.object.serial <= bounds.lowest.manifest.serial
+            entry.object.serial <= states.oldest.manifest.serial
                 && !needed.contains(entry.object.random)
                 && clusters.contains(StoreID(rawValue: entry.object.cluster))
         }
-        checkGarbage(garbage, of: log, within: bounds, besides: lowest + highest)
+        checkGarbage(garbage, of: log, within: states, besides: oldest + newest)
         for entry in garbage {
             try delete(ObjectKeys.key(of: entry.object, entry.kind, in: log), of: log, in: bucket)
         }
@@ -226,7 +226,7 @@ package struct BucketSweep: Sendable {
     }
 
     /// Deletes all objects of a log, and returns their number.
-    package func remove(_ log: LogID, in bucket: any Bucket) throws(BucketError) -> Int {
+    package func deleteAllObjects(of log: LogID, in bucket: any Bucket) throws(BucketError) -> Int {
         precondition(phase == .pointsRead, "a sweep removes \(log.text) in phase \(phase)")
         precondition(
             !topics.contains(log.topic), "a retained restore point has the topic of \(log.text)")
@@ -256,19 +256,19 @@ package struct BucketSweep: Sendable {
     ///
     /// - Parameter needed: The objects of the log's oldest and newest retained manifest.
     private func checkGarbage(
-        _ garbage: [FolderListing.Entry], of log: LogID, within bounds: Bounds,
+        _ garbage: [FolderListing.Entry], of log: LogID, within states: RetainedStates,
         besides needed: [ObjectReference]
     ) {
         // Check the manifests themselves too, in case `needed` lacks them.
-        let spared = Set((needed + [bounds.lowest.manifest, bounds.highest.manifest]).map(\.random))
-        let oldest = bounds.lowest.manifest.serial
+        let spared = Set((needed + [states.oldest.manifest, states.newest.manifest]).map(\.random))
+        let serial = states.oldest.manifest.serial
         for object in garbage.map(\.object) {
             precondition(
                 !spared.contains(object.random),
                 "a sweep deletes \(object) of \(log.text), which a retained manifest needs")
             precondition(
-                object.serial <= oldest,
-                "a sweep deletes \(object) of \(log.text), which is newer than manifest \(oldest)")
+                object.serial <= serial,
+                "a sweep deletes \(object) of \(log.text), which is newer than manifest \(serial)")
         }
     }
 
@@ -277,9 +277,9 @@ package struct BucketSweep: Sendable {
         precondition(
             zip(points, points.dropFirst()).allSatisfy { $0.number <= $1.number },
             "the retained restore points are not ascending")
-        for (log, bounds) in bounds {
+        for (log, states) in retainedStates {
             precondition(
-                bounds.lowest.manifest.serial <= bounds.highest.manifest.serial,
+                states.oldest.manifest.serial <= states.newest.manifest.serial,
                 "the oldest retained manifest of \(log.text) is newer than the newest")
             precondition(
                 topics.contains(log.topic), "the topic of retained log \(log.text) is not retained")

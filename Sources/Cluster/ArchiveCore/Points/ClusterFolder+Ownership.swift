@@ -29,7 +29,7 @@ extension ClusterFolder {
     package func label() throws(BucketError) -> ClusterLabel? {
         do throws(BucketError) {
             return ClusterLabel(try bucket.get(keys.label, range: 0..<1024))
-        } catch  where error.isDestruction {
+        } catch  where error.isMissingOrDamaged {
             return nil
         }
     }
@@ -53,7 +53,7 @@ extension ClusterFolder {
     /// removed.
     package func add(_ claim: Claim) throws(BucketError) {
         try bucket.put(keys.key(of: claim), ObjectContent(Array("cordwood-claim-1\n".utf8)))
-        try remove(heir: keys.cluster)
+        try removeMarker(ofDependent: keys.cluster)
     }
 
     /// Deletes all ownership claims that other clusters have written into the folder.
@@ -66,19 +66,19 @@ extension ClusterFolder {
     /// There are two signs of activity. A running cluster contests a claim: it writes a marker
     /// object that says that it needs its own objects. An earlier Cordwood version ignores claims,
     /// but keeps writing restore points.
-    package func yields(to owner: StoreID) throws(BucketError) -> Bool {
+    package func isInactive(sinceClaimBy owner: StoreID) throws(BucketError) -> Bool {
         let lastNumber = try claims().last { $0.owner == owner }?.lastNumber ?? 0
         guard try points().allSatisfy({ $0.number <= lastNumber }) else { return false }
-        return try !heirs().contains(keys.cluster)
+        return try !dependentClusters().contains(keys.cluster)
     }
 
     /// Writes a marker object that forbids the deletion of the folder's objects while another
     /// cluster needs them.
     ///
     /// Does nothing if the marker exists, or if the folder has been deleted.
-    package func keep(for heir: StoreID) throws(BucketError) {
-        guard try !heirs().contains(heir), try exists() else { return }
-        try add(heir: heir)
+    package func protectObjects(for dependent: StoreID) throws(BucketError) {
+        guard try !dependentClusters().contains(dependent), try exists() else { return }
+        try addMarker(ofDependent: dependent)
     }
 
     // MARK: Content
@@ -98,7 +98,7 @@ extension ClusterFolder {
     package func point(_ name: PointName) throws(BucketError) -> RestorePoint? {
         do throws(BucketError) {
             return try RestorePoint(name, of: keys.cluster, in: bucket)
-        } catch  where error.isDestruction {
+        } catch  where error.isMissingOrDamaged {
             return nil
         }
     }
@@ -107,7 +107,7 @@ extension ClusterFolder {
     package func summary(of name: PointName) throws(BucketError) -> RemoteState.Point? {
         do throws(BucketError) {
             return try RestorePoint.header(name, of: keys.cluster, in: bucket)
-        } catch  where error.isDestruction {
+        } catch  where error.isMissingOrDamaged {
             return nil
         }
     }
@@ -136,20 +136,20 @@ extension ClusterFolder {
     ///
     /// - Returns: `false` if the deletion has stopped because a cluster needs the folder's objects.
     package func remove() throws(BucketError) -> Bool {
-        guard try heirs().isEmpty else { return false }
+        guard try dependentClusters().isEmpty else { return false }
         try delete(points())
         for log in try logs() {
-            guard try heirs().isEmpty else { return false }
+            guard try dependentClusters().isEmpty else { return false }
             try bucket.list(keys.folder(of: log), folders: false) { page throws(BucketError) in
                 for key in page.map(\.key) where keys.object(at: key, in: log) != nil {
                     try bucket.delete(key)
                 }
             }
         }
-        guard try heirs().isEmpty else { return false }
+        guard try dependentClusters().isEmpty else { return false }
         for other in try Self.clusters(in: bucket) {
             let folder = ClusterFolder(of: other, in: bucket)
-            if try folder.heirs().contains(keys.cluster) { try folder.remove(heir: keys.cluster) }
+            if try folder.dependentClusters().contains(keys.cluster) { try folder.removeMarker(ofDependent: keys.cluster) }
         }
         for key in try entries() where key == keys.label || keys.isIdentity(key) {
             try bucket.delete(key)

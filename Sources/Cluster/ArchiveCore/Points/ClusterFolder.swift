@@ -65,19 +65,19 @@ package struct ClusterFolder: Sendable {
     ///
     /// These are usually clusters that were restored from the folder. The folder's own cluster
     /// writes a marker too, if another cluster or a copy of itself has used or claimed the folder.
-    package func heirs() throws(BucketError) -> [StoreID] {
-        try bucket.names(in: keys.heirs, folders: false) {
-            StoreID(text: String($0.dropFirst(keys.heirs.count)))
+    package func dependentClusters() throws(BucketError) -> [StoreID] {
+        try bucket.names(in: keys.dependentMarkers, folders: false) {
+            StoreID(text: String($0.dropFirst(keys.dependentMarkers.count)))
         }.sorted()
     }
 
     /// Writes the marker that says that a cluster needs the folder's objects.
-    package func add(heir: StoreID) throws(BucketError) {
-        try bucket.put(keys.heir(heir), ObjectContent(Array("cordwood-heir-1\n".utf8)))
+    package func addMarker(ofDependent dependent: StoreID) throws(BucketError) {
+        try bucket.put(keys.marker(ofDependent: dependent), ObjectContent(Array("cordwood-heir-1\n".utf8)))
     }
 
     /// Deletes the marker that says that a cluster needs the folder's objects.
-    package func remove(heir: StoreID) throws(BucketError) { try bucket.delete(keys.heir(heir)) }
+    package func removeMarker(ofDependent dependent: StoreID) throws(BucketError) { try bucket.delete(keys.marker(ofDependent: dependent)) }
 }
 
 extension Bucket {

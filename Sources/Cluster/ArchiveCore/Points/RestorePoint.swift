@@ -19,8 +19,8 @@ package import Records
 ///       40     8  `time`, in milliseconds since 1970
 ///       48     8  earliest time up to which a tiered log is complete, in milliseconds
 ///       56     4  CRC32C of the preceding 56 bytes
-///       60     …  `offsets`: a list with the state of each consumer group log
-///              …  `transactions`: a list with a later state of each consumer group log
+///       60     …  `groupLogs`: a list with the state of each consumer group log
+///              …  `laterGroupLogs`: a list with a later state of each consumer group log
 ///              …  `partitions`: a list with the state of each partition
 ///              …  cluster state
 ///              4  CRC32C of all preceding bytes
@@ -37,12 +37,12 @@ package struct RestorePoint: Sendable, Equatable {
     /// The time at which the controller began to collect the states of the logs.
     package var time: Timestamp
     /// The states of the consumer group logs, from which committed offsets are restored.
-    package var offsets: [RestorePointRow] = []
-    /// The states of the consumer group logs, captured a second time after `offsets`.
+    package var groupLogs: [RestorePointRow] = []
+    /// The states of the consumer group logs, captured a second time after `groupLogs`.
     ///
     /// A restore reads these states to find the transactions that were being committed or aborted.
-    package var transactions: [RestorePointRow] = []
-    /// The states of the partitions of all user topics, captured after `transactions`.
+    package var laterGroupLogs: [RestorePointRow] = []
+    /// The states of the partitions of all user topics, captured after `laterGroupLogs`.
     package var partitions: [RestorePointRow] = []
     /// The cluster's metadata, such as its topics.
     package var state = ClusterState()
@@ -54,7 +54,7 @@ package struct RestorePoint: Sendable, Equatable {
     }
 
     /// All log states in the restore point, in the order in which they were captured.
-    package var rows: [RestorePointRow] { offsets + transactions + partitions }
+    package var rows: [RestorePointRow] { groupLogs + laterGroupLogs + partitions }
 
     /// The restore point's name and times, as the metadata log stores them.
     package var summary: RemoteState.Point {
@@ -71,8 +71,8 @@ package struct RestorePoint: Sendable, Equatable {
         bytes.write(time)
         bytes.write(summary.oldestTime)
         bytes.write(CRC32C.checksum(bytes))
-        bytes.write(offsets)
-        bytes.write(transactions)
+        bytes.write(groupLogs)
+        bytes.write(laterGroupLogs)
         bytes.write(partitions)
         bytes.write(ClusterEvent.state(state))
         bytes.write(CRC32C.checksum(bytes))
@@ -98,8 +98,8 @@ package struct RestorePoint: Sendable, Equatable {
         var reader = ByteReader(bytes)
         do throws(ByteReader.Malformed) {
             _ = try reader.fixed(Self.headerSize)
-            offsets = try reader.read()
-            transactions = try reader.read()
+            groupLogs = try reader.read()
+            laterGroupLogs = try reader.read()
             partitions = try reader.read()
             guard case .state(let state) = ClusterEvent(reader.rest()) else {
                 throw ByteReader.Malformed()

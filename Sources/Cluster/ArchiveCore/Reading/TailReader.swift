@@ -35,7 +35,7 @@ package struct TailReader {
         while true {
             guard var reader = current?.entries, let file = current?.file else {
                 guard let row = rows.popFirst() else { return [] }
-                let skips = try skips(before: row)
+                let skips = try skipEntries(before: row)
                 current = try open(row)
                 guard skips.isEmpty else { return skips }
                 continue
@@ -52,22 +52,22 @@ package struct TailReader {
 
     /// Returns entries without records to cover any lost entries before the object of a manifest
     /// row.
-    private mutating func skips(before row: Manifest.Row) throws(BucketError) -> [LogEntry] {
+    private mutating func skipEntries(before row: Manifest.Row) throws(BucketError) -> [LogEntry] {
         guard position < row.first else { return [] }
-        guard let slice = EmptySlice(over: position..<row.first, term: term) else { throw mismatch }
+        guard let slice = EmptySlice(over: position..<row.first, term: term) else { throw discontinuityError }
         position = row.first
         return slice.entries
     }
 
     /// The error for an object that does not continue the log at the expected position.
-    private var mismatch: BucketError {
+    private var discontinuityError: BucketError {
         BucketError(
             .damagedObject, "the tail of \(archive.log.text) does not continue at \(position.index)"
         )
     }
 
     private func open(_ row: Manifest.Row) throws(BucketError) -> (SliceEntries, ObjectFile) {
-        guard position < row.end else { throw mismatch }
+        guard position < row.end else { throw discontinuityError }
         let file = try archive.open(row, as: .tail)
         let entries = SliceEntries(
             file, size: row.size, footer: file.footer, entries: position..<row.end, after: term)

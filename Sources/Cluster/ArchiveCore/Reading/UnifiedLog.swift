@@ -33,7 +33,7 @@ package struct UnifiedLog: Sendable {
     }
 
     /// Whether this view can read from the bucket.
-    package var hasSource: Bool { source != nil }
+    package var canReadBucket: Bool { source != nil }
     package var logStartOffset: Offset { snapshot.logStartOffset }
     package var highWatermark: Offset { snapshot.highWatermark }
 
@@ -71,16 +71,16 @@ package struct UnifiedLog: Sendable {
     private func prefetch(after offset: Offset, in row: Manifest.Row, _ file: ObjectFile) {
         guard let source else { return }
         let first = file.footer.block(of: offset.rawValue)
-        let count = source.aheadCount(in: file.path)
+        let count = source.prefetchBlockCount(in: file.path)
         // Extend the prefetched range by several blocks at a time, so that each request to the
         // bucket fetches several blocks.
         let step = max(1, count / 4)
         source.prefetch(blocks: file.blocks(first..<max(first, (first + count) / step * step)))
         let rest = (first + count - file.footer.blockChecksums.count) / step * step
         // Ignore prefetch errors: the reader gets the same error when it reaches the next object.
-        guard rest > 0, let next = try? firstRow(from: row.end.offset, where: { _ in true }),
-            case let part = next.description(as: .segment, in: log),
-            let footer: SliceFooter = source.prefetch(description: part),
+        guard rest > 0, let next = try? firstEvictedRow(from: row.end.offset, where: { _ in true }),
+            case let part = next.metadataRange(as: .segment, in: log),
+            let footer: SliceFooter = source.prefetch(metadata: part),
             let file = try? ObjectFile(
                 part.key, length: Int(next.size), footer: footer, from: source)
         else { return }
@@ -100,7 +100,7 @@ package struct UnifiedLog: Sendable {
         -> Match?
     {
         var next = evictedTimestampMax.map { $0 >= time } == true ? logStartOffset : end
-        while let row = try firstRow(from: next, where: { $0.maxTimestamp >= time }) {
+        while let row = try firstEvictedRow(from: next, where: { $0.maxTimestamp >= time }) {
             let found = try query(row) { part, _ throws(LogError) in
                 try part.firstRecord(atOrAfter: time, inflatedSizeMax: inflatedSizeMax)
             }
@@ -166,7 +166,7 @@ package struct UnifiedLog: Sendable {
         else {
             return try onDisk { () throws(LogError) in try snapshot.endOffset(ofTerm: term) }
         }
-        let later = try firstRow(from: start) { $0.lastTerm > term }
+        let later = try firstEvictedRow(from: start) { $0.lastTerm > term }
         if let later {
             let found = try query(later) { part, _ throws(LogError) in
                 try part.endOffset(ofTerm: term)
@@ -203,7 +203,7 @@ package struct UnifiedLog: Sendable {
 
     /// The first segment object that has evicted records at or after an offset and satisfies a
     /// condition.
-    private func firstRow(from offset: Offset, where matches: (Manifest.Row) -> Bool)
+    private func firstEvictedRow(from offset: Offset, where matches: (Manifest.Row) -> Bool)
         throws(UnifiedLogError) -> Manifest.Row?
     {
         guard offset < end else { return nil }
@@ -281,6 +281,6 @@ package struct UnifiedLog: Sendable {
         let damage = Damage(
             offsets: offsets.lowerBound.rawValue..<offsets.upperBound.rawValue, path: "the bucket",
             position: 0, reason: error.description)
-        return error.isDestruction ? .objectLost(damage) : .objectUnreadable(damage)
+        return error.isMissingOrDamaged ? .objectLost(damage) : .objectUnreadable(damage)
     }
 }

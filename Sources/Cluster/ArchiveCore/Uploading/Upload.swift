@@ -26,15 +26,15 @@ package struct Upload: Sendable {
     /// The purpose of an upload, which determines the initial content of the new manifest.
     package enum Purpose: Sendable {
         /// A normal upload: adds the plan's log entries to the previous manifest.
-        case continuing
+        case newEntries
         /// A repair: inspects the archive, and uploads the entries of lost objects again.
-        case mending(ArchiveInspection)
+        case repair(ArchiveInspection)
         /// An upload that accepts data loss: replaces the lost segment objects with empty objects.
-        case skipping(ArchiveInventory)
+        case skipLostRecords(ArchiveInventory)
         /// A follower's upload of segments that the bucket has lost.
         ///
         /// It writes no manifest. The leader finds the objects during its next repair.
-        case rescuing
+        case followerRepair
     }
 
     package enum Progress: Sendable, Equatable {
@@ -49,7 +49,7 @@ package struct Upload: Sendable {
     }
 
     /// The number of segment objects that one manifest page lists.
-    package static let pageCount = 256
+    package static let rowsPerPage = 256
 
     package let log: LogID
     package let purpose: Purpose
@@ -60,7 +60,7 @@ package struct Upload: Sendable {
     /// upload must follow.
     package private(set) var isPartial = false
     /// The number of segment objects that one manifest page lists.
-    private let pageCount: Int
+    private let rowsPerPage: Int
     private var writer: ObjectWriter
     /// The new manifest so far; `nil` until the previous manifest has been read.
     private var manifest: Manifest?
@@ -75,29 +75,29 @@ package struct Upload: Sendable {
     ///
     /// - Parameter seed: The random seed for the objects' keys, which must differ for each upload.
     package init(
-        _ plan: UploadPlan, for purpose: Purpose = .continuing, of log: LogID, in cluster: StoreID,
-        term: UInt64, seed: UInt64, pageCount: Int = Self.pageCount
+        _ plan: UploadPlan, for purpose: Purpose = .newEntries, of log: LogID, in cluster: StoreID,
+        term: UInt64, seed: UInt64, rowsPerPage: Int = Self.rowsPerPage
     ) {
         self.plan = plan
         self.purpose = purpose
         self.log = log
-        self.pageCount = pageCount
+        self.rowsPerPage = rowsPerPage
         var serial =
             plan.base?.manifest.serial.next(in: Term(term)) ?? .init(term: Term(term), sequence: 1)
-        if case .rescuing = purpose { serial.sequence = 0 }
+        if case .followerRepair = purpose { serial.sequence = 0 }
         writer = ObjectWriter(
             log: log, cluster: cluster, serial: serial, random: SplitMix64(seed: seed))
-        if case .continuing = purpose, !plan.needsManifest { begin(with: Manifest()) }
+        if case .newEntries = purpose, !plan.needsManifest { beginManifest(from: Manifest()) }
     }
 
     /// Whether this is a follower's upload of records that the bucket has lost.
-    package var isRescue: Bool { writer.serial.isRescue }
+    package var isFollowerRepair: Bool { writer.serial.isRescue }
 
     /// Runs the next step; blocks on the disk and on the bucket.
     package mutating func step(_ bucket: any Bucket) throws(Failure) {
         precondition(progress == .running, "a step after the last one")
         guard var manifest else {
-            return try Self.inBucket { () throws(BucketError) in try readBase(in: bucket) }
+            return try Self.inBucket { () throws(BucketError) in try readPreviousManifest(in: bucket) }
         }
         if let slice = segments.popFirst() {
             let term = manifest.rows.lastTerm(before: slice.first)
@@ -106,24 +106,24 @@ package struct Upload: Sendable {
         } else if let slice = tail.popFirst() {
             let term = (manifest.tail.last ?? manifest.rows.last)?.lastTerm ?? .zero
             manifest.tail.append(try writer.put(slice, .tail, after: term, in: bucket))
-        } else if isRescue {
+        } else if isFollowerRepair {
             progress = .unchanged
         } else {
             try Self.inBucket { () throws(BucketError) in
-                try putDescription(of: &manifest, in: bucket)
+                try putNextMetadataObject(of: &manifest, in: bucket)
             }
         }
         self.manifest = manifest
     }
 
     /// Reads or inspects the existing archive, and begins the new manifest from it.
-    private mutating func readBase(in bucket: any Bucket) throws(BucketError) {
+    private mutating func readPreviousManifest(in bucket: any Bucket) throws(BucketError) {
         switch purpose {
-        case .continuing:
+        case .newEntries:
             guard var base = plan.base else { preconditionFailure("a manifest without a state") }
             base.start = max(base.start, plan.start)
-            begin(with: try LogArchive(of: log, base, from: UncachedSource(bucket)).manifest())
-        case .mending(let inspection):
+            beginManifest(from: try LogArchive(of: log, base, from: UncachedSource(bucket)).manifest())
+        case .repair(let inspection):
             let inventory = try inspection.run(bucket)
             // Tail objects hold the entries after the last uploaded segment. Without an intact
             // manifest we cannot tell whether the last tail objects are missing, so upload those
@@ -132,16 +132,16 @@ package struct Upload: Sendable {
             isPartial = plan.narrow(
                 to: inventory.segmentGaps.map(\.entries), replacesTail: replacesTail)
             if plan.segments.isEmpty, !replacesTail { progress = .unchanged }
-            begin(with: inventory.manifest)
-        case .skipping(let inventory):
+            beginManifest(from: inventory.manifest)
+        case .skipLostRecords(let inventory):
             gaps = inventory.segmentGaps.map(\.entries)[...]
-            begin(with: inventory.manifest)
-        case .rescuing: begin(with: Manifest())
+            beginManifest(from: inventory.manifest)
+        case .followerRepair: beginManifest(from: Manifest())
         }
     }
 
     /// Starts the new manifest from `base`, and queues the plan's parts of the log for upload.
-    private mutating func begin(with base: Manifest) {
+    private mutating func beginManifest(from base: Manifest) {
         let kept = base.tail.filter {
             plan.keepsTail && $0.end > plan.end && $0.first < plan.tailEnd
         }
@@ -154,25 +154,25 @@ package struct Upload: Sendable {
     ///
     /// First come the placeholders for lost entries, then any full manifest pages, and finally the
     /// manifest.
-    private mutating func putDescription(of manifest: inout Manifest, in bucket: any Bucket)
+    private mutating func putNextMetadataObject(of manifest: inout Manifest, in bucket: any Bucket)
         throws(BucketError)
     {
         let unpaged = manifest.rows.partitionPoint(where: \.isPage)
         if let gap = gaps.popFirst() {
             let term = manifest.rows.lastTerm(before: gap.lowerBound)
             manifest.rows.insertReplacingOverlaps(try writer.putEmpty(gap, after: term, in: bucket))
-        } else if manifest.rows.count - unpaged > pageCount {
-            let indices = unpaged..<(unpaged + pageCount)
+        } else if manifest.rows.count - unpaged > rowsPerPage {
+            let indices = unpaged..<(unpaged + rowsPerPage)
             let rows = Array(manifest.rows[indices])
             let page = try writer.put(Manifest(rows: rows), .page, in: bucket)
             manifest.rows.replaceSubrange(indices, with: [Manifest.Row(page: page, of: rows)])
         } else {
-            progress = .done(try finish(manifest, in: bucket))
+            progress = .done(try putManifest(manifest, in: bucket))
         }
     }
 
     /// Uploads the new manifest, and returns the archive state that refers to it.
-    private mutating func finish(_ manifest: Manifest, in bucket: any Bucket) throws(BucketError)
+    private mutating func putManifest(_ manifest: Manifest, in bucket: any Bucket) throws(BucketError)
         -> ArchiveState
     {
         var state = ArchiveState(
@@ -237,7 +237,7 @@ package struct Upload: Sendable {
                 "the manifest lacks the uploaded segment at \(slice.first)")
         }
         precondition(
-            manifest.rows.count { !$0.isPage } <= pageCount, "a full page is left in the manifest")
+            manifest.rows.count { !$0.isPage } <= rowsPerPage, "a full page is left in the manifest")
         precondition(
             ArchiveState(payload: state.payload) == state, "replicas would reject the new state")
     }

@@ -175,7 +175,7 @@ final class ArchiveAudit {
     /// Checks some logs for lost objects, then starts the next check.
     ///
     /// If the check fails, these logs and all queued logs are postponed.
-    private func check(_ logs: [LogID], reading: ArchiveInspection.Reading?) {
+    private func check(_ logs: [LogID], reading: ArchiveInspection.VerificationScope?) {
         isRunning = true
         checks.check(logs, reading: reading) { [self] result in
             isRunning = false
@@ -215,6 +215,6 @@ final class ArchiveAudit {
         known.unrecorded = unrecorded.sorted { $0.key < $1.key }.map { log, reason in
             ServerReport.Failure(topic: log.topic, partition: log.partition, reason: reason)
         }
-        if exchange(&reportedLosses, with: known) != known { context.command(.noteLosses(known)) }
+        if exchange(&reportedLosses, with: known) != known { context.command(.setArchiveLosses(known)) }
     }
 }

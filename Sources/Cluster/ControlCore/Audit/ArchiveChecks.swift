@@ -34,7 +34,7 @@ final class ArchiveChecks {
         var readSize: UInt64 = 0
         /// The offset at which verification stopped because of its byte limit; `nil` if it was
         /// complete.
-        var unreadStart: Offset?
+        var unverifiedStart: Offset?
     }
 
     /// The maximum number of logs in one check.
@@ -60,7 +60,7 @@ final class ArchiveChecks {
     func register(in handlers: inout PeerHandlers) {
         handlers.add(ArchiveStatesCall.self) { [context] call, _, completion in
             context.ask(.listArchives(call.logs.map(\.group))) {
-                completion($0.map { ArchiveStatesCall.Response(holdings: $0.archives) })
+                completion($0.map { ArchiveStatesCall.Response(holdings: $0.archiveStatuses) })
             }
         }
     }
@@ -83,7 +83,7 @@ final class ArchiveChecks {
 
     /// Checks the archives of up to ``logsMax`` logs, and records the findings.
     func check(
-        _ logs: [LogID], reading: ArchiveInspection.Reading?,
+        _ logs: [LogID], reading: ArchiveInspection.VerificationScope?,
         then completion: @escaping Completion<[Verdict]>
     ) {
         let before = context.state.remote
@@ -131,7 +131,7 @@ final class ArchiveChecks {
 
     /// Checks that the bucket has all objects that the log's leader believes to be archived.
     private func inspect(
-        _ earlier: Verdict, _ copies: LogReplicas, reading: ArchiveInspection.Reading?,
+        _ earlier: Verdict, _ copies: LogReplicas, reading: ArchiveInspection.VerificationScope?,
         damaged: [ArchiveLoss.DamagedObject], pass: Int,
         then completion: @escaping Completion<Verdict>
     ) {
@@ -141,14 +141,14 @@ final class ArchiveChecks {
         var inspection = ArchiveInspection(
             of: verdict.log, state, in: context.state.remote.ancestors + [context.clusterID],
             now: context.now.wall)
-        inspection.reading = reading
+        inspection.verification = reading
         inspection.damaged = damaged
         context.inBucket { [inspection] bucket throws(BucketError) in try inspection.run(bucket) }
             .then { [self] inventory, next in
                 verdict.objectCount = inventory.objectCount
                 verdict.readSize += inventory.readSize
-                verdict.unreadStart = verdict.unreadStart ?? inventory.unreadStart
-                guard inventory.flaw != nil else { return next(.success(verdict)) }
+                verdict.unverifiedStart = verdict.unverifiedStart ?? inventory.unverifiedStart
+                guard inventory.firstProblem != nil else { return next(.success(verdict)) }
                 confirmFlaw(inventory, for: verdict, pass: pass, then: next)
             }
             .run(then: completion)

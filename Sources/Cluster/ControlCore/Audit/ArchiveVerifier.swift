@@ -95,7 +95,7 @@ package final class ArchiveVerifier {
         var report = Report()
         for verdict in verdicts {
             report.readSize += verdict.readSize
-            if let offset = verdict.unreadStart {
+            if let offset = verdict.unverifiedStart {
                 report.next = Cursor(log: verdict.log, offset: offset.rawValue)
             } else if verdict.objectCount > 0 {
                 report.logCount += 1

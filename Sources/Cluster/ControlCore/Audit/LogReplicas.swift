@@ -29,7 +29,7 @@ struct LogReplicas {
     ///
     /// The description names a replica that still has lost records on its disk, if there is one.
     func loss(in inventory: ArchiveInventory) -> ArchiveLoss? {
-        guard let flaw = inventory.flaw, let leader else { return nil }
+        guard let flaw = inventory.firstProblem, let leader else { return nil }
         var loss = ArchiveLoss(log: inventory.log, reason: String(flaw.prefix(400)))
         loss.damaged = Array(inventory.damaged.prefix(ArchiveLoss.damagedMax))
 

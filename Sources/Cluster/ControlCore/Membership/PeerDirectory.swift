@@ -33,7 +33,7 @@ final class PeerDirectory {
     /// Publishes the set of lost servers, and tells the local replicas to refuse their messages.
     private func refuse(_ servers: Set<UInt32>) {
         context.publish(.lost(servers))
-        context.command(.refuse(servers))
+        context.command(.refuseServers(servers))
     }
 
     /// Throws unless the files `store.id` and `cluster.id` belong to the server that wrote the

@@ -72,7 +72,7 @@ final class UnopenedLogSearch {
                 completion(.success(response.logs.map { Finding(server: server, log: $0) }))
             case .failure(let fault) where fault.code == .invalidArgument:
                 // Earlier releases do not know the call.
-                let unknown = logs.filter { !$0.isAside }
+                let unknown = logs.filter { !$0.isFromBeforeRebuild }
                 completion(
                     .success(unknown.map { Finding(server: server, log: $0, isCertain: false) }))
             case .failure(let fault): completion(.failure(fault))
@@ -86,19 +86,19 @@ final class UnopenedLogSearch {
         guard outlook != .election else { return [] }
         let source = open.first { outlook == .restoration($0.survivor.id) }
         return assignments(of: group).flatMap { assigned -> [Finding] in
-            func suspect(isAside: Bool) -> Finding {
+            func suspect(isFromBeforeRebuild: Bool) -> Finding {
                 let log = UnopenedLog(
-                    group: group, assignment: assigned.assignment, isAside: isAside)
+                    group: group, assignment: assigned.assignment, isFromBeforeRebuild: isFromBeforeRebuild)
                 return Finding(server: assigned.server, log: log)
             }
             guard let replica = open.first(where: { $0.survivor.id.server == assigned.server })
             else {
-                return [suspect(isAside: false), suspect(isAside: true)]
+                return [suspect(isFromBeforeRebuild: false), suspect(isFromBeforeRebuild: true)]
             }
             guard let source, !replica.survivor.votes,
                 source.survivor.lastTerm < replica.survivor.term
             else { return [] }
-            return [suspect(isAside: true)]
+            return [suspect(isFromBeforeRebuild: true)]
         }
     }
 
@@ -132,12 +132,12 @@ final class UnopenedLogSearch {
     /// The hint that tells an operator how to deal with an unopened log.
     private static func remedy(for finding: Finding) -> String {
         guard finding.log.group != .metadata else {
-            return finding.log.isAside
+            return finding.log.isFromBeforeRebuild
                 ? "Restart that server; if the directory remains, move it out of the data directory."
                 : "Restart that server."
         }
         let repair =
-            finding.log.isAside
+            finding.log.isFromBeforeRebuild
             ? "To keep their records, see \"Recover from lost disks\" in the cluster guide."
             : "The server's log has the cause; remove it, or stop the server and run "
                 + "`cordwood debug repair`."

@@ -39,7 +39,7 @@ final class Controller {
     private var termState = TermState()
     /// The members that the metadata log's Raft group should have; `nil` unless this server is the
     /// controller.
-    private var goal: RaftGroupTarget?
+    private var target: RaftGroupTarget?
     /// Whether a proposal of maintenance events is in progress.
     private var isTicking = false
     /// Whether a proposal that records completed reassignments is in progress.
@@ -83,14 +83,14 @@ final class Controller {
 
     /// Lets local leaders change the members of their Raft groups, once this server has caught up
     /// with the controller.
-    func confirm(_ goals: [UnconfirmedTarget]) {
+    func confirm(_ targets: [UnconfirmedTarget]) {
         // A catch-up that is already running may have begun before these leaders asked, so it could
         // miss a newer assignment. The leaders will ask again.
         guard !isConfirming else { return }
         isConfirming = true
         proposals.catchUp { [self] result in
             isConfirming = false
-            if case .success = result { context.command(.confirmGoals(goals)) }
+            if case .success = result { context.command(.confirmTargets(targets)) }
         }
     }
 
@@ -100,7 +100,7 @@ final class Controller {
             // Only the controller measures how long servers are unreachable; a new controller
             // starts again from zero.
             termState = TermState()
-            setGoal(nil)
+            setTarget(nil)
         }
         guard !isTicking else { return }
         isTicking = true
@@ -175,7 +175,7 @@ final class Controller {
                 state.server(number).map { ReplicaID(number, of: $0.store, assignment: 1) }
             }
         }
-        setGoal(
+        setTarget(
             RaftGroupTarget(
                 members: Configuration(voters: ids(members.voters), learners: ids(members.learners))
             ))
@@ -184,10 +184,10 @@ final class Controller {
     /// Tells the local replica of the metadata log which members its Raft group should have.
     ///
     /// Does nothing if the replica was already told the same members.
-    private func setGoal(_ wanted: RaftGroupTarget?) {
-        guard wanted != goal else { return }
-        goal = wanted
-        context.command(.setGoal(wanted, of: .metadata))
+    private func setTarget(_ wanted: RaftGroupTarget?) {
+        guard wanted != target else { return }
+        target = wanted
+        context.command(.setTarget(wanted, of: .metadata))
     }
 
     /// Replaces old metadata events by a snapshot of the cluster state, if every server's release

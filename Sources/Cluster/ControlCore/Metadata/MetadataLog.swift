@@ -110,7 +110,7 @@ final class MetadataLog {
             context.log(
                 .error, "cannot read the metadata log; retrying every second",
                 ["error": "\(failure)"])
-            context.command(.check(.metadata))
+            context.command(.checkFiles(.metadata))
         } else if failure == nil, readFailure != nil {
             context.log(.notice, "resumed reading the metadata log")
         }

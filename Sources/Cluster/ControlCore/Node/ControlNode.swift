@@ -249,16 +249,16 @@ package final class ControlNode {
         context.observe(change)
         guard case .report(let report) = change else { return }
         switch report {
-        case .controlling(let leadership): metadata.leadership = leadership
-        case .settled(let groups): controller.settle(groups)
-        case .unconfirmed(let goals): controller.confirm(goals)
+        case .metadataLeadership(let leadership): metadata.leadership = leadership
+        case .reassignmentsCompleted(let groups): controller.settle(groups)
+        case .targetsUnconfirmed(let targets): controller.confirm(targets)
         case .expired(let records): retention.submit(records)
-        case .planned(let pass): retention.submit(pass)
-        case .unsound(let replicas): rebuilds.submit(replicas)
+        case .compactionPlanned(let pass): retention.submit(pass)
+        case .rebuildsNeeded(let replicas): rebuilds.submit(replicas)
         case .suspectArchives(let archives): audit.submit(archives)
         case .transferEnded(let group): leaders.noteEnd(ofTransferOf: group)
         case .failed(let fault): context.failure = fault
-        case .leader, .elected, .inSync, .controllers, .diskIsFull, .capacity:
+        case .leader, .elected, .inSync, .metadataVoters, .diskIsFull, .capacity:
             break
         }
     }

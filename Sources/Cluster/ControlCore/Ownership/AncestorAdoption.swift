@@ -31,7 +31,7 @@ struct AncestorAdoption {
         context.inBucket { bucket throws(BucketError) in
             var heirs: Set<StoreID> = []
             for ancestor in ancestors {
-                heirs.formUnion(try ClusterFolder(of: ancestor, in: bucket).heirs())
+                heirs.formUnion(try ClusterFolder(of: ancestor, in: bucket).dependentClusters())
             }
             return heirs
         }

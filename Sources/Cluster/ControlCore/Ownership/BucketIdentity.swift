@@ -42,7 +42,7 @@ final class BucketIdentity {
         // Ignore a failed read. The server then treats an emptied bucket like wrong settings, and
         // waits for an operator, which is safe.
         mark = try? BucketIdentityFile.read(in: context.directory.path, on: context.directory.fileSystem)
-        sighting = mark?.sighting
+        sighting = mark?.lastFound
     }
 
     /// The random number in the key of the cluster's identity object; `nil` without a bucket.
@@ -55,7 +55,7 @@ final class BucketIdentity {
     /// file.
     func record() {
         guard token != nil || mark != nil else { return }
-        let present = BucketIdentityFile(of: context.clusterID, context.state.remote, sighting: sighting)
+        let present = BucketIdentityFile(of: context.clusterID, context.state.remote, lastFound: sighting)
         // Ignore a failed write: the next call tries again. If the disk has failed, other code that
         // writes to it reports the failure.
         guard present != mark, (try? present.write(in: context.directory)) != nil else { return }

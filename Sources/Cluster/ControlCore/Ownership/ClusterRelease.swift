@@ -57,9 +57,9 @@ struct ClusterRelease {
         context.inBucket { bucket throws(BucketError) in
             var isHeir = false
             for folder in used.map({ ClusterFolder(of: $0, in: bucket) }) where !isHeir {
-                isHeir = try folder.heirs().contains(cluster)
+                isHeir = try folder.dependentClusters().contains(cluster)
             }
-            let heirs = try ClusterFolder(of: cluster, in: bucket).heirs()
+            let heirs = try ClusterFolder(of: cluster, in: bucket).dependentClusters()
             return Dependencies(isHeir: isHeir, heirs: heirs.filter { $0 != cluster })
         }
         .then { dependencies, next throws(Fault) in

@@ -118,7 +118,7 @@ struct DisputeSettlement {
         }
         .then { _, next in
             context.inBucket { bucket throws(BucketError) in
-                try ClusterFolder(of: cluster, in: bucket).remove(heir: cluster)
+                try ClusterFolder(of: cluster, in: bucket).removeMarker(ofDependent: cluster)
             }
             .run(then: next)
         }

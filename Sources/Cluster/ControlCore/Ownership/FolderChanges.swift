@@ -43,7 +43,7 @@ package final class FolderChanges {
         Steps(log.proposals.catchUp)
             .then { [context] _, next in
                 context.inBucket { bucket throws(BucketError) in
-                    try ClusterFolder(of: cluster, in: bucket).heirs()
+                    try ClusterFolder(of: cluster, in: bucket).dependentClusters()
                 }
                 .run(then: next)
             }

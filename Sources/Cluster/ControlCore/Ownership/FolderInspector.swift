@@ -78,7 +78,7 @@ struct FolderInspector {
         let folders = [cluster] + remote.ancestors + (remote.restoration.map { [$0.source] } ?? [])
         context.inBucket { bucket throws(BucketError) in
             for folder in folders {
-                try ClusterFolder(of: folder, in: bucket).keep(for: cluster)
+                try ClusterFolder(of: folder, in: bucket).protectObjects(for: cluster)
             }
         }
         .run(then: completion)
@@ -91,7 +91,7 @@ struct FolderInspector {
     private func yieldToAdoption(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         context.inBucket { bucket throws(BucketError) in
-            try ClusterFolder(of: cluster, in: bucket).remove(heir: cluster)
+            try ClusterFolder(of: cluster, in: bucket).removeMarker(ofDependent: cluster)
         }
         .run { result in completion(.failure(result.failure ?? .bucketChanged)) }
     }

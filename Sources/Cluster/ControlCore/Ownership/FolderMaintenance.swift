@@ -98,8 +98,8 @@ final class FolderMaintenance {
             var running: StoreID?
             for ancestor in ancestors {
                 let folder = ClusterFolder(of: ancestor, in: bucket)
-                try folder.keep(for: cluster)
-                if isOwner, try !folder.yields(to: cluster) { running = ancestor }
+                try folder.protectObjects(for: cluster)
+                if isOwner, try !folder.isInactive(sinceClaimBy: cluster) { running = ancestor }
             }
             return running
         }
@@ -129,9 +129,9 @@ final class FolderMaintenance {
         let ancestors = remote.ancestors
         context.inBucket { bucket throws(BucketError) -> Progress in
             let folder = ClusterFolder(of: release.cluster, in: bucket)
-            guard try folder.yields(to: cluster) else { return .refuted }
+            guard try folder.isInactive(sinceClaimBy: cluster) else { return .refuted }
             for used in ancestors + [cluster] {
-                try ClusterFolder(of: used, in: bucket).remove(heir: release.cluster)
+                try ClusterFolder(of: used, in: bucket).removeMarker(ofDependent: release.cluster)
             }
             guard release.deletesFolder else { return .done }
             return try folder.remove() ? .done : .waiting

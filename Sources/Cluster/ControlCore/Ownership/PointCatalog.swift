@@ -78,7 +78,7 @@ package struct PointCatalog {
         let names = try folder.points()
         var listing = PointListing(
             cluster: cluster, name: try folder.label()?.name, count: names.count,
-            heirs: try folder.heirs().filter { !released.contains($0) },
+            heirs: try folder.dependentClusters().filter { !released.contains($0) },
             claimant: try folder.claims().last?.owner)
         for name in names.suffix(max(0, limit)).reversed() {
             // Skip a restore point that has just expired or is damaged.

@@ -36,12 +36,12 @@ extension UnopenedLog: ByteCodable {
         let number = try reader.read(UInt32.self)
         self.init(
             group: group, assignment: group == .metadata && number == 0 ? nil : number,
-            isAside: try reader.readStrictBool())
+            isFromBeforeRebuild: try reader.readStrictBool())
     }
 
     package func append(to bytes: inout [UInt8]) {
         bytes.write(group)
         bytes.write(assignment ?? 0)
-        bytes.write(isAside)
+        bytes.write(isFromBeforeRebuild)
     }
 }

@@ -147,8 +147,8 @@ final class BucketMonitor {
         where !next.failures.contains(failure) {
             next.failures.append(failure)
         }
-        next.knowsArchiveNotes = gate.level >= ClusterState.lastCopyLevel
-        next.isAbandoned = next.knowsArchiveNotes && remote.token == nil
+        next.supportsArchiveDeletion = gate.level >= ClusterState.lastCopyLevel
+        next.isAbandoned = next.supportsArchiveDeletion && remote.token == nil
         if context.settings.remote == nil, remote.token != nil {
             next.failures = [
                 "the cluster has a bucket, but remote.bucket is not set on this server; set it, or "

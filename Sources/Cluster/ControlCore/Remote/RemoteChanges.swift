@@ -101,7 +101,7 @@ package final class RemoteChanges {
             for cluster in try ClusterFolder.clusters(in: bucket)
             where !needed.contains(cluster) {
                 let folder = ClusterFolder(of: cluster, in: bucket)
-                if try folder.heirs().contains(heir) { try folder.remove(heir: heir) }
+                if try folder.dependentClusters().contains(heir) { try folder.removeMarker(ofDependent: heir) }
             }
         }
         .run(then: completion)
@@ -191,7 +191,7 @@ package final class RemoteChanges {
         throws(BucketError)
     {
         for cluster in source.clusters.reversed() {
-            try ClusterFolder(of: cluster, in: bucket).add(heir: heir)
+            try ClusterFolder(of: cluster, in: bucket).addMarker(ofDependent: heir)
         }
         _ = try RestorePoint.header(source.point.name, of: source.point.cluster, in: bucket)
     }

@@ -86,7 +86,7 @@ final class RestorePointRounds {
     func register(in handlers: inout PeerHandlers) {
         handlers.add(ArchiveCall.self) { [context] call, _, completion in
             context.ask(.archive(call.logs.map(\.group), round: call.round)) {
-                completion($0.map { ArchiveCall.Response(rows: $0.archived) })
+                completion($0.map { ArchiveCall.Response(rows: $0.restorePointRows) })
             }
         }
     }
@@ -170,14 +170,14 @@ final class RestorePointRounds {
             .then { [self] _, next in loadLastPoint(then: next) }
             .then { [self] _, next throws(Fault) in
                 let pass = beginPass(of: round, endingAfterQuarters: 1)
-                poll(pass, for: try groupLogs(), after: lastPoint?.offsets ?? [], then: next)
+                poll(pass, for: try groupLogs(), after: lastPoint?.groupLogs ?? [], then: next)
             }
-            .map { rows in point.offsets = rows }
+            .map { rows in point.groupLogs = rows }
             .then { [self] _, next throws(Fault) in
                 let pass = beginPass(of: round, endingAfterQuarters: 2)
-                poll(pass, for: try groupLogs(), after: lastPoint?.transactions ?? [], then: next)
+                poll(pass, for: try groupLogs(), after: lastPoint?.laterGroupLogs ?? [], then: next)
             }
-            .map { rows in point.transactions = rows }
+            .map { rows in point.laterGroupLogs = rows }
             .then { [self] _, next in
                 let pass = beginPass(of: round, endingAfterQuarters: 4)
                 poll(pass, for: partitions(), after: lastPoint?.partitions ?? [], then: next)

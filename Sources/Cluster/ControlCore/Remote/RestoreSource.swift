@@ -40,8 +40,8 @@ struct RestoreSource: Sendable {
 
     /// The restore point's log states, without duplicates and without logs that have no archive.
     var archivedRows: [RestorePointRow] {
-        let offsets = point.offsets.filter { $0.state != rows[$0.log]?.state }
-        return (offsets + point.transactions + point.partitions).filter { $0.state != nil }
+        let offsets = point.groupLogs.filter { $0.state != rows[$0.log]?.state }
+        return (offsets + point.laterGroupLogs + point.partitions).filter { $0.state != nil }
     }
 
     /// Returns the inspection that checks a log's objects in the bucket; `nil` if the log has no
@@ -79,7 +79,7 @@ struct RestoreSource: Sendable {
         }
         // Verify the tail objects (the entries after the last uploaded segment) now. Once their
         // replay has begun, a damaged object can no longer be skipped.
-        if skipsMissing { inspection.reading = .init(from: state.end.offset) }
+        if skipsMissing { inspection.verification = .init(from: state.end.offset) }
         let inventory = try onBucket { () throws(BucketError) in try inspection.run(bucket) }
         if !skipsMissing, let loss = loss(in: inventory) { throw Fault(.dataLoss, loss.text) }
         return inventory

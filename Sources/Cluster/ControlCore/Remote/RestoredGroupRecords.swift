@@ -35,10 +35,10 @@ struct RestoredGroupRecords {
     func forEachBatch(at now: Timestamp, _ body: (BatchBuffer) throws(Fault) -> Void) throws(Fault)
     {
         var entries: [KeyValue] = []
-        for (key, value) in try replay(source.point.offsets, at: now) {
+        for (key, value) in try replay(source.point.groupLogs, at: now) {
             if let record = try restored(key, value) { entries.append((record.key, record.value)) }
         }
-        for (key, value) in try replay(source.point.transactions, at: now)
+        for (key, value) in try replay(source.point.laterGroupLogs, at: now)
         where try isEnding(key, value) {
             entries.append((key, value))
         }

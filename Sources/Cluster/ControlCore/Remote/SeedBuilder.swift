@@ -151,7 +151,7 @@ struct SeedBuilder: Sendable {
     private func continueArchive(_ inventory: ArchiveInventory, in bucket: any Bucket, of log: Log)
         throws(Fault)
     {
-        var state = inventory.flaw == nil ? inventory.state : try rewrite(inventory, in: bucket)
+        var state = inventory.firstProblem == nil ? inventory.state : try rewrite(inventory, in: bucket)
         state.start = min(max(state.start, log.agreedStart), log.nextOffset)
         try onLog { () throws(LogError) in
             _ = try log.appendControl(.state, payload: state.payload, now: now)
@@ -169,7 +169,7 @@ struct SeedBuilder: Sendable {
         var kept = inventory.state
         if !inventory.tailGaps.isEmpty { kept.tailEnd = kept.end }
         var upload = Upload(
-            .keeping(kept), for: .skipping(inventory), of: seed.log, in: cluster, term: seed.term,
+            .keeping(kept), for: .skipLostRecords(inventory), of: seed.log, in: cluster, term: seed.term,
             seed: random)
         while true {
             do throws(Upload.Failure) {

@@ -167,7 +167,7 @@ final class Sweeper {
         cleanedClusters = sweep.clusters
         let due = logs.filter {
             topics.contains($0.topic)
-                ? sweep.bounds[$0]?.lowest != cleaned[$0] : orphans.contains($0)
+                ? sweep.retainedStates[$0]?.oldest != cleaned[$0] : orphans.contains($0)
         }
         orphans = Set(logs.filter { !topics.contains($0.topic) })
         var deletedCount = 0
@@ -204,11 +204,11 @@ final class Sweeper {
         }
         guard isOrphan || !isHeld(log, from: sweep) else { return completion(.success(0)) }
         context.inBucket { bucket throws(BucketError) -> Int? in
-            isOrphan ? try sweep.remove(log, in: bucket) : try sweep.clean(log, in: bucket)
+            isOrphan ? try sweep.deleteAllObjects(of: log, in: bucket) : try sweep.deleteUnreferencedObjects(of: log, in: bucket)
         }
         .map { [self] count in
             guard let count else { return 0 }
-            cleaned[log] = sweep.bounds[log]?.lowest
+            cleaned[log] = sweep.retainedStates[log]?.oldest
             return count
         }
         .run(then: completion)

@@ -159,7 +159,7 @@ final class RebuildGate {
                 // report instead.
                 case .failure(let fault): fault.code == .invalidArgument ? wanted : []
                 }
-            if !permits.isEmpty { context.command(.stop(permits)) }
+            if !permits.isEmpty { context.command(.stopForRebuild(permits)) }
         }
     }
 

@@ -42,7 +42,7 @@ struct ReplicaAssignment {
         var spec = ReplicaSpec(
             group: RaftGroupID(topic: topic.id, partition: folder.partition), topic: topic.name,
             content: .partition(folder, applied.settings.values),
-            place: place(of: folder, topic.placements[folder.partition]), hasPeers: hasPeers)
+            membership: place(of: folder, topic.placements[folder.partition]), hasPeers: hasPeers)
         spec.initialTerm = Term(initialTerm(of: folder, topic))
         let placement = topic.placements[folder.partition]
         spec.hasCopies = hasPeers && placement.replicas.count > 1
@@ -89,10 +89,10 @@ struct ReplicaAssignment {
 
     /// The members and the leader that a partition's Raft group should have; `nil` if this server
     /// is standalone or has no replica.
-    func goal(of placement: Placement) -> RaftGroupTarget? {
+    func target(of placement: Placement) -> RaftGroupTarget? {
         guard hasPeers, replica(in: placement) != nil else { return nil }
-        var goal = RaftGroupTarget(leader: placement.wanted.voters.first)
-        guard !placement.isSettled else { return goal }
+        var target = RaftGroupTarget(leader: placement.wanted.voters.first)
+        guard !placement.isSettled else { return target }
         func members(_ role: Placement.Role) -> [ReplicaID] {
             placement.replicas.filter { $0.role == role }.compactMap { replica in
                 state.server(replica.server).map {
@@ -100,8 +100,8 @@ struct ReplicaAssignment {
                 }
             }
         }
-        goal.members = Configuration(voters: members(.voter), learners: members(.learner))
-        goal.assignment = placement.assignment
-        return goal
+        target.members = Configuration(voters: members(.voter), learners: members(.learner))
+        target.assignment = placement.assignment
+        return target
     }
 }

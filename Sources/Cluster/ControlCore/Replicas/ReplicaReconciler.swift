@@ -26,7 +26,7 @@ final class ReplicaReconciler {
         var folders: [ReplicaFolder?]
         /// The members and leader that each partition's Raft group should have, by partition
         /// number.
-        var goals: [RaftGroupTarget?]
+        var targets: [RaftGroupTarget?]
     }
 
     /// The changes that the local replicas need in order to match the cluster state.
@@ -145,8 +145,8 @@ final class ReplicaReconciler {
         for entry in deleted {
             let topic = entry.applied.topic
             let groups = entry.folders.indices.map { RaftGroupID(topic: topic.id, partition: $0) }
-            for (group, goal) in zip(groups, entry.goals) where goal != nil {
-                context.command(.setGoal(nil, of: group))
+            for (group, target) in zip(groups, entry.targets) where target != nil {
+                context.command(.setTarget(nil, of: group))
             }
             release(
                 entry.folders.compactMap(\.self),
@@ -190,18 +190,18 @@ final class ReplicaReconciler {
         let before = entries[applied.topic.id]
         let isHeld = holdsGroupLog && topic.id == GroupsTopic.id
         let assignment = assignment
-        var entry = Entry(applied: applied, folders: [], goals: [])
+        var entry = Entry(applied: applied, folders: [], targets: [])
         var staying: [RaftGroupID] = []
         for number in topic.placements.indices {
             let group = RaftGroupID(topic: topic.id, partition: number)
             let isKnown = before?.folders.indices.contains(number) ?? false
-            let goal = isHeld ? nil : assignment.goal(of: topic.placements[number])
-            if goal != (isKnown ? before?.goals[number] : nil) {
-                context.command(.setGoal(goal, of: group))
+            let target = isHeld ? nil : assignment.target(of: topic.placements[number])
+            if target != (isKnown ? before?.targets[number] : nil) {
+                context.command(.setTarget(target, of: group))
             }
             let old = isKnown ? before?.folders[number] : nil
             let new = assignment.folder(topic, number)
-            entry.goals.append(goal)
+            entry.targets.append(target)
             entry.folders.append(new)
             if let old, old != new { plan.leaving.append(old) }
             guard let new else { continue }

@@ -68,7 +68,7 @@ final class RetentionGate {
             case .success:
                 guard context.now.verdict.isCompared else { return }
                 if !expired.isEmpty { context.command(.applyRetention(expired)) }
-                for pass in planned { context.command(.clean(pass)) }
+                for pass in planned { context.command(.runCompaction(pass)) }
                 if failureCount >= Self.failuresBeforeWarning {
                     context.log(.notice, "retention has resumed")
                 }

@@ -168,11 +168,11 @@ package struct ClusterView: Sendable {
             set(Leader(server: server, term: term), nil, of: group, at: now)
         case .inSync(let group, let term, let servers):
             set(Leader(server: own, term: term), servers, of: group, at: now)
-        case .controllers(let voters): controllers = voters
+        case .metadataVoters(let voters): controllers = voters
         case .diskIsFull(let isFull): setFull(own, isFull)
         case .capacity(let capacity): capacities[own] = capacity
-        case .elected, .controlling, .settled, .unconfirmed, .expired, .planned, .transferEnded,
-            .unsound, .suspectArchives,
+        case .elected, .metadataLeadership, .reassignmentsCompleted, .targetsUnconfirmed, .expired, .compactionPlanned, .transferEnded,
+            .rebuildsNeeded, .suspectArchives,
             .failed:
             break
         }

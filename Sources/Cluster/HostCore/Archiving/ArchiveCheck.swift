@@ -17,7 +17,7 @@ package struct ArchiveCheck: Sendable {
         ///
         /// The leader checks them before it removes or resets a replica, because that replica may
         /// have the last copy of some records.
-        case members(ArchiveInspection, any Bucket)
+        case replicaRemoval(ArchiveInspection, any Bucket)
     }
 
     /// The most concurrent checks on a server; its thread pool enforces the limit across shards.
@@ -30,8 +30,8 @@ package struct ArchiveCheck: Sendable {
     package func run() -> BucketError? {
         do throws(BucketError) {
             switch subject {
-            case .eviction(let archive, let offsets): try archive.confirm(offsets)
-            case .members(let inspection, let bucket):
+            case .eviction(let archive, let offsets): try archive.requireObjects(for: offsets)
+            case .replicaRemoval(let inspection, let bucket):
                 guard let gap = try inspection.run(bucket).segmentGaps.first else { break }
                 return BucketError(.missingObject, gap.reason)
             }

@@ -14,7 +14,7 @@ package struct ArchivePermit: Sendable, Equatable {
     ///
     /// A leader exchanges these messages with its followers. Support depends on the cluster's
     /// feature level.
-    package var knowsArchiveNotes = false
+    package var supportsArchiveDeletion = false
     /// Whether the cluster has given up its bucket, so that the archives of its logs cannot be read.
     package var isAbandoned = false
 

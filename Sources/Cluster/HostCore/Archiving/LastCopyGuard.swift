@@ -140,7 +140,7 @@ final class LastCopyGuard {
             guard let state = node.replica(of: group)?.log.retainedArchive else { continue }
             running.insert(group)
             let inspection = losses.inspection(of: group, state, in: cluster, now: node.now.wall)
-            checks.append(ArchiveCheck(group: group, subject: .members(inspection, bucket)))
+            checks.append(ArchiveCheck(group: group, subject: .replicaRemoval(inspection, bucket)))
         }
         return checks
     }

@@ -34,21 +34,21 @@ package final class ReplicaArchiver {
     package static let uploadsMax = 4
     /// The delay between two uploads of lost records by a follower, as a multiple of
     /// ``retryPause``.
-    private static let retryPausesPerRescue: Int64 = 12
+    private static let retryPausesPerFollowerRepair: Int64 = 12
     /// The most upload failures that the server's report lists.
     private static let failuresMax = 3
 
     /// Milliseconds before a failed upload is retried.
     package var retryPause: Int64 = 5000 { didSet { evictor.retryPause = retryPause } }
     /// The number of segment objects that one page of an archive manifest lists.
-    package var pageCount = Upload.pageCount
+    package var rowsPerPage = Upload.rowsPerPage
     package let evictor: ReplicaEvictor
     /// The control plane's decision on whether this server may upload and evict.
     var permit = ArchivePermit() { didSet { evictor.bucket = ownsBucket ? bucket : nil } }
     /// The objects in the bucket that are known to be missing or damaged.
     var losses = KnownArchiveLosses() { didSet { applyLosses(after: oldValue) } }
     /// The uploads that the controller waits for while it creates a restore point.
-    let goals: RestorePointUploads
+    let restorePointUploads: RestorePointUploads
     let lastCopyGuard: LastCopyGuard
 
     private let node: ReplicaNode
@@ -61,10 +61,10 @@ package final class ReplicaArchiver {
     private var groupsToInspect: Set<RaftGroupID> = []
     /// For each log with lost objects, the term in which this shard's leader finished uploading
     /// their records again.
-    private var mendedTerms: [RaftGroupID: Term] = [:]
+    private var repairTerms: [RaftGroupID: Term] = [:]
     /// For each log with lost objects, the time at which a follower on this shard last uploaded the
     /// lost records.
-    private var rescueTimes: [RaftGroupID: Int64] = [:]
+    private var followerRepairTimes: [RaftGroupID: Int64] = [:]
     /// The archives with suspected losses that have yet to be reported to the control plane.
     private var suspects: [SuspectArchive] = []
     /// The Raft groups whose logs had an upload due at the last tick; the most urgent is last.
@@ -80,7 +80,7 @@ package final class ReplicaArchiver {
     init(_ node: ReplicaNode, repairs: ReplicaRepairs) {
         self.node = node
         self.repairs = repairs
-        goals = RestorePointUploads(node)
+        restorePointUploads = RestorePointUploads(node)
         lastCopyGuard = LastCopyGuard(node)
         evictor = ReplicaEvictor(node, repairs: repairs)
     }
@@ -136,10 +136,10 @@ package final class ReplicaArchiver {
 
     func remove(_ group: RaftGroupID) {
         failures[group] = nil
-        mendedTerms[group] = nil
-        rescueTimes[group] = nil
+        repairTerms[group] = nil
+        followerRepairTimes[group] = nil
         groupsToInspect.remove(group)
-        goals.remove(group)
+        restorePointUploads.remove(group)
         evictor.remove(group)
         lastCopyGuard.remove(group)
     }
@@ -147,7 +147,7 @@ package final class ReplicaArchiver {
     // MARK: Lost objects
 
     /// Records that a replica has found a missing or damaged object.
-    package func suspect(_ archive: SuspectArchive) {
+    package func reportLoss(_ archive: SuspectArchive) {
         guard !suspects.contains(archive) else { return }
         suspects.append(archive)
         if node.replica(of: archive.group)?.isReady == true {
@@ -165,9 +165,9 @@ package final class ReplicaArchiver {
     package func end(_ check: ArchiveCheck, _ error: BucketError?) {
         switch check.subject {
         case .eviction: evictor.end(check, error)
-        case .members: lastCopyGuard.end(check, error)
+        case .replicaRemoval: lastCopyGuard.end(check, error)
         }
-        if error?.isLoss == true { suspect(SuspectArchive(check.group)) }
+        if error?.isLoss == true { reportLoss(SuspectArchive(check.group)) }
     }
 
     /// Passes the new list of lost objects to the evictor and the last-copy guard.
@@ -176,25 +176,25 @@ package final class ReplicaArchiver {
     private func applyLosses(after earlier: KnownArchiveLosses) {
         evictor.losses = losses
         lastCopyGuard.losses = losses
-        mendedTerms = mendedTerms.filter { losses.byGroup[$0.key] == earlier.byGroup[$0.key] }
-        rescueTimes = rescueTimes.filter { losses.byGroup[$0.key] == earlier.byGroup[$0.key] }
+        repairTerms = repairTerms.filter { losses.byGroup[$0.key] == earlier.byGroup[$0.key] }
+        followerRepairTimes = followerRepairTimes.filter { losses.byGroup[$0.key] == earlier.byGroup[$0.key] }
     }
 
     /// The offsets that a follower must upload, because it has the last copy of their records.
-    private func offsetsToRescue(of replica: Replica) -> Range<Offset>? {
+    private func lostOffsetsToUpload(of replica: Replica) -> Range<Offset>? {
         guard !replica.isReady, let keeper = losses.byGroup[replica.group]?.keeper,
             keeper.server == replica.id.server,
-            rescueTimes[replica.group].map({
-                node.now.milliseconds - $0 >= Self.retryPausesPerRescue * retryPause
+            followerRepairTimes[replica.group].map({
+                node.now.milliseconds - $0 >= Self.retryPausesPerFollowerRepair * retryPause
             }) ?? true
         else { return nil }
         return Offset(keeper.offsets.lowerBound)..<Offset(keeper.offsets.upperBound)
     }
 
     /// Whether a leader must look for lost objects in its archive, and upload their records again.
-    private func needsMending(_ replica: Replica) -> Bool {
+    private func needsRepair(_ replica: Replica) -> Bool {
         let group = replica.group
-        let isRecorded = losses.byGroup[group] != nil && mendedTerms[group] != replica.raft.term
+        let isRecorded = losses.byGroup[group] != nil && repairTerms[group] != replica.raft.term
         guard !replica.log.mayEndArchive else { return false }
         return (isRecorded || groupsToInspect.contains(group)) && replica.log.retainedArchive != nil
     }
@@ -205,7 +205,7 @@ package final class ReplicaArchiver {
     func tick() {
         guard permit.cluster != nil else { return }
         let replicas = node.sortedReplicas.filter {
-            $0.log.settings.archive.mode != .off || $0.log.archive != nil || goals.has($0.group)
+            $0.log.settings.archive.mode != .off || $0.log.archive != nil || restorePointUploads.isRequested(for: $0.group)
                 || losses.byGroup[$0.group] != nil
         }
         evictor.tick(replicas)
@@ -223,42 +223,42 @@ package final class ReplicaArchiver {
             failures[replica.group].map({ node.now.milliseconds - $0.time >= retryPause }) ?? true
         else { return nil }
         guard replica.isReady else {
-            return offsetsToRescue(of: replica).map { _ in .immediate }
+            return lostOffsetsToUpload(of: replica).map { _ in .immediate }
         }
-        guard !needsMending(replica) else { return .immediate }
-        return replica.log.uploadNeed ?? goals.round(awaiting: replica).map { _ in .waiting(since: node.now.wall) }
+        guard !needsRepair(replica) else { return .immediate }
+        return replica.log.uploadNeed ?? restorePointUploads.round(awaiting: replica).map { _ in .waiting(since: node.now.wall) }
     }
 
     /// Returns the upload steps to run now.
     package func nextSteps() -> [UploadStep] {
-        let confirmed = goals.takeConfirmed()
+        let confirmed = restorePointUploads.takeConfirmedGroups()
         if !confirmed.isEmpty { due.insert(contentsOf: confirmed, at: 0) }
         committing.removeAll { group in
             guard node.replica(of: group)?.log.isArchiveSettled ?? true else { return false }
             due.insert(group, at: 0)
             return true
         }
-        while running.count < Self.uploadsMax, let group = due.popLast() { begin(group) }
+        while running.count < Self.uploadsMax, let group = due.popLast() { beginUpload(of: group) }
         guard !steps.isEmpty else { return [] }
         defer { steps = [] }
         return steps
     }
 
     /// Plans the upload of a Raft group's log and queues its first step, if an upload is still due.
-    private func begin(_ group: RaftGroupID) {
+    private func beginUpload(of group: RaftGroupID) {
         guard let bucket, let cluster = permit.cluster, let replica = node.replica(of: group),
             uploadNeed(of: replica) != nil
         else { return }
-        let round = goals.round(awaiting: replica)
+        let round = restorePointUploads.round(awaiting: replica)
         let now = node.now.wall
         let plan: UploadPlan?
-        var purpose = Upload.Purpose.continuing
-        if let offsets = offsetsToRescue(of: replica) {
+        var purpose = Upload.Purpose.newEntries
+        if let offsets = lostOffsetsToUpload(of: replica) {
             plan = replica.log.planRescue(of: offsets, now: now)
-            purpose = .rescuing
-        } else if needsMending(replica), let state = replica.log.retainedArchive {
-            plan = replica.log.planMending(withTail: replica.isUploaded, now: now)
-            purpose = .mending(losses.inspection(of: group, state, in: cluster, now: now))
+            purpose = .followerRepair
+        } else if needsRepair(replica), let state = replica.log.retainedArchive {
+            plan = replica.log.planMending(withTail: replica.uploadsForRestorePoints, now: now)
+            purpose = .repair(losses.inspection(of: group, state, in: cluster, now: now))
         } else {
             plan = replica.log.planUpload(withTail: round != nil, now: now)
         }
@@ -266,7 +266,7 @@ package final class ReplicaArchiver {
         running[group] = RunningUpload(replica: replica, round: round, loss: losses.byGroup[group])
         let upload = Upload(
             plan, for: purpose, of: LogID(group), in: cluster, term: replica.raft.term.rawValue,
-            seed: random.next(), pageCount: pageCount)
+            seed: random.next(), rowsPerPage: rowsPerPage)
         steps.append(UploadStep(group: group, upload: upload, bucket: bucket))
     }
 
@@ -280,17 +280,17 @@ package final class ReplicaArchiver {
         guard node.replica(of: group) === replica, permit.cluster != nil else { return }
         switch result {
         case .failure(let failure): recordFailure(failure, of: group)
-        case .success(let upload): advance(upload, ended, in: step.bucket)
+        case .success(let upload): continueUpload(upload, ended, in: step.bucket)
         }
     }
 
     /// Continues an upload after a successful step.
     ///
     /// It queues the next step, or appends the log entry that records the finished upload.
-    private func advance(_ upload: Upload, _ ended: RunningUpload, in bucket: any Bucket) {
+    private func continueUpload(_ upload: Upload, _ ended: RunningUpload, in bucket: any Bucket) {
         let group = ended.replica.group
         let replica = ended.replica
-        guard replica.isReady || upload.isRescue else { return events.append((group, .fenced)) }
+        guard replica.isReady || upload.isFollowerRepair else { return events.append((group, .fenced)) }
         switch upload.progress {
         case .running:
             running[group] = ended
@@ -307,16 +307,16 @@ package final class ReplicaArchiver {
 
     private func recordSuccess(of upload: Upload, _ ended: RunningUpload) {
         let group = ended.replica.group
-        if let round = ended.round, upload.plan.isWhole { goals.noteUpload(of: group, for: round) }
-        if case .mending = upload.purpose, !upload.isPartial {
+        if let round = ended.round, upload.plan.isWhole { restorePointUploads.recordUpload(of: group, for: round) }
+        if case .repair = upload.purpose, !upload.isPartial {
             groupsToInspect.remove(group)
             if let loss = ended.loss, loss == losses.byGroup[group] {
-                mendedTerms[group] = ended.replica.raft.term
+                repairTerms[group] = ended.replica.raft.term
             }
         }
-        if upload.isRescue {
-            rescueTimes[group] = node.now.milliseconds
-            suspect(SuspectArchive(group))
+        if upload.isFollowerRepair {
+            followerRepairTimes[group] = node.now.milliseconds
+            reportLoss(SuspectArchive(group))
         }
         if failures.removeValue(forKey: group) != nil { events.append((group, .resumed)) }
         if !committing.contains(group) { committing.append(group) }
@@ -327,10 +327,10 @@ package final class ReplicaArchiver {
         switch failure {
         case .bucket(let error):
             text = error.description
-            if error.isLoss { suspect(SuspectArchive(group)) }
+            if error.isLoss { reportLoss(SuspectArchive(group)) }
         case .local(let error):
             text = error.description
-            if case .damaged(let damage) = error { repairs.suspect(group, store: damage.path) }
+            if case .damaged(let damage) = error { repairs.reportDamage(in: group, store: damage.path) }
         }
         if failures[group]?.text != text { events.append((group, .failed(text))) }
         failures[group] = Failure(text: text, time: node.now.milliseconds)

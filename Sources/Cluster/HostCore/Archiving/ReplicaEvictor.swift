@@ -87,7 +87,7 @@ package final class ReplicaEvictor {
     package func evict(store path: String, of group: RaftGroupID) -> Bool {
         guard bucket != nil, failures[group]?.error.isLoss != true,
             let replica = node.replica(of: group),
-            end(of: .damage(path), in: replica) != nil
+            evictionEnd(for: .damage(path), in: replica) != nil
         else { return false }
         damagedStores[group] = max(path, damagedStores[group] ?? path)
         due.append((group, .damage(path)))
@@ -102,7 +102,7 @@ package final class ReplicaEvictor {
             let causes: [Cause?] = [
                 damagedStores[group].map(Cause.damage), oldest[group].map(Cause.space), .retention,
             ]
-            let cause = causes.compactMap(\.self).first { end(of: $0, in: replica) != nil }
+            let cause = causes.compactMap(\.self).first { evictionEnd(for: $0, in: replica) != nil }
             if case .damage = cause {} else { damagedStores[group] = nil }
             if cause == nil, mayCheck(replica) { failures[group] = nil }
             return cause.map { (group, $0) }
@@ -125,7 +125,7 @@ package final class ReplicaEvictor {
 
     /// The offset up to which segments may be evicted for the given reason; `nil` if no segment
     /// qualifies.
-    private func end(of cause: Cause, in replica: Replica) -> Offset? {
+    private func evictionEnd(for cause: Cause, in replica: Replica) -> Offset? {
         switch cause {
         // Keep segments past their local retention while the log has lost objects. The cause of the
         // loss, such as a bucket lifecycle rule, may delete more objects.
@@ -140,8 +140,8 @@ package final class ReplicaEvictor {
     private func mayCheck(_ replica: Replica) -> Bool {
         guard running[replica.group] == nil else { return false }
         guard let failure = failures[replica.group] else { return true }
-        let mayBeMended = failure.error.isLoss && replica.log.archive?.manifest != failure.manifest
-        return mayBeMended || node.now.milliseconds - failure.time >= retryPause
+        let mayBeRepaired = failure.error.isLoss && replica.log.archive?.manifest != failure.manifest
+        return mayBeRepaired || node.now.milliseconds - failure.time >= retryPause
     }
 
     /// Returns the checks of archived objects to run now, each of which precedes an eviction.
@@ -149,7 +149,7 @@ package final class ReplicaEvictor {
         var checks: [ArchiveCheck] = []
         while running.count < ArchiveCheck.runningMax, let (group, cause) = due.popLast() {
             guard let bucket, let replica = node.replica(of: group), mayCheck(replica),
-                let end = end(of: cause, in: replica), let state = replica.log.retainedArchive
+                let end = evictionEnd(for: cause, in: replica), let state = replica.log.retainedArchive
             else { continue }
             running[group] = RunningCheck(
                 replica: replica, cause: cause, startTime: node.now.milliseconds,
@@ -175,12 +175,12 @@ package final class ReplicaEvictor {
         }
         if let error {
             if error.isLoss, let path = damagedStores.removeValue(forKey: group) {
-                repairs.suspect(group, store: path)
+                repairs.reportDamage(in: group, store: path)
             }
             return
         }
         if node.now.milliseconds - ended.startTime <= Self.checkValidity,
-            let end = end(of: ended.cause, in: replica)
+            let end = evictionEnd(for: ended.cause, in: replica)
         {
             node.evict(before: min(end, ended.end), from: replica)
             due.insert((group, ended.cause), at: 0)

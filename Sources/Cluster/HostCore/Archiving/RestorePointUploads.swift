@@ -17,7 +17,7 @@ internal import Replication
 /// controller's first request.
 final class RestorePointUploads {
     /// The upload of one log that a restore point waits for.
-    private struct Goal {
+    private struct RequestedUpload {
         /// The id of the controller's attempt to create a restore point.
         let round: UInt64
         /// The term in which this replica led when the controller first requested the upload.
@@ -31,8 +31,8 @@ final class RestorePointUploads {
     }
 
     private let node: ReplicaNode
-    private var goals: [RaftGroupID: Goal] = [:]
-    /// The Raft groups whose leadership was confirmed since the last ``takeConfirmed()``.
+    private var requests: [RaftGroupID: RequestedUpload] = [:]
+    /// The Raft groups whose leadership was confirmed since the last ``takeConfirmedGroups()``.
     private var confirmed: [RaftGroupID] = []
     /// The id of the last Raft read that this type has started.
     ///
@@ -43,14 +43,14 @@ final class RestorePointUploads {
     init(_ node: ReplicaNode) { self.node = node }
 
     /// Whether the controller has requested an upload of the Raft group's log for a restore point.
-    func has(_ group: RaftGroupID) -> Bool { goals[group] != nil }
+    func isRequested(for group: RaftGroupID) -> Bool { requests[group] != nil }
 
-    func remove(_ group: RaftGroupID) { goals[group] = nil }
+    func remove(_ group: RaftGroupID) { requests[group] = nil }
 
     /// Removes and returns the Raft groups whose leadership a majority has just confirmed.
     ///
     /// The target offsets of their uploads are now known.
-    func takeConfirmed() -> [RaftGroupID] {
+    func takeConfirmedGroups() -> [RaftGroupID] {
         guard !confirmed.isEmpty else { return [] }
         defer { confirmed = [] }
         return confirmed
@@ -67,37 +67,37 @@ final class RestorePointUploads {
         let log = replica.log
         let term = replica.raft.term
         var row = RestorePointRow(log: LogID(group), state: log.archive, term: term)
-        guard replica.isUploaded || row.state != nil else { return row }
-        guard let goal = goals[group], goal.round == round, goal.term == term else {
+        guard replica.uploadsForRestorePoints || row.state != nil else { return row }
+        guard let request = requests[group], request.round == round, request.term == term else {
             lastRead += 1
-            goals[group] = Goal(round: round, term: term, read: ReadID(lastRead))
+            requests[group] = RequestedUpload(round: round, term: term, read: ReadID(lastRead))
             node.perform(.read(ReadID(lastRead)), of: group)
             return nil
         }
-        guard goal.target != nil, self.round(awaiting: replica) == nil else { return nil }
+        guard request.target != nil, self.round(awaiting: replica) == nil else { return nil }
         if let state = row.state {
             row.start = min(log.logStartOffset, row.end)
             row.lastTerm = log.termHistory.term(at: state.tailEnd.index.previous) ?? .zero
         }
-        if replica.isUploaded { row.coverage = .complete(upTo: node.now.wall) }
-        goals[group]?.isUploaded = true
+        if replica.uploadsForRestorePoints { row.coverage = .complete(upTo: node.now.wall) }
+        requests[group]?.isUploaded = true
         return row
     }
 
     /// The id of the controller's attempt to create a restore point, if that attempt still waits
     /// for this replica's upload.
     func round(awaiting replica: Replica) -> UInt64? {
-        guard let goal = goals[replica.group], let target = goal.target, !goal.isUploaded,
-            goal.term == replica.raft.term, replica.isUploaded,
+        guard let request = requests[replica.group], let target = request.target, !request.isUploaded,
+            request.term == replica.raft.term, replica.uploadsForRestorePoints,
             !replica.log.hasArchived(upTo: target)
         else { return nil }
-        return goal.round
+        return request.round
     }
 
     /// Records that all committed entries were uploaded, and that the new archive state was
     /// appended to the log.
-    func noteUpload(of group: RaftGroupID, for round: UInt64) {
-        if goals[group]?.round == round { goals[group]?.isUploaded = true }
+    func recordUpload(of group: RaftGroupID, for round: UInt64) {
+        if requests[group]?.round == round { requests[group]?.isUploaded = true }
     }
 
     /// Sets an upload's target offset when the leadership is confirmed.
@@ -105,10 +105,10 @@ final class RestorePointUploads {
     /// If the confirmation fails, the upload request is forgotten.
     func handle(_ event: ReplicaEvent, of replica: Replica) {
         switch event {
-        case .readReady(let read, _) where goals[replica.group]?.read == read:
-            goals[replica.group]?.target = replica.log.highWatermark
+        case .readReady(let read, _) where requests[replica.group]?.read == read:
+            requests[replica.group]?.target = replica.log.highWatermark
             confirmed.append(replica.group)
-        case .readFailed(let read) where goals[replica.group]?.read == read: remove(replica.group)
+        case .readFailed(let read) where requests[replica.group]?.read == read: remove(replica.group)
         default: break
         }
     }
@@ -118,7 +118,7 @@ extension Replica {
     /// Whether the log's new records are uploaded for each restore point.
     ///
     /// The logs of consumer groups are always uploaded.
-    var isUploaded: Bool {
+    var uploadsForRestorePoints: Bool {
         log.settings.archive.mode == .uploading || group.topic == GroupsTopic.id
             || group == .consumerGroups
     }

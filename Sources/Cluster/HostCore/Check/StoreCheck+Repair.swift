@@ -36,21 +36,21 @@ extension StoreCheck {
     /// - Returns: The paths of the new files.
     package func repair(newID: StoreID) throws(Fault) -> [String] {
         let lost = losses.map(\.name).filter { isRepairable($0) && $0 != DataDirectory.groupsName }
-        let mark = lost.contains(StoreIDFile.fileName) ? restoredMark(newID: newID) : mark
+        let idFile = lost.contains(StoreIDFile.fileName) ? restoredIDFile(newID: newID) : idFile
         for name in lost {
             do throws(FileError) {
                 if names.contains(name) {
                     try files.rename(path + "/" + name, to: path + "/" + name + DamagedLogFolder.suffix)
                 }
-                if name == StoreIDFile.fileName, let mark {
-                    try LineFile(name, in: path, on: files).write(mark.lines)
+                if name == StoreIDFile.fileName, let idFile {
+                    try LineFile(name, in: path, on: files).write(idFile.lines)
                 } else if name == TopicDeletionCount.fileName {
                     try LineFile(name, in: path, on: files).write(restoredDeletions.lines)
                 } else if name == TopicDefaultsFile.fileName {
                     try LineFile(name, in: path, on: files).write(TopicDefaultsFile(nil).lines)
                 } else {
                     let incarnation =
-                        mark?.id.incarnation(assignment: 1) ?? recordedIncarnation ?? 0
+                        idFile?.id.incarnation(assignment: 1) ?? recordedIncarnation ?? 0
                     try HardStateJournal.create(
                         in: path, on: files, with: restoredRecords(incarnation))
                 }
@@ -65,14 +65,14 @@ extension StoreCheck {
     ///
     /// If the old feature level is lost, the new file states the highest level that this release
     /// knows.
-    private func restoredMark(newID: StoreID) -> StoreIDFile {
-        var id = mark?.id ?? newID
+    private func restoredIDFile(newID: StoreID) -> StoreIDFile {
+        var id = idFile?.id ?? newID
         if let incarnation = recordedIncarnation {
             id.rawValue = (id.rawValue >> 64) << 64 | UInt128(incarnation)
         }
         return StoreIDFile(
             id: metadata.state.clusterID ?? id,
-            featureLevel: mark?.featureLevel ?? ClusterState.knownLevel)
+            featureLevel: idFile?.featureLevel ?? ClusterState.knownLevel)
     }
 
     /// The content for a new `deletions` file.

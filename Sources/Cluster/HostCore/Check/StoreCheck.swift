@@ -40,7 +40,7 @@ package final class StoreCheck {
     /// The names of the files and folders in `partitions/`.
     let partitionNames: [String]
     /// The content of `store.id`; `nil` if the file is missing or damaged.
-    let mark: StoreIDFile?
+    let idFile: StoreIDFile?
     /// The content of `cluster.id`; `nil` if the file is missing or cannot be parsed.
     let membership: StoreMembership?
     /// Whether ``UnusedStore`` is emptying the directory; missing files are then no damage.
@@ -85,8 +85,8 @@ package final class StoreCheck {
             unreadable.append(Loss(name, in: path, "is damaged"))
             return nil
         }
-        mark = try read(StoreIDFile.fileName) { StoreIDFile($0) }
-        try mark?.requireKnownLevel(in: path)
+        idFile = try read(StoreIDFile.fileName) { StoreIDFile($0) }
+        try idFile?.requireKnownLevel(in: path)
         let membershipLines = try LineFile(DataDirectory.membershipName, in: path, on: files)
             .readLines()
         isBeingReset = membershipLines == [UnusedStore.marker[...]]
@@ -94,7 +94,7 @@ package final class StoreCheck {
         if membershipLines == nil {
             _ = try read(DataDirectory.promiseName, as: DataDirectory.promise)
         }
-        _ = try read(DataDirectory.lostName, as: DataDirectory.lostServers)
+        _ = try read(DataDirectory.lostServersName, as: DataDirectory.lostServers)
         _ = try read(TopicDeletionCount.fileName) { TopicDeletionCount(lines: $0) }
         _ = try read(TopicDefaultsFile.fileName) { TopicDefaultsFile(lines: $0) }
         // A server adds its startup id to `cluster.id` before it votes. So if that file lists no
@@ -158,7 +158,7 @@ package final class StoreCheck {
     package var losses: [Loss] {
         guard !isBeingReset else { return [] }
         let known = unreadable.map(\.name)
-        let found = [identityLoss] + (isMember ? [] : [outdatedJournal, missingGroups])
+        let found = [identityLoss] + (isMember ? [] : [outdatedJournalLoss, missingGroupsLoss])
         return unreadable + found.compactMap(\.self).filter { !known.contains($0.name) }
     }
 
@@ -173,7 +173,7 @@ package final class StoreCheck {
     /// The problem with `store.id` or `cluster.id`, if either is missing or contradicts other
     /// files.
     private var identityLoss: Loss? {
-        guard let id = mark?.id else {
+        guard let id = idFile?.id else {
             return hasLogs || !records.isEmpty
                 ? Loss(StoreIDFile.fileName, in: path, "is missing") : nil
         }
@@ -183,15 +183,15 @@ package final class StoreCheck {
         if identity.contradicts(metadata.state, asMemberOf: membership?.cluster) {
             return Loss(StoreIDFile.fileName, in: path, "or cluster.id contradicts the metadata log")
         }
-        return foreignJournal
+        return foreignJournalLoss
     }
 
     /// The problem to report if the journal was written under a different store id.
-    private var foreignJournal: Loss? {
+    private var foreignJournalLoss: Loss? {
         // Check only the metadata log's record: a replica that was assigned to this server later
         // has a different incarnation id.
         let incarnation = record(of: .metadata)?.incarnation
-        guard !isBeingReset, let incarnation, let id = mark?.id,
+        guard !isBeingReset, let incarnation, let id = idFile?.id,
             incarnation != id.incarnation(assignment: 1)
         else {
             return nil
@@ -203,7 +203,7 @@ package final class StoreCheck {
     ///
     /// A replica syncs its vote before it writes the first entry of a term. The vote stays in the
     /// journal for as long as the log exists.
-    private var outdatedJournal: Loss? {
+    private var outdatedJournalLoss: Loss? {
         if record(of: .metadata)?.state.term ?? .zero < metadata.electedTerm {
             return Loss(HardStateJournal.name, in: path, "is older than the metadata log")
         }
@@ -228,7 +228,7 @@ package final class StoreCheck {
 
     /// The problem to report if `groups/` is missing, although the journal of votes has a record
     /// for the consumer groups' log.
-    private var missingGroups: Loss? {
+    private var missingGroupsLoss: Loss? {
         guard record(of: .consumerGroups) != nil, !names.contains(DataDirectory.groupsName) else {
             return nil
         }
@@ -247,7 +247,7 @@ package final class StoreCheck {
         try refuse(isMember ? unreadable : losses)
         // Refuse a journal from another data directory: with that journal, the server would treat
         // no metadata event as committed.
-        guard let loss = foreignJournal else { return }
+        guard let loss = foreignJournalLoss else { return }
         throw Fault(.dataLoss, loss.description, hint: Self.remedy)
     }
 

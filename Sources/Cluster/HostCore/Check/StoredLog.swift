@@ -17,16 +17,16 @@ package struct StoredLog: Sendable {
     /// If it is `nil`, the hash is read from the log's files.
     var group: UInt64?
     /// The part of the log that the journal of votes records as durable.
-    var vouched = DurableExtent.none
+    var durableExtent = DurableExtent.none
     /// The part of a compacted log from which tombstones may have been purged.
     var purge = PurgeExtent.none
     /// The index up to which the log must have the entries that were synced but not known to be
     /// committed.
-    var pinned = LogIndex.zero
+    var syncedIndex = LogIndex.zero
     /// The index and term of the last entry that the journal records as synced.
     ///
     /// If a segment file has a lower term at this index, the file is an outdated copy.
-    var witness = EntryWitness()
+    var lastSyncedEntry = EntryWitness()
     /// Whether the partition has at least two voters on other servers.
     ///
     /// If so, a starting server rebuilds a log whose segment files may be outdated.
@@ -56,8 +56,8 @@ package struct StoredLog: Sendable {
         }
         guard names?.isEmpty ?? true else {
             var report = try LogVerifier.verify(
-                directory: path, group: group, on: files, vouched: vouched, purge: purge,
-                pinned: pinned, witness: witness, isMended: hasCopies, progress: progress)
+                directory: path, group: group, on: files, vouched: durableExtent, purge: purge,
+                pinned: syncedIndex, witness: lastSyncedEntry, isMended: hasCopies, progress: progress)
             guard report.mayHaveOlderStores, hasTwoOtherVoters else { return report }
             report.mayHaveOlderStores = false
             report.damages.append(
@@ -67,8 +67,8 @@ package struct StoredLog: Sendable {
             return report
         }
         var report = LogVerifier.Report(directory: path)
-        if needsFiles || vouched != .none || needsFolder && names == nil {
-            let lost = min(vouched.start, vouched.end).rawValue..<vouched.end.rawValue
+        if needsFiles || durableExtent != .none || needsFolder && names == nil {
+            let lost = min(durableExtent.start, durableExtent.end).rawValue..<durableExtent.end.rawValue
             report.damages = [
                 Damage(
                     offsets: lost, path: path, position: 0,
@@ -93,13 +93,13 @@ package struct StoredLog: Sendable {
             throw .file(error)
         }
         let report = try LogRepair.repair(
-            directory: path, group: group, on: files, vouched: vouched)
-        guard pinned > vouched.index else { return report }
+            directory: path, group: group, on: files, vouched: durableExtent)
+        guard syncedIndex > durableExtent.index else { return report }
         // Some entries were synced but not known to be committed, and the journal has no offsets
         // for them. If these entries are lost, replace them with a gap entry that covers no
         // offsets.
-        var extent = vouched
-        extent.index = pinned
+        var extent = durableExtent
+        extent.index = syncedIndex
         _ = try LogRepair.repair(directory: path, group: group, on: files, vouched: extent)
         return report
     }
@@ -128,15 +128,15 @@ extension StoreCheck {
                 log.needsFolder = isJournalLost && !isMember && id != .consumerGroups
                 return log
             }
-            guard !trustsID || mark?.id.incarnation(assignment: assignment) == record.incarnation
+            guard !trustsID || idFile?.id.incarnation(assignment: assignment) == record.incarnation
             else {
                 return log
             }
-            log.vouched = record.durable
+            log.durableExtent = record.durable
             log.purge = record.purge
             log.needsFolder = true
-            log.pinned = record.pinnedIndex
-            log.witness = record.lastEntry
+            log.syncedIndex = record.pinnedIndex
+            log.lastSyncedEntry = record.lastEntry
             return log
         }
         var logs = [log("meta", .metadata, RaftGroupID.metadata.high)]

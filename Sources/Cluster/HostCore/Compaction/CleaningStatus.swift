@@ -20,16 +20,16 @@ package struct CleaningStatus: Sendable {
 
 extension ServerReport {
     /// Adds the compaction failures and delays of the server's replicas.
-    package mutating func add(_ cleanings: [CleaningStatus]) {
-        for facts in cleanings {
-            let topic = facts.group.topic
-            let partition = facts.group.partition
-            if let reason = facts.failure {
+    package mutating func add(_ cleaningStatuses: [CleaningStatus]) {
+        for status in cleaningStatuses {
+            let topic = status.group.topic
+            let partition = status.group.partition
+            if let reason = status.failure {
                 cleaningFailures.append(Failure(topic: topic, partition: partition, reason: reason))
             }
-            guard !facts.lateServers.isEmpty else { continue }
+            guard !status.lateServers.isEmpty else { continue }
             delayedPurges.append(
-                DelayedPurge(topic: topic, partition: partition, servers: facts.lateServers))
+                DelayedPurge(topic: topic, partition: partition, servers: status.lateServers))
         }
     }
 }

@@ -108,8 +108,8 @@ package final class ReplicaCleaner {
     }
 
     /// The compaction state of each replica of a compacted topic.
-    package var facts: [CleaningStatus] {
-        compacted.map { replica in
+    package var statuses: [CleaningStatus] {
+        compactedReplicas.map { replica in
             let isLate = replica.log.horizonWait >= Self.intervalsUntilLate * settings.interval
             return CleaningStatus(
                 group: replica.group, dirtySize: replica.log.dirtySize,
@@ -120,7 +120,7 @@ package final class ReplicaCleaner {
     }
 
     /// The replicas whose logs have compaction enabled.
-    private var compacted: [Replica] {
+    private var compactedReplicas: [Replica] {
         node.sortedReplicas.filter { $0.log.settings.compaction != nil }
     }
 
@@ -133,7 +133,7 @@ package final class ReplicaCleaner {
 
     /// Removes and returns the planned compaction pass whose topic settings the control plane must
     /// confirm.
-    func takePlanned() -> PlannedCompaction? { unreportedPass.take() }
+    func takePlannedCompaction() -> PlannedCompaction? { unreportedPass.take() }
 
     /// Lets a planned compaction pass run, after the control plane has confirmed the topic's
     /// settings.
@@ -156,11 +156,11 @@ package final class ReplicaCleaner {
 
     /// Returns the compaction step to run now, if any.
     package func nextStep() -> CleaningStep? {
-        if now >= nextScanTime ?? now { scan() }
+        if now >= nextScanTime ?? now { findLogsToCompact() }
         if case .unconfirmed(let deadline) = current?.phase, now >= deadline { endPass() }
         guard now >= nextStepTime else { return nil }
-        if current == nil { begin() }
-        if current?.phase == .awaitingLog { advance() }
+        if current == nil { beginPass() }
+        if current?.phase == .awaitingLog { applyLastStep() }
         guard let next = current, next.phase == .ready else { return nil }
         current?.phase = .running
         nextStepTime = now
@@ -183,18 +183,18 @@ package final class ReplicaCleaner {
         current?.readBytes = step.pass.readBytes
         current?.writtenBytes = step.pass.writtenBytes
         current?.phase = .ready
-        if let error, !ended.isAbandoned { fail(step.group, error) }
-        if ended.isAbandoned || error != nil { endPass() } else { advance() }
+        if let error, !ended.isAbandoned { recordFailure(step.group, error) }
+        if ended.isAbandoned || error != nil { endPass() } else { applyLastStep() }
     }
 
     /// Finds the logs that need compaction, and sorts them by urgency.
-    private func scan() {
+    private func findLogsToCompact() {
         nextScanTime = now + settings.interval
         var needs: [(need: Log.CleaningNeed, group: RaftGroupID)] = []
         let groupsAwaitingRebuild = repairs.groupsAwaitingRebuild
-        for replica in compacted {
+        for replica in compactedReplicas {
             node.tickCleaning(
-                of: replica, allReplicasAreMembers: reconciler.confirmSettled(replica))
+                of: replica, allReplicasAreMembers: reconciler.confirmNoReassignment(replica))
             // Skip a log that waits for its rebuild: compaction would treat outdated segment files
             // as current.
             if replica.log.mayHaveOlderStores, groupsAwaitingRebuild.contains(replica.group) {
@@ -212,7 +212,7 @@ package final class ReplicaCleaner {
     }
 
     /// Starts a compaction pass on the most urgent log, unless another shard is compacting.
-    private func begin() {
+    private func beginPass() {
         if !due.isEmpty {
             wantsCleaningTurn = true
             guard node.takeCleaningTurn() else {
@@ -252,13 +252,13 @@ package final class ReplicaCleaner {
 
     /// Applies the result of the last compaction step to the log, and decides whether the
     /// compaction pass continues.
-    private func advance() {
+    private func applyLastStep() {
         guard let replica = current?.replica, let pass = current?.pass else { return }
         current?.phase = .ready
         do throws(LogError) {
             switch try node.advance(pass, of: replica) {
             case .continuing, .swapped: break
-            case .waiting: wait(for: replica)
+            case .waiting: waitForCommit(of: replica)
             case .obsolete: current?.isAbandoned = true
             case .finished:
                 endPass()
@@ -271,7 +271,7 @@ package final class ReplicaCleaner {
             }
         } catch {
             current?.isAbandoned = true
-            fail(replica.group, error)
+            recordFailure(replica.group, error)
         }
     }
 
@@ -279,7 +279,7 @@ package final class ReplicaCleaner {
     ///
     /// If the partition has no leader, the pass is abandoned instead, so that other logs can be
     /// compacted.
-    private func wait(for replica: Replica) {
+    private func waitForCommit(of replica: Replica) {
         guard replica.raft.leader != nil else {
             current?.isAbandoned = true
             return
@@ -288,10 +288,10 @@ package final class ReplicaCleaner {
         nextStepTime = max(nextStepTime, now + Self.pollInterval)
     }
 
-    private func fail(_ group: RaftGroupID, _ error: LogError) {
+    private func recordFailure(_ group: RaftGroupID, _ error: LogError) {
         failures[group] = (error, now)
         due.removeAll { $0 == group }
         events.append((group, .failed(error)))
-        if case .damaged(let damage) = error { repairs.suspect(group, store: damage.path) }
+        if case .damaged(let damage) = error { repairs.reportDamage(in: group, store: damage.path) }
     }
 }

@@ -71,7 +71,7 @@ package final class ReplicaDownloader {
                 || $0.log.settings.archive.mode.endsArchive && $0.log.hasObjects
         }
         for replica in replicas {
-            node.tickArchiveEnding(of: replica, mayAsk: archiver.permit.knowsArchiveNotes)
+            node.tickArchiveEnding(of: replica, mayAsk: archiver.permit.supportsArchiveDeletion)
             if archiver.permit.isAbandoned { node.endAbandonedArchive(of: replica) }
         }
         due = replicas.filter(needsDownload).map(\.group).reversed()
@@ -91,7 +91,7 @@ package final class ReplicaDownloader {
             installOrDiscard(current, mayInstall: !isChangingFiles(current.replica.group))
         }
         guard !archiver.evictor.isShortOfSpace else { return nil }
-        while current == nil, let group = due.popLast() { begin(group) }
+        while current == nil, let group = due.popLast() { beginDownload(of: group) }
         guard let next = current, !next.isRunning, !next.download.isFinished else { return nil }
         current?.isRunning = true
         return DownloadStep(group: next.replica.group, download: next.download)
@@ -104,13 +104,13 @@ package final class ReplicaDownloader {
         }
         current?.isRunning = false
         guard let failure else { return }
-        discard()
+        discardDownload()
         if node.replica(of: step.group) === replica { recordFailure(failure, of: replica) }
     }
 
     /// Starts the download of a replica's next evicted segment, unless the last download failed
     /// recently.
-    private func begin(_ group: RaftGroupID) {
+    private func beginDownload(of group: RaftGroupID) {
         guard let replica = node.replica(of: group), needsDownload(replica),
             failures[group].map({ node.now.milliseconds - $0.time >= archiver.retryPause }) ?? true
         else { return }
@@ -132,12 +132,12 @@ package final class ReplicaDownloader {
     private func installOrDiscard(_ current: ActiveDownload, mayInstall: Bool) {
         let replica = current.replica
         let group = current.replica.group
-        guard node.replica(of: group) === replica, needsDownload(replica) else { return discard() }
+        guard node.replica(of: group) === replica, needsDownload(replica) else { return discardDownload() }
         guard current.download.isFinished, mayInstall else { return }
         do throws(LogError) {
             switch try node.install(current.download.segment, in: replica) {
             case .waiting: break
-            case .obsolete: discard()
+            case .obsolete: discardDownload()
             case .installed:
                 self.current = nil
                 failures[group] = nil
@@ -148,13 +148,13 @@ package final class ReplicaDownloader {
                 }
             }
         } catch {
-            discard()
+            discardDownload()
             recordFailure(.local(error), of: replica)
         }
     }
 
     /// Abandons the current download, and discards the data that it has written.
-    private func discard() {
+    private func discardDownload() {
         guard let replica = current.take()?.replica else { return }
         // The files of a replica that was removed are not touched again.
         if node.replica(of: replica.group) === replica { replica.log.discardDownload() }
@@ -169,19 +169,19 @@ package final class ReplicaDownloader {
         let text = "the download of the offsets before \(replica.log.localStart) waits: \(reason)"
         if failures[replica.group]?.text != text { events.append((replica.group, .failed(text))) }
         failures[replica.group] = Failure(text: text, time: node.now.milliseconds)
-        if case .bucket(let error) = failure, error.isLoss { replaceObject(of: replica, text) }
+        if case .bucket(let error) = failure, error.isLoss { recoverLostRecords(of: replica, text) }
     }
 
     /// Starts to recover the records of a lost object from another replica, if any replica has
     /// them.
-    private func replaceObject(of replica: Replica, _ reason: String) {
+    private func recoverLostRecords(of replica: Replica, _ reason: String) {
         let group = replica.group
         let start = replica.log.localStart
         if replica.log.retainedArchive != nil, !replica.hasRefusedArchiveEnd {
             // Report the lost object. The control plane records the loss, and tells a replica to
             // upload the records again.
             let offsets = start.advanced(by: -1)..<start.advanced(by: 1)
-            archiver.suspect(SuspectArchive(group, offsets: offsets))
+            archiver.reportLoss(SuspectArchive(group, offsets: offsets))
         } else if replica.lacksLeadersRecords {
             repairs.scheduleRebuild(group, because: reason)
         } else if let voter = replica.voterWithOlderRecords {

@@ -37,11 +37,11 @@ struct DeletionBarrier {
     ///
     /// Before this method returns `nil`, it starts the missing write or sync of the journal. After
     /// any other result, the next call begins a new wait.
-    mutating func pass(at node: ReplicaNode) -> DeletionPermit? {
-        guard let permit = decide(at: node) else { return nil }
+    mutating func permit(at node: ReplicaNode) -> DeletionPermit? {
+        guard let decision = decide(at: node) else { return nil }
         awaitedCommit = nil
         recordCount = nil
-        return permit
+        return decision
     }
 
     private mutating func decide(at node: ReplicaNode) -> DeletionPermit? {

@@ -8,24 +8,24 @@ internal import Replication
 
 /// Changes the members and the leader of Raft groups to those that the control plane has chosen.
 ///
-/// The chosen members and leader are the Raft group's goal, a ``RaftGroupTarget``. The reconciler
+/// The chosen members and leader are the Raft group's target, a ``RaftGroupTarget``. The reconciler
 /// acts only on the Raft groups that this shard leads. It changes the members before the leader.
 ///
 /// If Raft refuses a change that is not possible yet, the reconciler retries at the next tick.
 ///
-/// Invariant: a leader changes the members only toward a goal that was current at some time in the
-/// leader's term. An older goal could undo an earlier leader's change, and bring back replicas that
-/// are being deleted.
+/// Invariant: a leader changes the members only toward a target that was current at some time in
+/// the leader's term. An older target could undo an earlier leader's change, and bring back
+/// replicas that are being deleted.
 final class RaftGroupReconciler {
     /// The reconciler's state for an open replica.
     private final class ReplicaState {
         /// The log's sync policy while no other server has a replica of the log.
-        var syncingAlone: SyncPolicy
-        /// Whether `syncingAlone` applies even if the partition has other replicas, as in
+        var unreplicatedSyncPolicy: SyncPolicy
+        /// Whether `unreplicatedSyncPolicy` applies even if the partition has other replicas, as in
         /// benchmarks.
-        var isRelaxed = false
+        var relaxesReplication = false
         /// Whether the replica waits to be rebuilt, so that another replica should lead.
-        var isUnsound = false
+        var awaitsRebuild = false
         var changeTracker = ReplicaChangeTracker()
         /// The in-sync voters that were last reported to the control plane, and the term of that
         /// report.
@@ -34,11 +34,11 @@ final class RaftGroupReconciler {
         /// monotonic clock.
         var lastTransfer: Int64?
 
-        /// The term in which the control plane last confirmed that the Raft group's goal is
+        /// The term in which the control plane last confirmed that the Raft group's target is
         /// current.
         var confirmedTerm: Term?
 
-        init(syncingAlone: SyncPolicy) { self.syncingAlone = syncingAlone }
+        init(unreplicatedSyncPolicy: SyncPolicy) { self.unreplicatedSyncPolicy = unreplicatedSyncPolicy }
     }
 
     /// The most leadership transfers to preferred leaders per second.
@@ -59,21 +59,21 @@ final class RaftGroupReconciler {
     private var states: [RaftGroupID: ReplicaState] = [:]
     /// The wanted members and leader of each Raft group.
     ///
-    /// They are kept apart from `states`, because a goal may arrive before its replica opens, and
+    /// They are kept apart from `states`, because a target may arrive before its replica opens, and
     /// must survive when the replica is reopened.
-    private var goals: [RaftGroupID: RaftGroupTarget] = [:]
+    private var targets: [RaftGroupID: RaftGroupTarget] = [:]
     /// The Raft groups whose wanted members may be outdated.
     ///
-    /// The next tick asks the control plane to confirm that their goals are current.
+    /// The next tick asks the control plane to confirm that their targets are current.
     private var unconfirmed: [UnconfirmedTarget] = []
     /// The conditions for leadership transfers; `nil` until the control plane has set them.
     var policy: LeaderPolicy? { didSet { version &+= 1 } }
-    /// A counter that is incremented whenever a goal or the leader policy changes.
+    /// A counter that is incremented whenever a target or the leader policy changes.
     private var version: UInt64 = 0
 
     private var localServer: UInt32 { UInt32(truncatingIfNeeded: node.settings.node) }
     /// Whether this server may not lead, and must transfer all its leaderships.
-    private var isIneligible: Bool { policy.map { !$0.eligible.contains(localServer) } ?? false }
+    private var isIneligibleToLead: Bool { policy.map { !$0.eligible.contains(localServer) } ?? false }
 
     init(
         _ node: ReplicaNode, permits: StopPermits, lastCopyGuard: LastCopyGuard, leaderPause: Int64
@@ -84,83 +84,83 @@ final class RaftGroupReconciler {
         self.leaderPause = leaderPause
     }
 
-    func add(_ replica: Replica, syncingAlone: SyncPolicy, isRelaxed: Bool) {
-        states[replica.group] = ReplicaState(syncingAlone: syncingAlone)
-        states[replica.group]?.isRelaxed = isRelaxed
+    func add(_ replica: Replica, unreplicatedSyncPolicy: SyncPolicy, relaxesReplication: Bool) {
+        states[replica.group] = ReplicaState(unreplicatedSyncPolicy: unreplicatedSyncPolicy)
+        states[replica.group]?.relaxesReplication = relaxesReplication
         updateSyncPolicy(of: replica)
     }
 
     func remove(_ group: RaftGroupID) { states[group] = nil }
 
-    func setGoal(_ goal: RaftGroupTarget?, of group: RaftGroupID) {
-        goals[group] = goal
+    func setTarget(_ target: RaftGroupTarget?, of group: RaftGroupID) {
+        targets[group] = target
         version &+= 1
     }
 
-    /// Starts the membership changes for goals that the control plane has confirmed as current.
+    /// Starts the membership changes for targets that the control plane has confirmed as current.
     ///
     /// Skips a Raft group whose leader or term has changed since it asked for the confirmation.
-    func confirm(_ goals: [UnconfirmedTarget]) {
-        for goal in goals {
-            guard let replica = node.replica(of: goal.group), replica.isReady,
-                replica.raft.term == goal.term
+    func confirm(_ targets: [UnconfirmedTarget]) {
+        for target in targets {
+            guard let replica = node.replica(of: target.group), replica.isReady,
+                replica.raft.term == target.term
             else { continue }
-            states[goal.group]?.confirmedTerm = goal.term
+            states[target.group]?.confirmedTerm = target.term
             changeMembers(of: replica)
         }
     }
 
     /// Returns whether a leader knows that no reassignment of its partition is in progress.
     ///
-    /// If the leader's goal may be outdated, this method asks the control plane to confirm the
-    /// goal, and returns `false`.
+    /// If the leader's target may be outdated, this method asks the control plane to confirm the
+    /// target, and returns `false`.
     ///
     /// A replica that has left the Raft group keeps its log until the reassignment is complete.
     /// Another reassignment can bring that replica back.
-    func confirmSettled(_ leader: Replica) -> Bool {
-        // A standalone server has no goals, because its partitions are never reassigned.
-        guard let goal = goals[leader.group] else { return true }
-        guard leader.isReady, goal.members == nil else { return false }
+    func confirmNoReassignment(_ leader: Replica) -> Bool {
+        // A standalone server has no targets, because its partitions are never reassigned.
+        guard let target = targets[leader.group] else { return true }
+        guard leader.isReady, target.members == nil else { return false }
         if states[leader.group]?.confirmedTerm == leader.raft.term { return true }
         unconfirmed.append(UnconfirmedTarget(group: leader.group, term: leader.raft.term))
         return false
     }
 
     /// Records that a replica was elected, which delays its next leadership transfer.
-    func noteElection(of group: RaftGroupID) { states[group]?.lastTransfer = node.now.milliseconds }
+    func recordElection(of group: RaftGroupID) { states[group]?.lastTransfer = node.now.milliseconds }
 
     /// Makes a replica that waits to be rebuilt hand over its leadership.
     ///
     /// The rebuild needs a majority without this replica, and a follower may be waiting for entries
     /// that this replica cannot read.
-    func noteUnsound(_ group: RaftGroupID) {
-        states[group]?.isUnsound = true
-        states[group]?.changeTracker.renew()
+    func requireHandover(of group: RaftGroupID) {
+        states[group]?.awaitsRebuild = true
+        states[group]?.changeTracker.requestChecks()
     }
 
-    /// Takes the next step toward the goal of each replica that may have changed, and returns these
-    /// replicas.
+    /// Takes the next step toward the target of each replica that may have changed, and returns
+    /// these replicas.
     func tick(into reports: inout [ReplicaReport]) -> [Replica] {
         var active: [Replica] = []
         var settled: [CompletedReassignment] = []
         for replica in node.sortedReplicas {
             guard let state = states[replica.group],
-                state.changeTracker.isDue(inputCount: replica.inputCount, view: version)
+                state.changeTracker.isDue(inputCount: replica.inputCount, version: version)
             else { continue }
             active.append(replica)
             updateSyncPolicy(of: replica)
-            if hasPendingWork(replica) { state.changeTracker.renew() }
+            if hasPendingWork(replica) { state.changeTracker.requestChecks() }
             guard replica.isReady else { continue }
             let group = replica.group
             let term = replica.raft.term
-            if let goal = goals[group], let wanted = goal.members, replica.raft.membersAreSettled {
+            if let target = targets[group], let wanted = target.members, replica.raft.membersAreSettled {
                 if replica.raft.configuration == wanted {
-                    if let assignment = goal.assignment {
+                    if let assignment = target.assignment {
                         settled.append(CompletedReassignment(group: group, assignment: assignment))
                     }
                 } else if group == .metadata || state.confirmedTerm == term {
-                    // The metadata log's goal needs no confirmation: the log's leader is the
-                    // controller, which sets that goal.
+                    // The metadata log's target needs no confirmation: the log's leader is the
+                    // controller, which sets that target.
                     changeMembers(of: replica)
                 } else {
                     unconfirmed.append(UnconfirmedTarget(group: group, term: term))
@@ -168,9 +168,9 @@ final class RaftGroupReconciler {
             }
             reportInSyncVoters(of: replica, state, into: &reports)
         }
-        moveLeaders(of: active)
-        if !settled.isEmpty { reports.append(.settled(settled)) }
-        if !unconfirmed.isEmpty { reports.append(.unconfirmed(unconfirmed)) }
+        transferLeaderships(of: active)
+        if !settled.isEmpty { reports.append(.reassignmentsCompleted(settled)) }
+        if !unconfirmed.isEmpty { reports.append(.targetsUnconfirmed(unconfirmed)) }
         unconfirmed = []
         return active
     }
@@ -180,8 +180,8 @@ final class RaftGroupReconciler {
         let raft = replica.raft
         // A follower that lacks committed entries counts as lagging after some time.
         guard raft.role == .leader else { return raft.commit < raft.announcedCommit }
-        guard let goal = goals[replica.group] else { return false }
-        return goal.members != nil || goal.leader.map { $0 != localServer } ?? false || isIneligible
+        guard let target = targets[replica.group] else { return false }
+        return target.members != nil || target.leader.map { $0 != localServer } ?? false || isIneligibleToLead
     }
 
     private func reportInSyncVoters(
@@ -197,9 +197,10 @@ final class RaftGroupReconciler {
 
     // MARK: Members
 
-    /// Proposes the next Raft membership change toward the members in the goal, if it is safe now.
+    /// Proposes the next Raft membership change toward the members in the target, if it is safe
+    /// now.
     private func changeMembers(of replica: Replica) {
-        guard let wanted = goals[replica.group]?.members, replica.raft.membersAreSettled else {
+        guard let wanted = targets[replica.group]?.members, replica.raft.membersAreSettled else {
             return
         }
         let current = replica.raft.configuration
@@ -233,8 +234,8 @@ final class RaftGroupReconciler {
     // MARK: Syncing
 
     /// Sets the sync policy that a log uses while no other server has a replica of it.
-    func setSyncingAlone(_ syncing: SyncPolicy, of group: RaftGroupID) {
-        states[group]?.syncingAlone = syncing
+    func setUnreplicatedSyncPolicy(_ syncing: SyncPolicy, of group: RaftGroupID) {
+        states[group]?.unreplicatedSyncPolicy = syncing
     }
 
     /// A log's sync policy, which is `.always` while other servers have, or will get, replicas of
@@ -242,18 +243,18 @@ final class RaftGroupReconciler {
     ///
     /// With a weaker policy, the other servers could hold records that this replica loses in a
     /// power cut.
-    func syncing(of replica: Replica) -> SyncPolicy {
+    func syncPolicy(of replica: Replica) -> SyncPolicy {
         let isAlone =
             !replica.hasCopies && replica.raft.membersAreSettled
-            && goals[replica.group]?.members == nil
-        guard let state = states[replica.group], isAlone || state.isRelaxed else {
+            && targets[replica.group]?.members == nil
+        guard let state = states[replica.group], isAlone || state.relaxesReplication else {
             return .always
         }
-        return state.syncingAlone
+        return state.unreplicatedSyncPolicy
     }
 
     private func updateSyncPolicy(of replica: Replica) {
-        let syncing = syncing(of: replica)
+        let syncing = syncPolicy(of: replica)
         if syncing != replica.syncing { node.setSyncing(syncing, of: replica) }
     }
 
@@ -265,16 +266,16 @@ final class RaftGroupReconciler {
     /// A server in maintenance or with a full disk transfers all its leaderships, even while
     /// replicas are being moved. A replica that waits to be rebuilt also gives up its leadership
     /// without waiting for the moves.
-    private func moveLeaders(of replicas: [Replica]) {
+    private func transferLeaderships(of replicas: [Replica]) {
         guard let policy else { return }
         let now = node.now.milliseconds
         var transfersLeft =
-            (isIneligible ? Self.handoversMax : Self.transfersMax) / node.commons.shardCount
+            (isIneligibleToLead ? Self.handoversMax : Self.transfersMax) / node.commons.shardCount
         for replica in replicas where transfersLeft > 0 && replica.isReady {
             guard let state = states[replica.group] else { continue }
-            let mustHandOver = isIneligible || state.isUnsound
+            let mustHandOver = isIneligibleToLead || state.awaitsRebuild
             let pause = mustHandOver ? min(Self.handoverPause, leaderPause) : leaderPause
-            let preferred = goals[replica.group]?.leader
+            let preferred = targets[replica.group]?.leader
             guard mustHandOver || (!policy.isMoving && preferred != localServer),
                 state.lastTransfer.map({ now - $0 >= pause }) ?? true
             else { continue }
@@ -286,12 +287,12 @@ final class RaftGroupReconciler {
                         || follower.match == raft.lastIndex)
                     && (mustHandOver || follower.id.server == preferred)
             }
-            guard let target = candidates.max(by: { ($0.match, $0.id) < ($1.match, $1.id) }) else {
+            guard let successor = candidates.max(by: { ($0.match, $0.id) < ($1.match, $1.id) }) else {
                 continue
             }
             state.lastTransfer = now
             transfersLeft -= 1
-            node.perform(.transfer(to: target.id), of: replica.group)
+            node.perform(.transfer(to: successor.id), of: replica.group)
         }
     }
 
@@ -300,22 +301,22 @@ final class RaftGroupReconciler {
         guard let replica = node.replica(of: group), replica.isReady else {
             throw Fault(.notLeader, "another server leads the Raft group")
         }
-        let target = replica.raft.followers.first { $0.isVoter && $0.id.server == server }
-        guard let target else { throw Fault(.overloaded, "server \(server) is not a voter yet") }
-        node.perform(.transfer(to: target.id), of: group)
+        let successor = replica.raft.followers.first { $0.isVoter && $0.id.server == server }
+        guard let successor else { throw Fault(.overloaded, "server \(server) is not a voter yet") }
+        node.perform(.transfer(to: successor.id), of: group)
     }
 
     /// Begins to transfer each of this shard's leaderships to a responding voter.
     ///
     /// Returns the Raft groups whose transfer has begun.
-    func handOver() -> [RaftGroupID] {
+    func handOverLeaderships() -> [RaftGroupID] {
         node.sortedReplicas.filter { $0.raft.role == .leader }.compactMap { replica in
             let voters = replica.raft.configuration.voters
-            let target = replica.raft.followers
+            let successor = replica.raft.followers
                 .filter { $0.isActive && voters.contains($0.id) }
                 .max { ($0.match, $0.id) < ($1.match, $1.id) }
-            guard let target else { return nil }
-            node.perform(.transfer(to: target.id), of: replica.group)
+            guard let successor else { return nil }
+            node.perform(.transfer(to: successor.id), of: replica.group)
             return replica.group
         }
     }

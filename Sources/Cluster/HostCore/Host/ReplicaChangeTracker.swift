@@ -5,8 +5,8 @@
 /// Checking every replica once a second would keep a server with a thousand idle partitions busy.
 /// So a replica is skipped while neither it nor the cluster changes.
 struct ReplicaChangeTracker {
-    /// The values that ``isDue(inputCount:view:)`` was given at the last check of the replica.
-    private var lastChecked: (inputCount: UInt64, view: UInt64)?
+    /// The values that ``isDue(inputCount:version:)`` was given at the last check of the replica.
+    private var lastChecked: (inputCount: UInt64, version: UInt64)?
     /// The number of checks since `lastChecked` last changed.
     private var checkCount = 0
 
@@ -23,10 +23,10 @@ struct ReplicaChangeTracker {
     ///
     /// - Parameters:
     ///   - inputCount: See ``Replication/Replica/inputCount``.
-    ///   - view: A version number that changes with each command that may affect the replica.
-    mutating func isDue(inputCount: UInt64, view: UInt64) -> Bool {
-        if lastChecked?.inputCount != inputCount || lastChecked?.view != view {
-            lastChecked = (inputCount, view)
+    ///   - version: A version number that changes with each command that may affect the replica.
+    mutating func isDue(inputCount: UInt64, version: UInt64) -> Bool {
+        if lastChecked?.inputCount != inputCount || lastChecked?.version != version {
+            lastChecked = (inputCount, version)
             checkCount = 0
         }
         guard needsCheck else { return false }
@@ -37,5 +37,5 @@ struct ReplicaChangeTracker {
     /// Makes the replica due for checks again, even though it has not changed.
     ///
     /// This is for a replica whose pending work waits only for time to pass.
-    mutating func renew() { checkCount = 0 }
+    mutating func requestChecks() { checkCount = 0 }
 }

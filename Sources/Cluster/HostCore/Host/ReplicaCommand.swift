@@ -17,7 +17,7 @@ package enum ReplicaCommand: Sendable {
     /// Close replicas permanently and forget their Raft votes; their files are not touched
     /// afterwards.
     ///
-    /// Like ``remove(_:)``, this command waits for ``ReplicaHost/permitDiscard()``.
+    /// Like ``remove(_:)``, this command waits for ``ReplicaHost/permitDeletion()``.
     case release([RaftGroupID], because: Fault)
     /// Remove the folders of replicas in the background.
     case remove([ReplicaFolder])
@@ -29,16 +29,16 @@ package enum ReplicaCommand: Sendable {
 
 /// A command to a ``ReplicaHost``.
 package enum HostCommand: Sendable {
-    /// Set the members and the leader that a Raft group should have; `nil` clears the goal.
-    case setGoal(RaftGroupTarget?, of: RaftGroupID)
-    /// Start the membership changes of these Raft groups, whose goals the control plane has
+    /// Set the members and the leader that a Raft group should have; `nil` clears the target.
+    case setTarget(RaftGroupTarget?, of: RaftGroupID)
+    /// Start the membership changes of these Raft groups, whose targets the control plane has
     /// confirmed as current.
     ///
-    /// This command answers a ``ReplicaReport/unconfirmed(_:)`` report.
-    case confirmGoals([UnconfirmedTarget])
+    /// This command answers a ``ReplicaReport/targetsUnconfirmed(_:)`` report.
+    case confirmTargets([UnconfirmedTarget])
     case setLeaderPolicy(LeaderPolicy)
     /// Stop exchanging messages with these servers, which were declared permanently lost.
-    case refuse(Set<UInt32>)
+    case refuseServers(Set<UInt32>)
     /// A connection to this server was established.
     case peerFound(UInt32)
     /// The connection to this server was closed.
@@ -46,32 +46,32 @@ package enum HostCommand: Sendable {
     /// Delete the records of a ``ReplicaReport/expired(_:)`` report: the retention settings are now
     /// known to be current.
     case applyRetention([ExpiredRecords])
-    /// Run the compaction pass of a ``ReplicaReport/planned(_:)`` report: the topic's settings are
-    /// now known to be current.
-    case clean(PlannedCompaction)
+    /// Run the compaction pass of a ``ReplicaReport/compactionPlanned(_:)`` report: the topic's
+    /// settings are now known to be current.
+    case runCompaction(PlannedCompaction)
     /// Limit the rate at which records are sent to replicas that are new or far behind.
     case setCopyRate(bytesPerSecond: Int)
-    /// Stop the damaged replicas of a ``ReplicaReport/unsound(_:)`` report: their Raft groups have
-    /// a majority without them.
-    case stop([StopPermit])
+    /// Stop the damaged replicas of a ``ReplicaReport/rebuildsNeeded(_:)`` report: their Raft
+    /// groups have a majority without them.
+    case stopForRebuild([StopPermit])
     /// Stop the damaged replicas that lead these Raft groups, if they still cannot commit.
     case stopStalled([RaftGroupID])
     /// Rebuild stopped replicas from the other members of their Raft groups.
     case rebuild([RaftGroupID])
     /// Check the files of a replica that could not be read.
-    case check(RaftGroupID)
+    case checkFiles(RaftGroupID)
     /// Set whether the server may upload to the bucket and evict archived segments.
     case permitArchiving(ArchivePermit)
     /// Set the archived objects that are known to be missing or damaged.
-    case noteLosses(KnownArchiveLosses)
+    case setArchiveLosses(KnownArchiveLosses)
 
     /// Whether the command may overtake earlier commands that wait for the disk.
     package var isUrgent: Bool {
         switch self {
-        case .peerFound, .peerLost, .stop, .stopStalled, .rebuild, .check,
-            .permitArchiving, .noteLosses:
+        case .peerFound, .peerLost, .stopForRebuild, .stopStalled, .rebuild, .checkFiles,
+            .permitArchiving, .setArchiveLosses:
             true
-        case .setGoal, .confirmGoals, .setLeaderPolicy, .refuse, .applyRetention, .clean,
+        case .setTarget, .confirmTargets, .setLeaderPolicy, .refuseServers, .applyRetention, .runCompaction,
             .setCopyRate:
             false
         }
@@ -120,15 +120,15 @@ package struct HostResponse: Sendable {
     /// ``HostRequest/listLeaderships``.
     package var failures: [ServerReport.Failure] = []
     /// The compaction state of each compacted replica; set by ``HostRequest/listLeaderships``.
-    package var cleanings: [CleaningStatus] = []
+    package var cleaningStatuses: [CleaningStatus] = []
     /// The Raft groups whose leadership transfer has begun.
     package var transfers: [RaftGroupID] = []
     /// The permissions for damaged replicas to stop, which the leaders on this server have given.
     package var permits: [StopPermit] = []
     /// For each log whose upload has finished, the row that describes the log in the restore point.
-    package var archived: [RestorePointRow] = []
+    package var restorePointRows: [RestorePointRow] = []
     /// For each requested replica, which records are on its disk and which are in the bucket.
-    package var archives: [ReplicaArchiveStatus] = []
+    package var archiveStatuses: [ReplicaArchiveStatus] = []
     /// The state of each mirrored partition's log after the requested append.
     package var mirrored: [MirrorPosition] = []
     /// The server's errors with the bucket; set by ``HostRequest/listLeaderships``.
@@ -148,11 +148,11 @@ package struct HostResponse: Sendable {
         replicas += other.replicas
         leaderships += other.leaderships
         failures += other.failures
-        cleanings += other.cleanings
+        cleaningStatuses += other.cleaningStatuses
         transfers += other.transfers
         permits += other.permits
-        archived += other.archived
-        archives += other.archives
+        restorePointRows += other.restorePointRows
+        archiveStatuses += other.archiveStatuses
         mirrored += other.mirrored
         archiveFailures += other.archiveFailures.filter { !archiveFailures.contains($0) }
         if unrecordedLosses.isEmpty { unrecordedLosses = other.unrecordedLosses }

@@ -41,7 +41,7 @@ package final class ReplicaHost {
     /// The term in which this server leads the metadata log, as last reported to the control plane.
     ///
     /// It is `nil` if this server does not lead the metadata log.
-    private var controllingTerm: Term?
+    private var metadataLeaderTerm: Term?
     private var reports: [ReplicaReport] = []
     /// Delays the deletion of replicas until the metadata events that remove them are durable.
     ///
@@ -78,8 +78,8 @@ package final class ReplicaHost {
         node.add(replica, for: owner)
         names[replica.group] = spec.name
         mirrors.configure(replica.group, spec.topicSettings?.mirror)
-        reconciler.add(replica, syncingAlone: spec.syncingAlone, isRelaxed: spec.relaxesReplication)
-        reportControllers(of: replica)
+        reconciler.add(replica, unreplicatedSyncPolicy: spec.unreplicatedSyncPolicy, relaxesReplication: spec.relaxesReplication)
+        reportMetadataVoters(of: replica)
         if replica.group == .metadata, node.settings.isClusterMember { barrier = DeletionBarrier() }
         repairs.add(replica)
     }
@@ -90,8 +90,8 @@ package final class ReplicaHost {
     /// The shard with the metadata log decides for all shards. The result is `nil` while the
     /// decision waits for a sync of the journal of votes. The caller then asks again after each
     /// sync.
-    package func permitDiscard() -> DeletionPermit? {
-        barrier == nil ? .granted : barrier?.pass(at: node)
+    package func permitDeletion() -> DeletionPermit? {
+        barrier == nil ? .granted : barrier?.permit(at: node)
     }
 
     /// Returns the replica folders that may be removed now, and keeps the other folders for
@@ -123,7 +123,7 @@ package final class ReplicaHost {
     }
 
     /// Removes a replica; if `permit` is `.granted`, also deletes its Raft term and vote.
-    package func remove(_ group: RaftGroupID, discardingBy permit: DeletionPermit? = nil) {
+    package func remove(_ group: RaftGroupID, deletingBy permit: DeletionPermit? = nil) {
         // Without permission, keep the vote in the journal. If the replica is opened again, the
         // vote reveals that the replica's records are gone.
         node.remove(group, forgetting: permit == .granted)
@@ -133,45 +133,45 @@ package final class ReplicaHost {
         archiver.remove(group)
         mirrors.configure(group, nil)
         endHandover(of: group)
-        if group == .metadata { reportControl(of: nil) }
+        if group == .metadata { reportMetadataLeadership(of: nil) }
     }
 
     /// Applies a topic's settings to a replica, if it is open.
     package func configure(_ group: RaftGroupID, _ settings: TopicSettings) throws(LogError) {
         guard let replica = node.replica(of: group) else { return }
         mirrors.configure(group, settings.mirror)
-        reconciler.setSyncingAlone(SyncPolicy(settings.durability), of: group)
-        try node.configure(replica, settings.logSettings, reconciler.syncing(of: replica))
+        reconciler.setUnreplicatedSyncPolicy(SyncPolicy(settings.durability), of: group)
+        try node.configure(replica, settings.logSettings, reconciler.syncPolicy(of: replica))
     }
 
     /// Starts the repair of a segment file that may be damaged.
     ///
     /// An archived segment is evicted. Any other segment is checked, and repaired from other
     /// replicas.
-    package func suspect(_ group: RaftGroupID, store path: String) {
+    package func reportDamage(in group: RaftGroupID, store path: String) {
         // Prefer eviction: the other replicas may have evicted these entries already.
-        if !archiver.evictor.evict(store: path, of: group) { repairs.suspect(group, store: path) }
+        if !archiver.evictor.evict(store: path, of: group) { repairs.reportDamage(in: group, store: path) }
     }
 
     // MARK: Commands
 
     package func perform(_ command: HostCommand) {
         switch command {
-        case .setGoal(let goal, let group): reconciler.setGoal(goal, of: group)
-        case .confirmGoals(let goals): reconciler.confirm(goals)
+        case .setTarget(let target, let group): reconciler.setTarget(target, of: group)
+        case .confirmTargets(let targets): reconciler.confirm(targets)
         case .setLeaderPolicy(let policy): reconciler.policy = policy
-        case .refuse(let servers): lostServers = servers
+        case .refuseServers(let servers): lostServers = servers
         case .peerFound(let server): node.peerIsFound(UInt64(server))
         case .peerLost(let server): node.peerIsGone(UInt64(server))
         case .applyRetention(let expired): node.applyRetention(to: expired)
-        case .clean(let pass): cleaner.confirm(pass)
+        case .runCompaction(let pass): cleaner.confirm(pass)
         case .setCopyRate(let rate): node.setCopyRate(rate)
-        case .stop(let permits): repairs.stop(by: permits)
+        case .stopForRebuild(let permits): repairs.stop(by: permits)
         case .stopStalled(let groups): repairs.stopStalled(groups)
         case .rebuild(let groups): repairs.rebuild(groups)
-        case .check(let group): repairs.suspect(group, store: nil)
+        case .checkFiles(let group): repairs.reportDamage(in: group, store: nil)
         case .permitArchiving(let permit): archiver.permit = permit
-        case .noteLosses(let losses): archiver.losses = losses
+        case .setArchiveLosses(let losses): archiver.losses = losses
         }
     }
 
@@ -184,15 +184,15 @@ package final class ReplicaHost {
             response.leaderships = node.sortedReplicas.filter(\.isReady)
                 .map { ServerReport.Leadership($0, stopPermits) }
             response.failures = repairs.failures
-            response.cleanings = cleaner.facts
+            response.cleaningStatuses = cleaner.statuses
             response.unrecordedLosses = archiver.losses.unrecorded
             response.archiveFailures = archiver.failureReasons
             response.uploadBacklog = archiver.backlog
             response.archiveFailures += downloader.failureReasons
         case .archive(let groups, let round):
-            response.archived = groups.compactMap { archiver.goals.row(of: $0, for: round) }
+            response.restorePointRows = groups.compactMap { archiver.restorePointUploads.row(of: $0, for: round) }
         case .listArchives(let groups):
-            response.archives = groups.compactMap(node.replica(of:)).map(ReplicaArchiveStatus.init)
+            response.archiveStatuses = groups.compactMap(node.replica(of:)).map(ReplicaArchiveStatus.init)
         case .mirror(let steps): response.mirrored = steps.compactMap(mirrors.perform)
         case .findDurableEvents:
             response.durableEventsEnd =
@@ -205,7 +205,7 @@ package final class ReplicaHost {
             if let failure = orders.compactMap(restore).first { throw failure }
         case .transfer(let group, let server): try reconciler.transfer(group, to: server)
         case .handOver:
-            response.transfers = reconciler.handOver()
+            response.transfers = reconciler.handOverLeaderships()
             pendingHandovers.formUnion(response.transfers)
         case .permitStops(let groups, let server):
             response.permits = groups.compactMap { stopPermits.grant($0, to: server) }
@@ -244,7 +244,7 @@ package final class ReplicaHost {
         UInt32(exactly: node).map { !lostServers.isEmpty && lostServers.contains($0) } ?? true
     }
 
-    /// Does the periodic work, such as the next step toward each Raft group's goal; called once a
+    /// Does the periodic work, such as the next step toward each Raft group's target; called once a
     /// second.
     ///
     /// - Returns: The replicas that have changed recently.
@@ -254,7 +254,7 @@ package final class ReplicaHost {
         downloader.tick()
         archiver.tick()
         mirrors.tick()
-        for group in repairs.groupsAwaitingRebuild { reconciler.noteUnsound(group) }
+        for group in repairs.groupsAwaitingRebuild { reconciler.requireHandover(of: group) }
         return reconciler.tick(into: &reports)
     }
 
@@ -293,17 +293,17 @@ package final class ReplicaHost {
             pendingHandovers.allSatisfy { node.replica(of: $0) != nil },
             "a handover waits for a replica that is not open")
         precondition(
-            controllingTerm == nil || node.replica(of: .metadata)?.raft.term == controllingTerm,
+            metadataLeaderTerm == nil || node.replica(of: .metadata)?.raft.term == metadataLeaderTerm,
             "the server controls the cluster in another term than that of its metadata log")
     }
 
     /// Removes and returns the reports since the last call.
     package func takeReports() -> [ReplicaReport] {
-        let unsound = repairs.takeUnsound()
-        if !unsound.isEmpty { reports.append(.unsound(unsound)) }
+        let damaged = repairs.takeReplicasToRebuild()
+        if !damaged.isEmpty { reports.append(.rebuildsNeeded(damaged)) }
         let suspects = archiver.takeSuspects()
         if !suspects.isEmpty { reports.append(.suspectArchives(suspects)) }
-        if let pass = cleaner.takePlanned() { reports.append(.planned(pass)) }
+        if let pass = cleaner.takePlannedCompaction() { reports.append(.compactionPlanned(pass)) }
         guard !reports.isEmpty else { return [] }
         defer { reports = [] }
         return reports
@@ -314,8 +314,8 @@ package final class ReplicaHost {
         case .expired(let records): reports.append(.expired(records))
         case .changed(let replica):
             guard replica.group == .metadata else { return }
-            if hasUnreportedVoters { reportControllers(of: replica) }
-            reportControl(of: replica)
+            if hasUnreportedVoters { reportMetadataVoters(of: replica) }
+            reportMetadataLeadership(of: replica)
         case .event(_, .committed): break
         case .event(let replica, let event):
             // The replica may have been removed in this iteration of the event loop.
@@ -327,17 +327,17 @@ package final class ReplicaHost {
     private func handle(_ event: ReplicaEvent, of replica: Replica) {
         let group = replica.group
         repairs.handle(event, of: replica)
-        archiver.goals.handle(event, of: replica)
+        archiver.restorePointUploads.handle(event, of: replica)
         switch event {
         case .roleChanged(let report):
             reports.append(.leader(group, server: report.leader?.server, term: report.term))
             if report.role == .leader {
-                reconciler.noteElection(of: group)
+                reconciler.recordElection(of: group)
                 let voters = replica.raft.configuration.voters.map(\.server)
                 reports.append(.elected(group, term: report.term, voters: voters))
             }
             if report.role == .follower, report.leader != nil { endHandover(of: group) }
-        case .membersChanged: reportControllers(of: replica)
+        case .membersChanged: reportMetadataVoters(of: replica)
         // After a successful transfer, the handover ends only when the new leader is known.
         case .transferEnded: if replica.raft.role == .leader { endHandover(of: group) }
         default: break
@@ -345,23 +345,23 @@ package final class ReplicaHost {
     }
 
     /// Reports the voters of the metadata log to the control plane.
-    private func reportControllers(of replica: Replica) {
+    private func reportMetadataVoters(of replica: Replica) {
         guard replica.group == .metadata else { return }
         // Do not report the voters during a rebuild, which replays outdated Raft configurations.
         hasUnreportedVoters = replica.raft.isRebuilding
         guard !hasUnreportedVoters else { return }
-        reports.append(.controllers(replica.raft.configuration.voters.map(\.server)))
+        reports.append(.metadataVoters(replica.raft.configuration.voters.map(\.server)))
     }
 
     /// Reports to the control plane when this server begins or ceases to lead the metadata log.
-    private func reportControl(of replica: Replica?) {
+    private func reportMetadataLeadership(of replica: Replica?) {
         let leader = replica.flatMap { replica in
             replica.isReady && replica.log.failure == nil && node.journalFailure == nil
                 ? (term: replica.raft.term, end: replica.log.highWatermark) : nil
         }
-        guard leader?.term != controllingTerm else { return }
-        controllingTerm = leader?.term
-        reports.append(.controlling(leader))
+        guard leader?.term != metadataLeaderTerm else { return }
+        metadataLeaderTerm = leader?.term
+        reports.append(.metadataLeadership(leader))
     }
 
     /// Reports the end of a leadership transfer, if a ``HostRequest/handOver`` began that transfer.

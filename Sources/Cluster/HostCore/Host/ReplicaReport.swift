@@ -16,27 +16,27 @@ package enum ReplicaReport: Sendable {
     /// and after each change.
     case inSync(RaftGroupID, term: Term, [UInt32])
     /// The voters of the metadata log, according to this server's replica.
-    case controllers([UInt32])
+    case metadataVoters([UInt32])
     /// This server leads the metadata log, with this term and high watermark; `nil` when it stops
     /// leading.
-    case controlling((term: Term, end: Offset)?)
+    case metadataLeadership((term: Term, end: Offset)?)
     /// The reassignments of these Raft groups are complete; the report is repeated until their
-    /// goals change.
-    case settled([CompletedReassignment])
+    /// targets change.
+    case reassignmentsCompleted([CompletedReassignment])
     /// Leaders on this server ask the control plane whether the wanted members of their Raft groups
     /// are current.
     ///
     /// A leader needs this confirmation before it changes the members.
-    case unconfirmed([UnconfirmedTarget])
+    case targetsUnconfirmed([UnconfirmedTarget])
     /// Records have exceeded their retention, and are deleted once the settings are confirmed as
     /// current.
     case expired([ExpiredRecords])
     /// A compaction pass is planned, and runs once the topic's settings are confirmed as current.
-    case planned(PlannedCompaction)
+    case compactionPlanned(PlannedCompaction)
     /// A leadership transfer that ``HostRequest/handOver`` began has succeeded or failed.
     case transferEnded(RaftGroupID)
     /// Replicas need a rebuild; repeated until they are rebuilt.
-    case unsound([DamagedReplica])
+    case rebuildsNeeded([DamagedReplica])
     /// Replicas have found missing or damaged objects in the bucket.
     case suspectArchives([SuspectArchive])
 

@@ -112,11 +112,11 @@ package struct TransactionalBatchGate<Batch: QueuedBatch> {
     /// Removes and returns the requests to send to transaction coordinators.
     ///
     /// The caller must pass back a reply to each request.
-    package mutating func takeQuestions() -> [TransactionCall] { gate.takeQuestions() }
+    package mutating func takeCoordinatorRequests() -> [TransactionCall] { gate.takeQuestions() }
 
     /// Handles a transaction coordinator's reply, and returns the parked batches that the
     /// coordinator has refused.
-    package mutating func note(_ reply: TransactionReply, to call: TransactionCall) -> [Batch] {
+    package mutating func handle(_ reply: TransactionReply, to call: TransactionCall) -> [Batch] {
         gate.note(reply, to: call)
     }
 

@@ -9,7 +9,7 @@ internal import Replication
 struct JobLimits {
     /// Jobs that share a limit.
     enum Kind {
-        case reopening, check, cleaning, upload, confirmation, download
+        case reopening, check, cleaning, upload, archiveCheck, download
         case segmentRemoval, folderRemoval
 
         var runningMax: Int {
@@ -18,7 +18,7 @@ struct JobLimits {
             case .check, .segmentRemoval, .folderRemoval: 2
             case .reopening: 4
             case .upload: ReplicaArchiver.uploadsMax
-            case .confirmation: ArchiveCheck.runningMax
+            case .archiveCheck: ArchiveCheck.runningMax
             }
         }
     }
@@ -79,10 +79,10 @@ extension ShardJob {
         case .check: .check
         case .clean: .cleaning
         case .upload: .upload
-        case .confirm: .confirmation
+        case .checkArchive: .archiveCheck
         case .download: .download
         case .removeSegments: .segmentRemoval
-        case .removeAside, .removeFolder: .folderRemoval
+        case .removeDamagedLog, .removeFolder: .folderRemoval
         }
     }
 }

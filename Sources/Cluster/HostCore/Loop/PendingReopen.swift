@@ -24,7 +24,7 @@ struct PendingReopen<Handle> {
     var spec: ReplicaSpec
     /// Whether the log's files are first moved to a `.damaged` folder, so that the replica is
     /// rebuilt.
-    var setsAside = false
+    var startsRebuild = false
     var schedule = Schedule.immediately
     /// The milliseconds to wait after a failed attempt to reopen the log.
     ///

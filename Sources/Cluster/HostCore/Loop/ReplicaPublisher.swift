@@ -14,17 +14,17 @@ package struct ReplicaPublisher {
     /// The state of a replica to make visible to producers and consumers.
     package struct Publication {
         /// The snapshot of the log that readers see next.
-        package enum Readers {
+        package enum VisibleSnapshot {
             /// Readers keep the snapshot from before the log was reopened.
-            case keep
+            case oldLog
             /// Readers get the first snapshot of the reopened log.
-            case resume
+            case reopenedLog
             /// Readers get the log's current snapshot.
-            case follow
+            case currentLog
         }
 
         /// Which snapshot of the log readers see next.
-        package var readers: Readers
+        package var snapshot: VisibleSnapshot
         /// The error that keeps the replica from accepting records.
         package var failure: FileError?
         /// The term in which the replica leads; `nil` if callers must not treat it as the leader.
@@ -37,14 +37,14 @@ package struct ReplicaPublisher {
     package var journalFailure: FileError?
     /// Whether the log was reopened or is being rebuilt, and readers still see the earlier
     /// snapshot.
-    private var isSucceeding: Bool
+    private var readersSeeOldLog: Bool
 
     /// Creates the publisher of a replica that was just opened.
     ///
-    /// - Parameter isSucceeding: Whether the replica replaces an earlier replica of a partition
-    ///   that callers already use.
-    package init(of replica: Replica, isSucceeding: Bool) {
-        self.isSucceeding = isSucceeding || replica.raft.isRebuilding
+    /// - Parameter replacesEarlierReplica: Whether the replica replaces an earlier replica of a
+    ///   partition that callers already use.
+    package init(of replica: Replica, replacesEarlierReplica: Bool) {
+        readersSeeOldLog = replacesEarlierReplica || replica.raft.isRebuilding
     }
 
     /// The error that keeps a replica from accepting records.
@@ -55,20 +55,20 @@ package struct ReplicaPublisher {
     /// Returns the replica's state as producers and consumers must see it next.
     ///
     /// - Parameter shown: The high watermark that readers currently see.
-    package mutating func next(of replica: Replica, after shown: @autoclosure () -> Offset)
+    package mutating func nextPublication(of replica: Replica, after shown: @autoclosure () -> Offset)
         -> Publication
     {
         let failure = failure(of: replica)
         let term = failure == nil && replica.isReady ? replica.raft.term : nil
-        guard isSucceeding else {
-            return Publication(readers: .follow, failure: failure, term: term)
+        guard readersSeeOldLog else {
+            return Publication(snapshot: .currentLog, failure: failure, term: term)
         }
         // Never lower the high watermark: a reopened follower's commit index lags until the
         // leader's next message arrives.
         guard failure == nil, !replica.raft.isRebuilding,
             replica.isAlone || replica.log.highWatermark >= shown()
-        else { return Publication(readers: .keep, failure: failure) }
-        isSucceeding = false
-        return Publication(readers: .resume, term: term)
+        else { return Publication(snapshot: .oldLog, failure: failure) }
+        readersSeeOldLog = false
+        return Publication(snapshot: .reopenedLog, term: term)
     }
 }

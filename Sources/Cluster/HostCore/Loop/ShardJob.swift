@@ -13,20 +13,20 @@ package import Replication
 /// A running job shares no state with the loop.
 package enum ShardJob: Sendable {
     /// Reopen a log, with the replica's term and vote from the journal.
-    case reopen(ReplicaSpec, HardStateRecord?, setsAside: Bool)
+    case reopen(ReplicaSpec, HardStateRecord?, startsRebuild: Bool)
     case check(DamageCheck)
     case clean(CleaningStep)
     /// Upload part of a log; runs on the upload threads, since it may wait for the bucket.
     case upload(UploadStep)
     /// Verify a log's objects in the bucket; runs on separate threads, so that it does not queue
     /// behind uploads.
-    case confirm(ArchiveCheck)
+    case checkArchive(ArchiveCheck)
     /// Download part of an evicted segment; runs on the upload threads, and only writes to a file
     /// that is already open.
     case download(DownloadStep)
     case removeSegments(RaftGroupID, SegmentRemoval)
     /// Delete the old files of a replica that was rebuilt.
-    case removeAside(ReplicaSpec)
+    case removeDamagedLog(ReplicaSpec)
     case removeFolder(ReplicaFolder)
 
     package enum Outcome {
@@ -34,7 +34,7 @@ package enum ShardJob: Sendable {
         case checked(SegmentCheck.Result)
         case cleaned(LogError?)
         case uploaded(Result<Upload, Upload.Failure>)
-        case confirmed(BucketError?)
+        case archiveChecked(BucketError?)
         case downloaded(Download.Failure?)
         /// A removal has ended; after an error, the server removes the remaining files at its next
         /// start.
@@ -52,10 +52,10 @@ package enum ShardJob: Sendable {
     /// The Raft group of the replica, if the job changes a replica's files.
     var group: RaftGroupID? {
         switch self {
-        case .reopen(let spec, _, _), .removeAside(let spec): spec.group
+        case .reopen(let spec, _, _), .removeDamagedLog(let spec): spec.group
         case .clean(let step): step.group
         case .removeSegments(let group, _): group
-        case .check, .upload, .confirm, .download, .removeFolder: nil
+        case .check, .upload, .checkArchive, .download, .removeFolder: nil
         }
     }
 
@@ -67,19 +67,19 @@ package enum ShardJob: Sendable {
     private func outcome(in directory: DataDirectory, now: Timestamp, seed: UInt64) -> Outcome {
         do throws(FileError) {
             switch self {
-            case .reopen(let spec, let record, let setsAside):
+            case .reopen(let spec, let record, let startsRebuild):
                 return .reopened(
                     Result { () throws(Fault) in
-                        try spec.prepareReopening(in: directory, settingAside: setsAside)
+                        try spec.prepareReopening(in: directory, startingRebuild: startsRebuild)
                         return try spec.open(in: directory, record: record, now: now, seed: seed)
                     })
             case .check(let check): return .checked(check.segment.run())
             case .clean(let step): return .cleaned(step.run())
             case .upload(let step): return .uploaded(step.run())
-            case .confirm(let check): return .confirmed(check.run())
+            case .checkArchive(let check): return .archiveChecked(check.run())
             case .download(let step): return .downloaded(step.run())
             case .removeSegments(_, let removal): try removal.run().get()
-            case .removeAside(let spec): try spec.removeAside(in: directory)
+            case .removeDamagedLog(let spec): try spec.removeDamagedLog(in: directory)
             case .removeFolder(let folder): try directory.remove(folder)
             }
             return .removed(nil)

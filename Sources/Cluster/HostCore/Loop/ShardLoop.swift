@@ -12,11 +12,11 @@ package import Replication
 /// replicas, and shutdown.
 ///
 /// ```
-/// running ──stop──▶ stopping ──endTurn──▶ finishing ──synced──▶ vouching ──synced, close──▶ closed
+/// running ─stop─▶ stopping ─endTurn─▶ syncingLogs ─synced─▶ syncingJournal ─synced, close─▶ closed
 /// ```
 ///
 /// A turn is one iteration of the shard's event loop. In each turn, the shard's thread sets the
-/// node's time, passes in the inputs, and calls ``advance()`` and ``endTurn()``. The thread
+/// node's time, passes in the inputs, and calls ``runPendingWork()`` and ``endTurn()``. The thread
 /// performs the outputs after each call. Appends, reads and completed syncs go directly to the
 /// ``node``.
 package final class ShardLoop<Open: ShardReplica> {
@@ -25,16 +25,16 @@ package final class ShardLoop<Open: ShardReplica> {
         /// The shard's thread appends the last queued records.
         case stopping
         /// The last records are being synced.
-        case finishing
+        case syncingLogs
         /// The last durable entry of each log was recorded in the journal of votes, and the journal
         /// is being synced.
-        case vouching
+        case syncingJournal
         case closed
     }
 
     /// A queued command, or a queued request with the callback for its response.
     private enum BacklogItem {
-        case order(ShardCommand<Open.Handle>)
+        case command(ShardCommand<Open.Handle>)
         case request(HostRequest, (Result<HostResponse, Fault>) -> Void)
     }
 
@@ -43,7 +43,7 @@ package final class ShardLoop<Open: ShardReplica> {
     /// Whether the disk has free space.
     ///
     /// Reopening a log needs free space, because it may copy the end of the log.
-    package var hasRoom = true
+    package var hasDiskSpace = true
     /// Whether the data directory must not be changed any more, because another volume may be
     /// mounted there.
     package var isRetired = false
@@ -75,7 +75,7 @@ package final class ShardLoop<Open: ShardReplica> {
     package var isRunning: Bool { phase == .running }
     /// Whether everything is durable after a ``ShardCommand/stop``, so that ``close()`` may be
     /// called.
-    package var isFinished: Bool { phase == .vouching && node.isSynced }
+    package var isFinished: Bool { phase == .syncingJournal && node.isSynced }
     /// Whether the loop has released all replicas, and accepts no new replicas.
     package var isClosed: Bool { phase == .closed }
     /// Whether any background job is running.
@@ -134,13 +134,13 @@ package final class ShardLoop<Open: ShardReplica> {
     /// Queues a command from the control plane, and runs it as soon as possible.
     ///
     /// An urgent command skips the queue.
-    package func submit(_ order: ShardCommand<Open.Handle>) {
-        switch order {
+    package func submit(_ command: ShardCommand<Open.Handle>) {
+        switch command {
         case .host(let command) where command.isUrgent: return host.perform(command)
         case .release, .remove: if !isClosed { outputs.append(.needsPermit) }
         default: break
         }
-        backlog.append(.order(order))
+        backlog.append(.command(command))
         runBacklog()
     }
 
@@ -183,7 +183,7 @@ package final class ShardLoop<Open: ShardReplica> {
             host.cleaner.end(step, error)
         case (.upload(let step), .uploaded(let result)) where runsBackgroundWork:
             host.archiver.end(step, result)
-        case (.confirm(let check), .confirmed(let error)) where runsBackgroundWork:
+        case (.checkArchive(let check), .archiveChecked(let error)) where runsBackgroundWork:
             host.archiver.end(check, error)
         case (.download(let step), .downloaded(let failure)) where runsBackgroundWork:
             host.downloader.end(step, failure)
@@ -199,7 +199,7 @@ package final class ShardLoop<Open: ShardReplica> {
     ///
     /// Call this method before ``endTurn()``. Ending the iteration may start a new sync, and a
     /// replica cannot be closed or rebuilt during a sync.
-    package func advance() {
+    package func runPendingWork() {
         runBacklog()
         performRepairs()
         guard runsBackgroundWork else { return }
@@ -218,7 +218,7 @@ package final class ShardLoop<Open: ShardReplica> {
     private func advanceUploads() {
         guard runsBackgroundWork else { return }
         for step in host.archiver.nextSteps() { add(.upload(step)) }
-        for check in host.archiver.nextChecks() { add(.confirm(check)) }
+        for check in host.archiver.nextChecks() { add(.checkArchive(check)) }
         for (group, event) in host.archiver.takeEvents() { emit(.archive(event), of: group) }
     }
 
@@ -230,12 +230,12 @@ package final class ShardLoop<Open: ShardReplica> {
     package func endTurn() -> [ReplicaNode.Output] {
         precondition(outputs.isEmpty, "the owner has outputs to perform")
         if phase == .stopping {
-            phase = .finishing
+            phase = .syncingLogs
             node.syncAll()
         }
         var ended = host.endTurn()
-        if phase == .finishing, node.isSynced {
-            phase = .vouching
+        if phase == .syncingLogs, node.isSynced {
+            phase = .syncingJournal
             node.vouch()
             ended += host.endTurn()
         }
@@ -265,7 +265,7 @@ package final class ShardLoop<Open: ShardReplica> {
     ///
     /// - Returns: The replicas that have changed recently.
     package func tick() -> [Open] {
-        host.mirrors.mayWrite = runsBackgroundWork && hasRoom
+        host.mirrors.mayWrite = runsBackgroundWork && hasDiskSpace
         let active = host.tick().compactMap { $0.owner as? Open }
         for replica in node.sortedReplicas where replica.log.failure?.isPassing == true {
             guard !replica.isSyncing, node.journalFailure == nil else { continue }
@@ -308,7 +308,7 @@ package final class ShardLoop<Open: ShardReplica> {
 
     /// Performs the queued commands and requests, up to the first that has to wait.
     private func runBacklog() {
-        while !permitRequests.isEmpty, let permit = host.permitDiscard() {
+        while !permitRequests.isEmpty, let permit = host.permitDeletion() {
             permitRequests.removeFirst()(permit)
         }
         while let first = backlog.first, isDue(first) { perform(backlog.removeFirst()) }
@@ -317,31 +317,31 @@ package final class ShardLoop<Open: ShardReplica> {
     /// Whether a queued command or request can run now.
     private func isDue(_ item: BacklogItem) -> Bool {
         switch item {
-        case .order(.release(let groups, _)):
+        case .command(.release(let groups, _)):
             (isClosed || !permits.isEmpty) && !host.isSyncing(any: groups)
                 && !groups.contains(where: jobs.isChangingFiles)
-        case .order(.remove): isClosed || !permits.isEmpty
+        case .command(.remove): isClosed || !permits.isEmpty
         default: true
         }
     }
 
     private func perform(_ item: BacklogItem) {
         switch item {
-        case .order(.release(let groups, let fault)):
+        case .command(.release(let groups, let fault)):
             let permit = permits.popFirst()
             for group in groups { release(group, because: fault, by: permit) }
-        case .order(.remove(let folders)):
+        case .command(.remove(let folders)):
             // After the shard has closed, leave the folders for the server's next start to remove.
             guard !isClosed else { return }
             for folder in host.filterRemovable(folders, by: permits.removeFirst()) {
                 add(.removeFolder(folder))
             }
-        case .order(.reopen(let partition, let spec, let fault)):
+        case .command(.reopen(let partition, let spec, let fault)):
             scheduleReopening(partition, by: spec, after: fault)
-        case .order(.configure(let groups, let settings)):
+        case .command(.configure(let groups, let settings)):
             for group in groups { configure(group, settings) }
-        case .order(.host(let command)): host.perform(command)
-        case .order(.stop):
+        case .command(.host(let command)): host.perform(command)
+        case .command(.stop):
             guard phase == .running else { return }
             phase = .stopping
             node.writeAheadLog?.isClosing = true
@@ -351,7 +351,7 @@ package final class ShardLoop<Open: ShardReplica> {
         case .request(let request, let reply):
             let response = Result { () throws(Fault) -> HostResponse in
                 guard !isClosed else { throw .stopping }
-                host.mirrors.mayWrite = runsBackgroundWork && hasRoom
+                host.mirrors.mayWrite = runsBackgroundWork && hasDiskSpace
                 return try host.respond(to: request)
             }
             outputs.append(.reply { reply(response) })
@@ -377,7 +377,7 @@ package final class ShardLoop<Open: ShardReplica> {
         }
         reopens[group] = nil
         host.repairs.forget(group)
-        if open != nil { host.remove(group, discardingBy: permit) }
+        if open != nil { host.remove(group, deletingBy: permit) }
         outputs.append(.released(group, open == nil ? node.journalRecord(of: group) : nil))
     }
 
@@ -394,9 +394,9 @@ package final class ShardLoop<Open: ShardReplica> {
             switch work {
             case .check(let check): add(.check(check))
             case .rebuild(let group, let members): rebuild(group, formerMembers: members)
-            case .mark(let group): if let open = replica(of: group) { outputs.append(.mark(open)) }
-            case .removeAside(let group):
-                if let open = replica(of: group) { add(.removeAside(open.spec)) }
+            case .markIncomplete(let group): if let open = replica(of: group) { outputs.append(.markIncomplete(open)) }
+            case .removeDamagedLog(let group):
+                if let open = replica(of: group) { add(.removeDamagedLog(open.spec)) }
             case .event(let group, let event): emit(.repair(event), of: group)
             }
         }
@@ -416,7 +416,7 @@ package final class ShardLoop<Open: ShardReplica> {
         reopens[spec.group] = PendingReopen(partition: partition, spec: spec)
         guard let fault, !fault.isShortage else { return }
         reopens[spec.group]?.schedule = .awaitingRebuild
-        host.repairs.noteUnopened(spec.group, because: fault)
+        host.repairs.recordOpenFailure(spec.group, because: fault)
     }
 
     /// Closes a replica's log, and schedules its reopening.
@@ -437,7 +437,7 @@ package final class ShardLoop<Open: ShardReplica> {
         closeLog(of: group, forRebuild: true)
         guard var reopen = reopens[group] else { return }
         reopen.spec.formerMembers = formerMembers
-        reopen.setsAside = true
+        reopen.startsRebuild = true
         reopen.schedule = .immediately
         reopens[group] = reopen
         outputs.append(.rebuilding(reopen.partition))
@@ -445,14 +445,14 @@ package final class ShardLoop<Open: ShardReplica> {
     }
 
     private func beginReopenings() {
-        guard !reopens.isEmpty, hasRoom else { return }
+        guard !reopens.isEmpty, hasDiskSpace else { return }
         let due = reopens.filter { group, reopen in
             reopen.isDue(at: now) && !jobs.isChangingFiles(of: group)
                 && host.mayReopen(reopen.spec, in: directory)
         }
         for (group, reopen) in due.sorted(by: { $0.key < $1.key }) {
             guard jobs.hasRoom(for: .reopening) else { return }
-            add(.reopen(reopen.spec, node.journalRecord(of: group), setsAside: reopen.setsAside))
+            add(.reopen(reopen.spec, node.journalRecord(of: group), startsRebuild: reopen.startsRebuild))
         }
     }
 
@@ -462,10 +462,10 @@ package final class ShardLoop<Open: ShardReplica> {
         guard let reopen = reopens[spec.group] else { return }
         switch result {
         case .success(let replica):
-            emit(.reopened(replica.log, forRebuild: reopen.setsAside), of: spec.group)
+            emit(.reopened(replica.log, forRebuild: reopen.startsRebuild), of: spec.group)
             reopens[spec.group] = nil
             adopt(
-                Open(partition: reopen.partition, replica: replica, spec: spec, isSucceeding: true))
+                Open(partition: reopen.partition, replica: replica, spec: spec, replacesEarlierReplica: true))
             if reopen.spec != spec, let settings = reopen.spec.topicSettings {
                 configure(spec.group, settings)
             }

@@ -35,7 +35,7 @@ package enum ShardOutput<Open: ShardReplica> {
     /// Run a job on another thread; then call ``ShardLoop/end(_:)``.
     case run(ShardJob, for: Open.Handle?)
     /// Record on disk that the replica has lost entries, with ``ReplicaSpec/markIncomplete(in:)``.
-    case mark(Open)
+    case markIncomplete(Open)
     case reply(() -> Void)
     /// An event for logs and metrics.
     case event(Open.Handle, ShardEvent)

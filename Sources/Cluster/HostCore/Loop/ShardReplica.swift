@@ -16,7 +16,7 @@ package protocol ShardReplica: AnyObject {
 
     /// Creates the state for a replica that was just opened.
     ///
-    /// - Parameter isSucceeding: Whether the replica replaces an earlier replica of a partition
-    ///   that callers already use.
-    init(partition: Handle, replica: Replica, spec: ReplicaSpec, isSucceeding: Bool)
+    /// - Parameter replacesEarlierReplica: Whether the replica replaces an earlier replica of a
+    ///   partition that callers already use.
+    init(partition: Handle, replica: Replica, spec: ReplicaSpec, replacesEarlierReplica: Bool)
 }

@@ -29,7 +29,7 @@ final class ReplicaMirrors {
     /// Milliseconds between two log entries that record when the mirror was last caught up.
     ///
     /// A mirror is caught up when it has all of the source's records.
-    private static let markInterval: Int64 = 600_000
+    private static let stateEntryInterval: Int64 = 600_000
     /// The target size of one write, in bytes.
     private static let writeSize = 1 << 20
     /// The most gap entries that one request appends.
@@ -54,7 +54,7 @@ final class ReplicaMirrors {
     /// Continues to fill the mirrored logs with gaps, and to end the mirroring of promoted topics;
     /// called once a second.
     func tick() {
-        for replica in node.sortedReplicas where replica.log.isMirroring { _ = advance(replica) }
+        for replica in node.sortedReplicas where replica.log.isMirroring { _ = continuePaddingOrSealing(of: replica) }
     }
 
     /// Performs the requested append, if any, and returns the state of the log; `nil` unless the
@@ -72,14 +72,14 @@ final class ReplicaMirrors {
                 takenCount = copy(append, to: replica)
             }
         } else if log.isMirroring {
-            _ = advance(replica)
+            _ = continuePaddingOrSealing(of: replica)
         }
         return MirrorPosition(
             group: step.group, term: replica.raft.term, start: log.logStartOffset,
             lastStableOffset: log.lastStableOffset, highWatermark: log.highWatermark,
             end: log.nextOffset, mark: log.mirrorMark,
             isSealed: log.mirrorMark?.phase == .sealed && log.isMirrorSettled,
-            hasOpenTransaction: log.openTransactionCount > 0, obstacle: obstacle(of: replica),
+            hasOpenTransaction: log.openTransactionCount > 0, obstacle: refusalReason(of: replica),
             takenCount: takenCount)
     }
 
@@ -89,7 +89,7 @@ final class ReplicaMirrors {
     }
 
     /// The reason why the log accepts no records from the source; `nil` if it accepts them.
-    private func obstacle(of replica: Replica) -> String? {
+    private func refusalReason(of replica: Replica) -> String? {
         guard isCopying(replica) else { return "the log is sealed for its promotion" }
         guard mayWrite else { return "the disk takes no records" }
         guard node.takesCopies(of: Self.writeSize, for: replica) else {
@@ -105,10 +105,10 @@ final class ReplicaMirrors {
     private func copy(_ append: MirrorStep.Append, to replica: Replica) -> Int {
         let log = replica.log
         log.sourceStart = append.sourceStart
-        guard markPadding(of: append, in: replica), advance(replica), !log.hasTooManyTransactions
+        guard appendStateBeforeGaps(of: append, in: replica), continuePaddingOrSealing(of: replica), !log.hasTooManyTransactions
         else { return 0 }
         var rest = append.batches[...]
-        while let first = rest.first, prepare(replica, for: first, caughtUp: append.caughtUp) {
+        while let first = rest.first, prepareAppend(to: replica, for: first, caughtUp: append.caughtUp) {
             let entries = entries(of: rest, in: log)
             guard entries.isEmpty || write(entries, to: replica) else { break }
             rest = rest.dropFirst(max(1, entries.count))
@@ -120,7 +120,7 @@ final class ReplicaMirrors {
     /// source has deleted.
     ///
     /// - Returns: `false` if the entry was needed but could not be appended.
-    private func markPadding(of append: MirrorStep.Append, in replica: Replica) -> Bool {
+    private func appendStateBeforeGaps(of append: MirrorStep.Append, in replica: Replica) -> Bool {
         let last = replica.log.mirrorMark
         let end = replica.log.nextOffset
         var mark = last ?? MirrorMark(caughtUp: append.caughtUp)
@@ -140,19 +140,18 @@ final class ReplicaMirrors {
     ///
     /// It appends a mirror state entry if one is due, and then gap entries up to the batch. If the
     /// batch is not copied, the gap entries also cover the batch's offsets.
-    private func prepare(_ replica: Replica, for batch: SourceBatch, caughtUp: Timestamp) -> Bool {
+    private func prepareAppend(to replica: Replica, for batch: SourceBatch, caughtUp: Timestamp) -> Bool {
         let log = replica.log
         guard var mark = log.mirrorMark else {
             preconditionFailure("records before the first mark")
         }
-        let isOld = caughtUp.milliseconds(since: mark.caughtUp) >= Self.markInterval
+        let isOld = caughtUp.milliseconds(since: mark.caughtUp) >= Self.stateEntryInterval
         if batch.epoch != mark.epoch || isOld && log.isMirrorSettled {
             if batch.epoch != mark.epoch { mark.begin(epoch: batch.epoch, at: log.nextOffset) }
             mark.caughtUp = caughtUp
             guard write(mark, to: replica) else { return false }
         }
-        return pad(
-            replica, to: batch.buffer == nil ? batch.offsets.upperBound : batch.offsets.lowerBound)
+        return appendGaps(in: replica, upTo: batch.buffer == nil ? batch.offsets.upperBound : batch.offsets.lowerBound)
     }
 
     /// Converts the first batches to log entries, as many as fit into one write.
@@ -180,7 +179,7 @@ final class ReplicaMirrors {
     /// promoted topic.
     ///
     /// - Returns: Whether the log accepts further records from the source.
-    private func advance(_ replica: Replica) -> Bool {
+    private func continuePaddingOrSealing(of replica: Replica) -> Bool {
         let log = replica.log
         gapsLeft = Self.gapsMax
         guard replica.isReady else { return false }
@@ -192,7 +191,7 @@ final class ReplicaMirrors {
             return false
         }
         guard let mark = log.mirrorMark else { return true }
-        guard pad(replica, to: mark.padEnd) else { return false }
+        guard appendGaps(in: replica, upTo: mark.padEnd) else { return false }
         guard let open = log.firstOpenOffset, open < mark.padEnd else { return true }
         // The commit or abort markers of open transactions may be among the skipped records. Forget
         // these transactions only once readers cannot reach their records.
@@ -215,7 +214,7 @@ final class ReplicaMirrors {
             mark.phase = .sealing
             guard write(mark, to: replica) else { return }
         }
-        guard pad(replica, to: mark.padEnd) else { return }
+        guard appendGaps(in: replica, upTo: mark.padEnd) else { return }
         let markers = log.abortMarkers(at: node.now.wall)
         guard markers.isEmpty || write(markers, to: replica) else { return }
         mark.phase = .sealed
@@ -226,7 +225,7 @@ final class ReplicaMirrors {
 
     /// Appends gap entries one by one, so that the segment can roll; returns whether the log has
     /// reached `end`.
-    private func pad(_ replica: Replica, to end: Offset) -> Bool {
+    private func appendGaps(in replica: Replica, upTo end: Offset) -> Bool {
         while replica.log.nextOffset < end {
             let gap = replica.log.gap(before: end)
             if gap.endOffset < end { gapsLeft -= 1 }

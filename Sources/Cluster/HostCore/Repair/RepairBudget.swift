@@ -12,10 +12,10 @@ struct RepairBudget {
     init(perHour countMax: Int) { self.countMax = countMax }
 
     /// Whether the repairs in the last hour have reached the limit.
-    func isSpent(at now: Int64) -> Bool {
+    func isExhausted(at now: Int64) -> Bool {
         times.count >= countMax && now - times[0] < Self.window
     }
 
     /// Counts one repair toward the hourly limit.
-    mutating func spend(at now: Int64) { times = Array((times + [now]).suffix(countMax)) }
+    mutating func countRepair(at now: Int64) { times = Array((times + [now]).suffix(countMax)) }
 }

@@ -14,9 +14,9 @@ package enum RepairWork: Sendable {
     /// ``ReplicaSpec/formerMembers``.
     case rebuild(RaftGroupID, formerMembers: [ReplicaID])
     /// Mark the replica on disk as incomplete, so that it does not vote until it has caught up.
-    case mark(RaftGroupID)
+    case markIncomplete(RaftGroupID)
     /// Remove the replica's old files, because its rebuild is complete.
-    case removeAside(RaftGroupID)
+    case removeDamagedLog(RaftGroupID)
     /// An event for logs and metrics.
     case event(RaftGroupID, RepairEvent)
 }

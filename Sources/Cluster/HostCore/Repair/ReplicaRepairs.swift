@@ -30,7 +30,7 @@ package final class ReplicaRepairs {
         /// Whether the replica's log contradicts the leader's log.
         ///
         /// Such a log is not rebuilt, since it may have the only copy of some records.
-        var isContradicted = false
+        var conflictsWithLeader = false
         /// Whether the replica's log could not be opened.
         var isUnopened = false
         /// Whether the replica is copying its log from the other replicas.
@@ -105,7 +105,7 @@ package final class ReplicaRepairs {
     }
 
     /// Schedules the rebuild of a replica whose log cannot be opened.
-    package func noteUnopened(_ group: RaftGroupID, because fault: Fault) {
+    package func recordOpenFailure(_ group: RaftGroupID, because fault: Fault) {
         // Do not rebuild a log that a newer release has written: its files are not damaged.
         guard hasPeers, fault.code != .unsupportedFormat else { return }
         states[group] = RepairState(isUnopened: true)
@@ -121,8 +121,8 @@ package final class ReplicaRepairs {
     func handle(_ event: ReplicaEvent, of replica: Replica) {
         switch event {
         case .unreadable(let index):
-            suspect(replica.group, store: replica.log.storePath(of: index))
-        case .repaired: endRewrite(of: replica)
+            reportDamage(in: replica.group, store: replica.log.storePath(of: index))
+        case .repaired: reportIfRepaired(replica)
         case .unrepairable(let index):
             scheduleRebuild(
                 replica.group,
@@ -132,7 +132,7 @@ package final class ReplicaRepairs {
             // Do not mark the replica as incomplete if it has lost entries that were synced but not
             // known to be committed. The journal already reveals that loss, and `debug repair` can
             // replace these entries.
-            if !replica.raft.lacksPinnedEntries { work.append(.mark(replica.group)) }
+            if !replica.raft.lacksPinnedEntries { work.append(.markIncomplete(replica.group)) }
         case .roleChanged(let report) where report.leader != nil && replica.needsRebuild:
             // The replica had lost the entries that name the other voters. Now that it knows a
             // leader, it can be rebuilt from that leader.
@@ -145,7 +145,7 @@ package final class ReplicaRepairs {
         case .failed(.unusable(let path, let reason)):
             guard hasPeers, states[replica.group]?.rebuildReason == nil else { return }
             states[replica.group] = RepairState(
-                rebuildReason: "\(path) \(reason)", isContradicted: true)
+                rebuildReason: "\(path) \(reason)", conflictsWithLeader: true)
         case .failed(let error):
             guard hasPeers, replica.log.failure?.isPassing != true else { return }
             scheduleRebuild(replica.group, because: error.description)
@@ -173,7 +173,7 @@ package final class ReplicaRepairs {
     /// Schedules a scan for damage of a segment file in which a read has failed.
     ///
     /// If `path` is `nil`, all segment files of the log are scanned.
-    package func suspect(_ group: RaftGroupID, store path: String?) {
+    package func reportDamage(in group: RaftGroupID, store path: String?) {
         guard let replica = node.replica(of: group), replica.hasCopies,
             states[group]?.rebuildReason == nil
         else { return }
@@ -216,11 +216,11 @@ package final class ReplicaRepairs {
         case .damaged:
             work.append(.event(group, .damageFound(path: check.path)))
             if states[group]?.damagedSince == nil { states[group]?.damagedSince = now }
-            budgets[group, default: Budgets()].rewrites.spend(at: now)
-            if budgets[group]?.rewrites.isSpent(at: now) == true {
+            budgets[group, default: Budgets()].rewrites.countRepair(at: now)
+            if budgets[group]?.rewrites.isExhausted(at: now) == true {
                 scheduleRebuild(group, because: "its files are damaged repeatedly")
             }
-            endRewrite(of: replica)
+            reportIfRepaired(replica)
         }
         states[group]?.checkTimes[check.path] = now
         states[group]?.storesToCheck.removeAll { $0 == check.path }
@@ -228,7 +228,7 @@ package final class ReplicaRepairs {
     }
 
     /// Emits ``RepairEvent/repaired`` once the replica's log has no damaged entries left.
-    private func endRewrite(of replica: Replica) {
+    private func reportIfRepaired(_ replica: Replica) {
         guard !replica.log.hasDamagedEntries, states[replica.group]?.damagedSince != nil else {
             return
         }
@@ -271,7 +271,7 @@ package final class ReplicaRepairs {
             // Skip a replica whose log is being synced to disk; the control plane repeats the
             // rebuild command.
             guard replica?.isSyncing != true else { continue }
-            budgets[group, default: Budgets()].rebuilds.spend(at: now)
+            budgets[group, default: Budgets()].rebuilds.countRepair(at: now)
             states[group] = RepairState(isRebuilding: true)
             work.append(.event(group, .rebuildBegan))
             work.append(.rebuild(group, formerMembers: replica?.raft.configuration.members ?? []))
@@ -280,7 +280,7 @@ package final class ReplicaRepairs {
 
     /// Whether the replica has reached its hourly limit of rebuilds.
     private func keepsFailing(_ group: RaftGroupID) -> Bool {
-        budgets[group]?.rebuilds.isSpent(at: now) ?? false
+        budgets[group]?.rebuilds.isExhausted(at: now) ?? false
     }
 
     /// Describes a replica that needs a rebuild, for the control plane; `nil` if no rebuild may
@@ -288,7 +288,7 @@ package final class ReplicaRepairs {
     ///
     /// After too many recent rebuilds, a replica is reported only if it leads and cannot commit.
     private func report(of group: RaftGroupID) -> DamagedReplica? {
-        guard let repair = states[group], repair.rebuildReason != nil, !repair.isContradicted,
+        guard let repair = states[group], repair.rebuildReason != nil, !repair.conflictsWithLeader,
             node.journalFailure == nil
         else { return nil }
         let replica = node.replica(of: group)
@@ -327,7 +327,7 @@ package final class ReplicaRepairs {
     private func tick(_ replica: Replica) {
         let group = replica.group
         // Retention may have deleted the damaged entries.
-        endRewrite(of: replica)
+        reportIfRepaired(replica)
         beginCheck(of: replica)
         if let since = states[group]?.damagedSince, now - since >= Self.expiredEntriesTimeout,
             replica.log.hasDamageBeforeStart
@@ -343,7 +343,7 @@ package final class ReplicaRepairs {
         guard !repair.isRebuilding || !replica.hasOutdatedStart else { return }
         if repair.isRebuilding {
             states[group]?.isRebuilding = false
-            work += [.removeAside(group), .event(group, .rebuilt)]
+            work += [.removeDamagedLog(group), .event(group, .rebuilt)]
         }
         if repair.damagedSince == nil, repair.storesToCheck.isEmpty { states[group] = nil }
     }
@@ -355,7 +355,7 @@ package final class ReplicaRepairs {
 
     /// Returns the replicas that need a rebuild, for the control plane; empty unless a report is
     /// due.
-    func takeUnsound() -> [DamagedReplica] {
+    func takeReplicasToRebuild() -> [DamagedReplica] {
         guard isReportDue else { return [] }
         isReportDue = false
         return states.keys.sorted().compactMap(report)
@@ -365,7 +365,7 @@ package final class ReplicaRepairs {
     package var failures: [ServerReport.Failure] {
         states.sorted { $0.key < $1.key }.compactMap { group, repair in
             let reason: String
-            if let rebuildReason = repair.rebuildReason, repair.isContradicted {
+            if let rebuildReason = repair.rebuildReason, repair.conflictsWithLeader {
                 reason = "\(rebuildReason); \(ServerReport.Failure.isKept)"
             } else if let rebuildReason = repair.rebuildReason {
                 reason =

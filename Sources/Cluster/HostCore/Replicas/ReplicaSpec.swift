@@ -38,7 +38,7 @@ package struct ReplicaSpec: Sendable, Equatable {
         ///
         /// - Parameter logGroup: The hash that identifies the log in the frame headers of its
         ///   files.
-        case own(folder: String, logGroup: UInt64, LogSettings)
+        case internalLog(folder: String, logGroup: UInt64, LogSettings)
     }
 
     package var group: RaftGroupID
@@ -46,7 +46,7 @@ package struct ReplicaSpec: Sendable, Equatable {
     package var topic: String
     package var content: Content
     /// The replica's id, and the initial members of its Raft group.
-    package var place: InitialMembership
+    package var membership: InitialMembership
     /// The term before the Raft group's first election.
     package var initialTerm = Term.zero
     /// The number of idle ticks after which the Raft group stops sending heartbeats; `nil` for
@@ -74,12 +74,12 @@ package struct ReplicaSpec: Sendable, Equatable {
     package var limits = HistoryLimits()
 
     package init(
-        group: RaftGroupID, topic: String, content: Content, place: InitialMembership, hasPeers: Bool
+        group: RaftGroupID, topic: String, content: Content, membership: InitialMembership, hasPeers: Bool
     ) {
         self.group = group
         self.topic = topic
         self.content = content
-        self.place = place
+        self.membership = membership
         // A standalone replica needs no heartbeats, so it can stop ticking as soon as it is idle.
         self.hasPeers = hasPeers
         quietTicks = hasPeers ? 20 : 1
@@ -103,8 +103,8 @@ package struct ReplicaSpec: Sendable, Equatable {
         var spec = ReplicaSpec(
             group: .metadata, topic: "__cordwood_metadata",
             // "cordmeta" in ASCII.
-            content: .own(folder: "meta", logGroup: 0x636f_7264_6d65_7461, settings),
-            place: InitialMembership(id: identity.replica, voters: isFounder ? [identity.replica] : []),
+            content: .internalLog(folder: "meta", logGroup: 0x636f_7264_6d65_7461, settings),
+            membership: InitialMembership(id: identity.replica, voters: isFounder ? [identity.replica] : []),
             hasPeers: hasPeers)
         spec.hasCopies = !isFounder
         return spec
@@ -130,44 +130,44 @@ package struct ReplicaSpec: Sendable, Equatable {
     }
 
     /// The log's sync policy while no other server has a replica.
-    package var syncingAlone: SyncPolicy {
+    package var unreplicatedSyncPolicy: SyncPolicy {
         topicSettings.map { SyncPolicy($0.durability) } ?? .always
     }
 
     package func path(in directory: DataDirectory) -> String {
         switch content {
         case .partition(let folder, _): directory.path(of: folder)
-        case .own(let folder, _, _): directory.path + "/" + folder
+        case .internalLog(let folder, _, _): directory.path + "/" + folder
         }
     }
 
     /// The `.damaged` folder that keeps the replica's old files during a rebuild.
-    private func aside(in directory: DataDirectory) -> DamagedLogFolder {
+    private func damagedLogFolder(in directory: DataDirectory) -> DamagedLogFolder {
         DamagedLogFolder(of: path(in: directory), on: directory.fileSystem)
     }
 
     /// Prepares another attempt to open the replica; blocks.
     ///
-    /// - Parameter settingAside: Whether to move the replica's files to a `.damaged` folder, so
+    /// - Parameter startingRebuild: Whether to move the replica's files to a `.damaged` folder, so
     ///   that the replica is rebuilt.
-    package func prepareReopening(in directory: DataDirectory, settingAside: Bool) throws(Fault) {
+    package func prepareReopening(in directory: DataDirectory, startingRebuild: Bool) throws(Fault) {
         try onDisk { () throws(FileError) in
             // The failed attempt to open the replica may have created its folder without syncing
             // `partitions/`.
-            try settingAside ? aside(in: directory).moveLogAside() : directory.syncPartitions()
+            try startingRebuild ? damagedLogFolder(in: directory).moveLogAside() : directory.syncPartitions()
         }
     }
 
     /// Records on disk that the replica has lost entries; blocks.
     ///
-    /// Until ``removeAside(in:)`` is called, the replica starts without the right to vote.
+    /// Until ``removeDamagedLog(in:)`` is called, the replica starts without the right to vote.
     package func markIncomplete(in directory: DataDirectory) throws(Fault) {
-        try onDisk { () throws(FileError) in try aside(in: directory).markLoss() }
+        try onDisk { () throws(FileError) in try damagedLogFolder(in: directory).recordLostEntries() }
     }
 
     /// Removes the `.damaged` folder with the replica's files from before its rebuild; blocks.
-    package func removeAside(in directory: DataDirectory) throws(FileError) {
-        try aside(in: directory).remove()
+    package func removeDamagedLog(in directory: DataDirectory) throws(FileError) {
+        try damagedLogFolder(in: directory).remove()
     }
 
     /// Opens the replica, and creates the folder of a new partition.
@@ -181,44 +181,44 @@ package struct ReplicaSpec: Sendable, Equatable {
         in directory: DataDirectory, record: HardStateRecord?, now: Timestamp, seed: UInt64
     ) throws(Fault) -> Replica {
         // Ignore the journal record of an earlier replica of the Raft group on this server.
-        let own = record.flatMap { $0.incarnation == place.id.incarnation ? $0 : nil }
+        let ownRecord = record.flatMap { $0.incarnation == membership.id.incarnation ? $0 : nil }
         var settings: ReplicaSettings
         let logGroup: UInt64
         switch content {
         case .partition(let folder, let topic):
             // Create the folder only for a new replica: if a replica has voted, a missing folder
             // means lost records.
-            if record == nil || own == nil && folder.assignment > 1 {
-                try make(folder, in: directory)
+            if record == nil || ownRecord == nil && folder.assignment > 1 {
+                try createIfMissing(folder, in: directory)
             }
             settings = self.settings(of: topic.logSettings)
             logGroup = folder.topic.groupHash(partition: folder.partition)
-        case .own(_, let hash, let log):
+        case .internalLog(_, let hash, let log):
             settings = self.settings(of: log)
             logGroup = hash
         }
-        let isMarked = try prepareFolder(in: directory, hasVoted: own?.isForgotten == false)
-        if isMarked, let folder { settings.isFreshCopy = try checkFreshCopy(folder, in: directory) }
+        let isRebuilding = try prepareFolder(in: directory, hasVoted: ownRecord?.isForgotten == false)
+        if isRebuilding, let folder { settings.isFreshCopy = try checkRebuiltLogIsIntact(folder, in: directory) }
         do throws(WALError) {
             // Replay the write-ahead log records that the startup could not apply to this log. A
             // replica that is being rebuilt can do without these records, since it fetches all
             // records again.
             if let folder {
-                try LogReplay.replayParked(folder.name, in: directory.wal, acceptsLoss: isMarked)
+                try LogReplay.replayParked(folder.name, in: directory.wal, acceptsLoss: isRebuilding)
             }
         } catch {
             throw Fault(error)
         }
-        if isMarked || hasCopies { settings.log.isMended = true }
+        if isRebuilding || hasCopies { settings.log.isMended = true }
         // Keep the metadata log's term above the terms of all deleted topics. New partitions derive
         // their first term from the metadata log's term.
         if group == .metadata, hasPeers {
             settings.termMin = Term(TopicDeletionCount(in: directory).termFloor)
         }
-        guard isMarked, folder == nil, formerMembers == nil else {
-            settings.isRebuilding = isMarked
+        guard isRebuilding, folder == nil, formerMembers == nil else {
+            settings.isRebuilding = isRebuilding
             return try recover(
-                with: settings, logGroup: logGroup, in: directory, record: own, now: now, seed: seed
+                with: settings, logGroup: logGroup, in: directory, record: ownRecord, now: now, seed: seed
             )
         }
         // The metadata log's rebuild was interrupted, but the server needs this log to start.
@@ -227,14 +227,14 @@ package struct ReplicaSpec: Sendable, Equatable {
         settings.mayHaveLostEntries = true
         do throws(Fault) {
             return try recover(
-                with: settings, logGroup: logGroup, in: directory, record: own, now: now, seed: seed
+                with: settings, logGroup: logGroup, in: directory, record: ownRecord, now: now, seed: seed
             )
         } catch {
-            guard try onDisk({ () throws(FileError) in try aside(in: directory).restore() }) else {
+            guard try onDisk({ () throws(FileError) in try damagedLogFolder(in: directory).restoreOldLog() }) else {
                 throw error
             }
             return try recover(
-                with: settings, logGroup: logGroup, in: directory, record: own, now: now, seed: seed
+                with: settings, logGroup: logGroup, in: directory, record: ownRecord, now: now, seed: seed
             )
         }
     }
@@ -267,14 +267,14 @@ package struct ReplicaSpec: Sendable, Equatable {
     /// Returns whether a log that is being rebuilt has lost nothing since it was started empty.
     ///
     /// Write-ahead log records that still wait to be replayed into the log count as a loss.
-    private func checkFreshCopy(
+    private func checkRebuiltLogIsIntact(
         _ folder: ReplicaFolder, in directory: DataDirectory
     ) throws(Fault) -> Bool {
-        let aside = aside(in: directory)
+        let damaged = damagedLogFolder(in: directory)
         let parked = directory.wal.parkedPath(of: folder.name)
         return try onDisk { () throws(FileError) in
-            if try directory.fileSystem.status(of: parked) != nil { try aside.markLoss() }
-            return try aside.hasFreshCopy
+            if try directory.fileSystem.status(of: parked) != nil { try damaged.recordLostEntries() }
+            return try damaged.hasFreshCopy
         }
     }
 
@@ -294,9 +294,9 @@ package struct ReplicaSpec: Sendable, Equatable {
     ///
     /// Throws if a replica that is not being rebuilt has voted, and its files are missing.
     private func prepareFolder(in directory: DataDirectory, hasVoted: Bool) throws(Fault) -> Bool {
-        let aside = aside(in: directory)
+        let damaged = damagedLogFolder(in: directory)
         let path = path(in: directory)
-        guard try onDisk({ () throws(FileError) in try aside.exists }) else {
+        guard try onDisk({ () throws(FileError) in try damaged.exists }) else {
             // Check for missing files here: if the journal has a vote but no durable entry, the
             // log's recovery would not notice the loss.
             let files = directory.fileSystem
@@ -308,7 +308,7 @@ package struct ReplicaSpec: Sendable, Equatable {
             guard isGone else { return false }
             throw Fault(.dataLoss, "\(name): all files of the log are missing in \(path)")
         }
-        try onDisk { () throws(FileError) in try aside.makeLogFolder() }
+        try onDisk { () throws(FileError) in try damaged.makeLogFolder() }
         return true
     }
 
@@ -322,25 +322,25 @@ package struct ReplicaSpec: Sendable, Equatable {
     }
 
     /// Creates a replica's folder durably, unless the folder exists.
-    private func make(_ folder: ReplicaFolder, in directory: DataDirectory) throws(Fault) {
+    private func createIfMissing(_ folder: ReplicaFolder, in directory: DataDirectory) throws(Fault) {
         try onDisk { () throws(FileError) in
             guard try directory.fileSystem.status(of: directory.path(of: folder)) == nil else {
                 return
             }
-            try directory.make([folder])
+            try directory.createFolders([folder])
         }
     }
 
     private func settings(of log: LogSettings) -> ReplicaSettings {
         var settings = ReplicaSettings(
-            id: place.id, group: group,
-            bootstrap: Configuration(voters: place.voters, learners: place.learners), log: log)
+            id: membership.id, group: group,
+            bootstrap: Configuration(voters: membership.voters, learners: membership.learners), log: log)
         // Sync every write if the partition has several replicas: a replica counts toward an
         // acknowledgement only after its sync. Only the initial members are known here. If members
         // were added later, the host tightens the sync policy.
         settings.syncing =
-            place == InitialMembership(only: place.id) || relaxesReplication ? syncingAlone : .always
-        settings.leadsFirst = place.voters.first == place.id
+            membership == InitialMembership(only: membership.id) || relaxesReplication ? unreplicatedSyncPolicy : .always
+        settings.leadsFirst = membership.voters.first == membership.id
         settings.initialTerm = initialTerm
         settings.formerMembers = formerMembers ?? []
         settings.limits = limits

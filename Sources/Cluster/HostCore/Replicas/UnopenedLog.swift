@@ -13,16 +13,16 @@ package struct UnopenedLog: Sendable, Hashable {
     /// It is `nil` for the metadata log.
     package var assignment: UInt32?
     /// Whether the directory holds the replica's files from before a rebuild.
-    package var isAside: Bool
+    package var isFromBeforeRebuild: Bool
 
-    package init(group: RaftGroupID, assignment: UInt32?, isAside: Bool) {
+    package init(group: RaftGroupID, assignment: UInt32?, isFromBeforeRebuild: Bool) {
         self.group = group
         self.assignment = assignment
-        self.isAside = isAside
+        self.isFromBeforeRebuild = isFromBeforeRebuild
     }
 
     /// The path within the data directory.
-    package var name: String { isAside ? logFolderName + DamagedLogFolder.suffix + "/log" : logFolderName }
+    package var name: String { isFromBeforeRebuild ? logFolderName + DamagedLogFolder.suffix + "/log" : logFolderName }
 
     /// The path of the replica's current log within the data directory.
     private var logFolderName: String {

@@ -38,16 +38,16 @@ package struct ShardRouter: Sendable {
 
     package func split(_ command: HostCommand) -> [(shard: Int, command: HostCommand)] {
         switch command {
-        case .setGoal(_, let group), .check(let group): [(shard(of: group), command)]
-        case .clean(let pass): [(shard(of: pass.group), command)]
-        case .confirmGoals(let goals): split(goals, by: \.group).map { ($0, .confirmGoals($1)) }
+        case .setTarget(_, let group), .checkFiles(let group): [(shard(of: group), command)]
+        case .runCompaction(let pass): [(shard(of: pass.group), command)]
+        case .confirmTargets(let targets): split(targets, by: \.group).map { ($0, .confirmTargets($1)) }
         case .applyRetention(let expired):
             split(expired, by: \.group).map { ($0, .applyRetention($1)) }
-        case .stop(let permits): split(permits, by: \.group).map { ($0, .stop($1)) }
+        case .stopForRebuild(let permits): split(permits, by: \.group).map { ($0, .stopForRebuild($1)) }
         case .stopStalled(let groups): split(groups, by: \.self).map { ($0, .stopStalled($1)) }
         case .rebuild(let groups): split(groups, by: \.self).map { ($0, .rebuild($1)) }
-        case .setLeaderPolicy, .refuse, .peerFound, .peerLost, .setCopyRate,
-            .permitArchiving, .noteLosses:
+        case .setLeaderPolicy, .refuseServers, .peerFound, .peerLost, .setCopyRate,
+            .permitArchiving, .setArchiveLosses:
             (0..<count).map { ($0, command) }
         }
     }

@@ -34,14 +34,14 @@ package struct BucketIdentityFile: Sendable, Equatable {
     /// or has claimed the prefix.
     package var isDisputed: Bool
     /// The token that this server last found in a bucket, and where it found the token.
-    package var sighting: TokenLocation?
+    package var lastFound: TokenLocation?
 
     private static let fileName = "cluster.bucket"
     private static let header = "cordwood-bucket-mark-1"
 
-    package init(of cluster: StoreID, _ remote: RemoteState, sighting: TokenLocation?) {
+    package init(of cluster: StoreID, _ remote: RemoteState, lastFound: TokenLocation?) {
         self.cluster = cluster
-        self.sighting = sighting
+        self.lastFound = lastFound
         token = remote.token
         isDisputed = remote.isDisputed
     }
@@ -61,18 +61,18 @@ package struct BucketIdentityFile: Sendable, Equatable {
         token = UInt64(lines[2], radix: 16)
         isDisputed = lines[3] == "disputed"
         guard lines.count == 6, let token = UInt64(lines[4], radix: 16) else { return }
-        sighting = TokenLocation(token: token, location: String(lines[5]))
+        lastFound = TokenLocation(token: token, location: String(lines[5]))
     }
 
     var lines: [String] {
         [
             Self.header, cluster.text, token.map { Hexadecimal.text($0, digits: 16) } ?? "none",
             isDisputed ? "disputed" : "undisputed",
-        ] + (sighting.map { [Hexadecimal.text($0.token, digits: 16), $0.location] } ?? [])
+        ] + (lastFound.map { [Hexadecimal.text($0.token, digits: 16), $0.location] } ?? [])
     }
 
     /// Checks a bucket, and returns the reason why the cluster cannot use it, if any; blocks.
-    package func obstacle(in bucket: any Bucket) -> BucketError? {
+    package func check(_ bucket: any Bucket) -> BucketError? {
         let folder = ClusterFolder(of: cluster, in: bucket)
         do throws(BucketError) {
             if let token { try folder.checkIdentity(token: token) }

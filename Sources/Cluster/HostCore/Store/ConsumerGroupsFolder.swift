@@ -25,10 +25,10 @@ package struct ConsumerGroupsFolder: Sendable {
         settings.checkpointInterval = UInt64(GroupsTopic.segmentSize)
         return ReplicaSpec(
             group: .consumerGroups, topic: GroupsTopic.name,
-            content: .own(
+            content: .internalLog(
                 folder: DataDirectory.groupsName, logGroup: RaftGroupID.consumerGroups.high,
                 settings),
-            place: InitialMembership(only: identity.replica), hasPeers: false)
+            membership: InitialMembership(only: identity.replica), hasPeers: false)
     }
 
     package func exists() throws(Fault) -> Bool {

@@ -41,7 +41,7 @@ struct DamagedLogFolder {
     }
 
     /// Records durably that the current log has lost entries.
-    func markLoss() throws(FileError) {
+    func recordLostEntries() throws(FileError) {
         try files.createDirectory(path)
         try files.removeTree(freshPath)
         try files.syncDirectory(path)
@@ -53,7 +53,7 @@ struct DamagedLogFolder {
     /// If this folder already has the files of an unfinished rebuild, the replica's current files
     /// are deleted instead.
     func moveLogAside() throws(FileError) {
-        try markLoss()
+        try recordLostEntries()
         if try files.status(of: oldLogPath) != nil {
             try files.removeTree(logPath)
         } else if try files.status(of: logPath) != nil {
@@ -69,9 +69,9 @@ struct DamagedLogFolder {
     /// files.
     ///
     /// This folder stays, so the replica still counts as being rebuilt.
-    func restore() throws(FileError) -> Bool {
+    func restoreOldLog() throws(FileError) -> Bool {
         guard try files.status(of: oldLogPath) != nil else { return false }
-        try markLoss()
+        try recordLostEntries()
         try files.removeTree(logPath)
         try files.rename(oldLogPath, to: logPath)
         try files.syncDirectory(parent)

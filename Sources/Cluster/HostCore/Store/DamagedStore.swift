@@ -26,15 +26,15 @@ package struct DamagedStore {
     private var files: any FileSystem { directory.fileSystem }
 
     /// The folder into which the damaged store's files are moved.
-    package var asidePath: String { directory.path + "/damaged-" + directory.storeID.text }
+    package var damagedFilesPath: String { directory.path + "/damaged-" + directory.storeID.text }
 
     /// The data directory under the id of the replacement store.
-    package var successor: DataDirectory { DataDirectory(succeeding: directory) }
+    package var successor: DataDirectory { DataDirectory(replacing: directory) }
 
     /// Whether the server failed to start because its Raft votes or its metadata log are damaged.
     ///
     /// To decide, this method may read the journal of votes.
-    package func explains(_ fault: Fault) -> Bool {
+    package func isCause(of fault: Fault) -> Bool {
         switch fault.code {
         case .dataLoss, .partitionReadOnly: true
         // This error code has other causes too, so check the journal of votes. If the journal
@@ -45,42 +45,42 @@ package struct DamagedStore {
         }
     }
 
-    /// Moves the votes and logs to ``asidePath``, and writes the id of the replacement store to
-    /// `store.id`.
+    /// Moves the votes and logs to ``damagedFilesPath``, and writes the id of the replacement store
+    /// to `store.id`.
     package func replace() throws(Fault) {
         do throws(FileError) {
             let level = try? directory.readFeatureLevel()
-            try files.createDirectory(asidePath)
+            try files.createDirectory(damagedFilesPath)
             try files.syncDirectory(directory.path)
             try move([HardStateJournal.name])
             let groups = DataDirectory.groupsName
-            let aside = DamagedLogFolder.suffix
+            let suffix = DamagedLogFolder.suffix
             try move([
-                "meta", "meta" + aside, "partitions", DataDirectory.walName, groups,
-                DataDirectory.arrivalsName, DataDirectory.lostName, DataDirectory.promiseName,
+                "meta", "meta" + suffix, "partitions", DataDirectory.walName, groups,
+                DataDirectory.arrivalsName, DataDirectory.lostServersName, DataDirectory.promiseName,
             ])
             try files.createDirectory(directory.metadata)
             try files.createDirectory(directory.path + "/partitions")
-            var mark = StoreIDFile(id: successor.storeID)
-            mark.featureLevel = level ?? mark.featureLevel
-            try LineFile(StoreIDFile.fileName, in: directory.path, on: files).write(mark.lines)
+            var idFile = StoreIDFile(id: successor.storeID)
+            idFile.featureLevel = level ?? idFile.featureLevel
+            try LineFile(StoreIDFile.fileName, in: directory.path, on: files).write(idFile.lines)
         } catch {
             throw Fault(error)
         }
     }
 
-    /// Moves these files and folders of the data directory to ``asidePath``, durably.
+    /// Moves these files and folders of the data directory to ``damagedFilesPath``, durably.
     private func move(_ names: [String]) throws(FileError) {
         for name in names {
             let source = directory.path + "/" + name
-            let target = asidePath + "/" + name
+            let target = damagedFilesPath + "/" + name
             // Skip what was already moved: a restart after a crash recreates the source folders empty.
             guard try files.status(of: source) != nil, try files.status(of: target) == nil else {
                 continue
             }
             try files.rename(source, to: target)
         }
-        try files.syncDirectory(asidePath)
+        try files.syncDirectory(damagedFilesPath)
         try files.syncDirectory(directory.path)
     }
 }

@@ -12,9 +12,9 @@ extension DataDirectory {
     /// founding server.
     static let promiseName = "cluster.promise"
     /// The file that lists the servers that were declared permanently lost.
-    static let lostName = "cluster.lost"
+    static let lostServersName = "cluster.lost"
     private static let promiseHeader = "cordwood-promise-1"
-    private static let lostHeader = "cordwood-lost-1"
+    private static let lostServersHeader = "cordwood-lost-1"
 
     private func file(_ name: String) -> LineFile { LineFile(name, in: path, on: fileSystem) }
 
@@ -79,25 +79,25 @@ extension DataDirectory {
 
     /// Reads the servers that were declared permanently lost from `cluster.lost`.
     package func readLostServers() throws(Fault) -> Set<UInt32> {
-        try file(Self.lostName).read(as: Self.lostServers) ?? []
+        try file(Self.lostServersName).read(as: Self.lostServers) ?? []
     }
 
     /// Parses `cluster.lost`: a header line, and a line for each server that was declared lost.
     static func lostServers(in lines: [Substring]) -> Set<UInt32>? {
         let numbers = lines.dropFirst().compactMap { UInt32($0) }
-        return lines.first == lostHeader[...] && numbers.count == lines.count - 1
+        return lines.first == lostServersHeader[...] && numbers.count == lines.count - 1
             ? Set(numbers) : nil
     }
 
     /// Replaces `cluster.lost`.
     package func writeLostServers(_ servers: Set<UInt32>) throws(Fault) {
-        try write([Self.lostHeader] + servers.sorted().map(String.init), to: Self.lostName)
+        try write([Self.lostServersHeader] + servers.sorted().map(String.init), to: Self.lostServersName)
     }
 
     /// The feature level in `store.id`; levels below 3 are reported as 3.
     package func readFeatureLevel() throws(Fault) -> UInt16 {
         try file(StoreIDFile.fileName).read(as: StoreIDFile.init)?.featureLevel
-            ?? StoreIDFile.unmarkedLevel
+            ?? StoreIDFile.firstFormatLevel
     }
 
     /// Records a feature level in `store.id`; the directory may then contain that level's file

@@ -79,7 +79,7 @@ package struct DataDirectory: Sendable {
         self.path = path
         self.fileSystem = fileSystem
         let file = LineFile(StoreIDFile.fileName, in: path, on: fileSystem)
-        let found = try Self.readMark(in: path, on: fileSystem)
+        let found = try Self.readIDFile(in: path, on: fileSystem)
         if found == nil { try StoreCheck(path, on: fileSystem).requireStandaloneStore() }
         storeID = found?.id ?? newID
         do throws(FileError) {
@@ -99,26 +99,26 @@ package struct DataDirectory: Sendable {
     /// nothing.
     package static func checkIdentity(in path: String, on fileSystem: any FileSystem) throws(Fault)
     {
-        _ = try readMark(in: path, on: fileSystem)
+        _ = try readIDFile(in: path, on: fileSystem)
         _ = try LineFile(membershipName, in: path, on: fileSystem).read { lines in
             lines == [UnusedStore.marker[...]] || StoreMembership(lines) != nil ? () : nil
         }
     }
 
     /// Reads `store.id`; throws if this release does not support the feature level in it.
-    private static func readMark(
+    private static func readIDFile(
         in path: String, on fileSystem: any FileSystem
     ) throws(Fault) -> StoreIDFile? {
-        let mark = try LineFile(StoreIDFile.fileName, in: path, on: fileSystem).read(
+        let idFile = try LineFile(StoreIDFile.fileName, in: path, on: fileSystem).read(
             as: StoreIDFile.init)
-        try mark?.requireKnownLevel(in: path)
-        return mark
+        try idFile?.requireKnownLevel(in: path)
+        return idFile
     }
 
     /// Describes the same directory under the id of the store that replaces its damaged store.
     ///
     /// No file is changed.
-    init(succeeding directory: DataDirectory) {
+    init(replacing directory: DataDirectory) {
         path = directory.path
         fileSystem = directory.fileSystem
         storeID = directory.storeID.successor
@@ -135,7 +135,7 @@ package struct DataDirectory: Sendable {
         var known: [ReplicaFolder] = []
         var strays: [String] = []
         for name in names {
-            let own = Self.isAside(name) ? String(name.dropLast(DamagedLogFolder.suffix.count)) : name
+            let own = Self.isDamagedLogFolder(name) ? String(name.dropLast(DamagedLogFolder.suffix.count)) : name
             if let folder = ReplicaFolder(name: own) {
                 if own == name || !names.contains(own) { known.append(folder) }
             } else {
@@ -146,10 +146,10 @@ package struct DataDirectory: Sendable {
     }
 
     /// Whether a folder holds the old files of a log that is being rebuilt.
-    package static func isAside(_ name: String) -> Bool { name.hasSuffix(DamagedLogFolder.suffix) }
+    package static func isDamagedLogFolder(_ name: String) -> Bool { name.hasSuffix(DamagedLogFolder.suffix) }
 
     /// Makes the folders of replicas, durably.
-    package func make(_ folders: [ReplicaFolder]) throws(FileError) {
+    package func createFolders(_ folders: [ReplicaFolder]) throws(FileError) {
         for folder in folders { try fileSystem.createDirectory(path(of: folder)) }
         try syncPartitions()
     }

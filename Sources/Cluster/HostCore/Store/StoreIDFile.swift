@@ -16,19 +16,19 @@ internal import Faults
 struct StoreIDFile {
     var id: StoreID
     /// The highest feature level whose file formats the directory may contain.
-    var featureLevel = StoreIDFile.unmarkedLevel
+    var featureLevel = StoreIDFile.firstFormatLevel
 
     static let fileName = "store.id"
     /// The feature level that version 1 of the file implies, since that version has no line for the
     /// level.
     ///
     /// Only higher levels are written in version 2.
-    static let unmarkedLevel = ClusterState.accessLevel
+    static let firstFormatLevel = ClusterState.accessLevel
     private static let firstHeader = "cordwood-store-1"
     private static let secondHeader = "cordwood-store-2"
 
     var lines: [String] {
-        featureLevel > Self.unmarkedLevel
+        featureLevel > Self.firstFormatLevel
             ? [Self.secondHeader, id.text, "\(featureLevel)"] : [Self.firstHeader, id.text]
     }
 

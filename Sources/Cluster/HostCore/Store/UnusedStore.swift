@@ -38,7 +38,7 @@ package struct UnusedStore {
     package func isUnused(by store: StoreID, bookTopic: String) -> Bool {
         do {
             guard try files.status(of: directory.path + "/" + DataDirectory.groupsName) == nil,
-                let metadata = try soundLog(in: directory.metadata, on: files),
+                let metadata = try intactLogSize(in: directory.metadata, on: files),
                 let replayed = try replayedFiles()
             else { return false }
             let check = try StoreCheck(directory.path, on: files)
@@ -49,7 +49,7 @@ package struct UnusedStore {
             let (folders, strays) = try directory.partitions()
             guard !use.isUsed, strays.isEmpty else { return false }
             let areEmpty = try folders.allSatisfy { folder in
-                let log = try soundLog(in: directory.path(of: folder), on: replayed)
+                let log = try intactLogSize(in: directory.path(of: folder), on: replayed)
                 return log?.recordCount == 0 && log?.endOffset == 0
             }
             // Also verify each log against the journal of votes, which reveals records that a log
@@ -74,7 +74,7 @@ package struct UnusedStore {
 
     /// The record count and end offset of a small log; `nil` if it is large, damaged or has deleted
     /// records.
-    private func soundLog(in folder: String, on files: any FileSystem) throws -> (
+    private func intactLogSize(in folder: String, on files: any FileSystem) throws -> (
         recordCount: Int, endOffset: Int64
     )? {
         let names = try files.list(folder)

@@ -69,7 +69,7 @@ struct Newcomer {
         try rejoining.checkTakeover(in: state)
         logger.warning(
             "moving this server's files aside and copying all replicas from the other servers",
-            metadata: ["aside": "\(rejoining.asidePath)"])
+            metadata: ["aside": "\(rejoining.damagedFilesPath)"])
         return state
     }
 

@@ -25,7 +25,7 @@ struct Rejoining: Sendable {
     }
 
     /// The folder that gets the damaged store's files.
-    var asidePath: String { damaged.asidePath }
+    var damagedFilesPath: String { damaged.damagedFilesPath }
 
     /// Whether the server may belong to a cluster; one without `cluster.id` has taken itself for a founder.
     func belongs(to cluster: StoreID) -> Bool {

@@ -43,7 +43,7 @@ extension Settings {
                 mark.token != nil
             else { return steps }
             steps.append(
-                BucketCheckStep(BucketCheckStep.clusterName, mark.obstacle(in: access.prompt)))
+                BucketCheckStep(BucketCheckStep.clusterName, mark.check(access.prompt)))
         } catch {
             steps.append(
                 BucketCheckStep(

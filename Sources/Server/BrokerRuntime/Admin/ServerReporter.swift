@@ -146,7 +146,7 @@ final class ServerReporter: Sendable {
             clientPorts: clientPorts.withLock { $0 })
         report.topicDefaults = settings.configuredDefaults.entries
         report.sharedSettings = settings.sharedSettings.values
-        report.add(replicas.cleanings)
+        report.add(replicas.cleaningStatuses)
         report.copies = queries.peers.link.refusedCopies
         report.limits = limits.tables
         report.issuerFailures = access.tokens.withLock { $0 }?.failures ?? []

@@ -45,12 +45,12 @@ public final class ServerStore: Sendable {
     ///
     /// Blocks. No file changes before the successor calls ``join(_:as:)``.
     package func successor(after fault: Fault) -> ServerStore? {
-        guard membership != nil, DamagedStore(directory).explains(fault) else { return nil }
+        guard membership != nil, DamagedStore(directory).isCause(of: fault) else { return nil }
         return ServerStore(succeeding: self)
     }
 
     /// The folder that gets this store's files if a successor replaces it.
-    package var asidePath: String { DamagedStore(directory).asidePath }
+    package var damagedFilesPath: String { DamagedStore(directory).damagedFilesPath }
 
     /// The store's id.
     public var id: StoreID { directory.storeID }

@@ -92,7 +92,7 @@ extension Broker {
             return
         }
         if let report = reporter.bucketReport(of: response) { add(report, to: &page) }
-        for facts in response.cleanings {
+        for facts in response.cleaningStatuses {
             guard let topic = catalog[facts.group.topic]?.topic else { continue }
             let labels = [topic.name, "\(facts.group.partition)"]
             page.add(.dirtyBytes, Double(facts.dirtySize), labels)

@@ -104,7 +104,7 @@ struct ScrubJob: BackgroundJob {
             else { continue }
             if thread.host.archiver.evictor.evict(store: path, of: partition.group) { continue }
             if log.replica.hasCopies {
-                thread.host.repairs.suspect(partition.group, store: path)
+                thread.host.repairs.reportDamage(in: partition.group, store: path)
             } else if case .damaged(let damage) = error {
                 if partition.note(damage) {
                     thread.disk.observe(.scrubFoundDamage(partition, damage))

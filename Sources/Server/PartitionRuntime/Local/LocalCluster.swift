@@ -128,7 +128,7 @@ public final class LocalCluster: Sendable {
         var spec = ReplicaSpec(
             group: RaftGroupID(topic: folder.topic, partition: number), topic: "local",
             content: .partition(folder, topic),
-            place: InitialMembership(id: identity.replica, voters: voters),
+            membership: InitialMembership(id: identity.replica, voters: voters),
             hasPeers: true)
         spec.quietTicks = settings.quietTicks
         spec.relaxesReplication = true

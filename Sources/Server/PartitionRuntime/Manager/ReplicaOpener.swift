@@ -50,7 +50,7 @@ struct ReplicaOpener: Sendable {
     >] {
         do throws(FileError) {
             if areNew, !openings.isEmpty {
-                try disk.directory.make(openings.compactMap(\.spec.folder))
+                try disk.directory.createFolders(openings.compactMap(\.spec.folder))
             }
         } catch {
             return openings.map { _ in .failure(Fault(error)) }

@@ -84,7 +84,7 @@ extension Partition {
     ) async throws(Fault) -> Value {
         try await query(snapshot) { [disk] log throws(UnifiedLogError) in
             // A turn at the gate of local lookups must not last as long as the bucket takes.
-            let gate = log.hasSource ? disk.remoteLookupGate : disk.lookupGate
+            let gate = log.canReadBucket ? disk.remoteLookupGate : disk.lookupGate
             return try gate.run { sizeMax throws(UnifiedLogError) in
                 try body(log, sizeMax)
             } againAfter: {

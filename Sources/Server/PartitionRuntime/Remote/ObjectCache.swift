@@ -98,7 +98,7 @@ final class ObjectCache: ObjectSource {
         try value(of: part, size: part.range.count) { $0 }
     }
 
-    func description<Value: ObjectMetadata>(_ part: ObjectPart) throws(BucketError) -> Value {
+    func metadata<Value: ObjectMetadata>(_ part: ObjectPart) throws(BucketError) -> Value {
         // Decoded rows are a little larger, and their arrays have spare capacity.
         try value(of: part, size: 3 * part.range.count) { bytes throws(BucketError) in
             try part.decode(bytes) as Value
@@ -148,7 +148,7 @@ final class ObjectCache: ObjectSource {
 
     // MARK: Loading ahead
 
-    func aheadCount(in key: String) -> Int {
+    func prefetchBlockCount(in key: String) -> Int {
         guard !isBusy() else { return 0 }
         let now = clock.monotonic()
         let streamCount = state.withLock { state in
@@ -180,7 +180,7 @@ final class ObjectCache: ObjectSource {
         }
     }
 
-    func prefetch<Value: ObjectMetadata>(description part: ObjectPart) -> Value? {
+    func prefetch<Value: ObjectMetadata>(metadata part: ObjectPart) -> Value? {
         let (known, claimed) = state.withLock { state in
             (state.entries[part], claimAhead(part, size: 3 * part.range.count, in: &state))
         }

@@ -25,7 +25,7 @@ extension LogThread {
             case .appendLast(let log): appendLast(to: log)
             case .needsPermit: shard.askForPermit()
             case .run(let job, let partition): run(job, for: partition)
-            case .mark(let log):
+            case .markIncomplete(let log):
                 do throws(Fault) {
                     try log.spec.markIncomplete(in: disk.directory)
                 } catch {
@@ -61,7 +61,7 @@ extension LogThread {
         let pool =
             switch job {
             case .upload, .download: disk.remote?.uploaders
-            case .confirm: disk.remote?.confirmers
+            case .checkArchive: disk.remote?.confirmers
             default: disk.syncers
             }
         shard.runInBackground(in: pool) { [disk] in
@@ -70,7 +70,7 @@ extension LogThread {
             guard case .removed(let error?) = ended.outcome else { return .jobEnded(ended) }
             switch (job, partition) {
             case (.removeFolder(let folder), _): disk.observe(.folderNotRemoved(folder, error))
-            case (.removeAside, let partition?):
+            case (.removeDamagedLog, let partition?):
                 disk.observe(.asideNotRemoved(partition, Fault(error)))
             case (_, let partition?): disk.observe(.segmentsNotRemoved(partition, error))
             case (_, nil): break

@@ -102,7 +102,7 @@ struct LogThread {
             node.now = disk.clock.time
             for command in commands { carryOut(command) }
             noteDisk()
-            loop.advance()
+            loop.runPendingWork()
             performOutputs()
             endTurn()
             checkDisk()
@@ -133,7 +133,7 @@ struct LogThread {
     }
 
     private func noteDisk() {
-        (loop.hasRoom, loop.isRetired) = (disk.refusal == nil, disk.isRetired)
+        (loop.hasDiskSpace, loop.isRetired) = (disk.refusal == nil, disk.isRetired)
     }
 
     private mutating func carryOut(_ command: Command) {
@@ -162,8 +162,8 @@ struct LogThread {
         case .rebuildIndex(let partition, let segment):
             rebuildIndex(of: partition, segment: segment)
         case .check(let partition, let path):
-            if log(of: partition) != nil { host.suspect(partition.group, store: path) }
-        case .checkArchive(let archive): host.archiver.suspect(archive)
+            if log(of: partition) != nil { host.reportDamage(in: partition.group, store: path) }
+        case .checkArchive(let archive): host.archiver.reportLoss(archive)
         case .adopt(let handover): loop.adopt(handover.log)
         case .issuePermit(let applicant): loop.issuePermit { applicant.submit(.permit($0)) }
         case .permit(let permit): loop.receive(permit)

@@ -58,9 +58,9 @@ final class PartitionReplica: ShardReplica {
         var traces: [TraceContext]
     }
 
-    init(partition: Partition, replica: Replica, spec: ReplicaSpec, isSucceeding: Bool) {
+    init(partition: Partition, replica: Replica, spec: ReplicaSpec, replacesEarlierReplica: Bool) {
         self.spec = spec
-        publisher = ReplicaPublisher(of: replica, isSucceeding: isSucceeding)
+        publisher = ReplicaPublisher(of: replica, replacesEarlierReplica: replacesEarlierReplica)
         self.partition = partition
         self.replica = replica
         arrivals = ArrivalWatch(replica, of: partition)
@@ -99,7 +99,7 @@ final class PartitionReplica: ShardReplica {
     }
 
     private func askCoordinators() {
-        guard let questions = admissions?.takeQuestions(), !questions.isEmpty else { return }
+        guard let questions = admissions?.takeCoordinatorRequests(), !questions.isEmpty else { return }
         partition.shard.hooks.callCoordinators(questions) { [partition] call, reply in
             partition.shard.submit(.admitted(partition, call, reply))
         }
@@ -108,7 +108,7 @@ final class PartitionReplica: ShardReplica {
     /// Takes a coordinator's reply to a question about waiting batches.
     func note(_ reply: TransactionReply, to call: TransactionCall) {
         refuse(
-            admissions?.note(reply, to: call) ?? [], Fault(reply.error ?? .unavailable, of: call.id)
+            admissions?.handle(reply, to: call) ?? [], Fault(reply.error ?? .unavailable, of: call.id)
         )
     }
 
@@ -386,11 +386,11 @@ final class PartitionReplica: ShardReplica {
     func publish(wakingLater readers: inout [ChangeQueue.Callback]) {
         arrivals.look(at: replica, of: partition)
         refuse(admissions?.takeStale(at: replica) ?? [], notLeader)
-        let next = publisher.next(of: replica, after: partition.highWatermark)
+        let next = publisher.nextPublication(of: replica, after: partition.highWatermark)
         let state: PartitionState =
             next.failure != nil ? .failed : log.isReadOnly ? .readOnly : .online
-        if next.readers == .resume { partition.resume(log.snapshot, state: state) }
-        if next.readers != .keep {
+        if next.snapshot == .reopenedLog { partition.resume(log.snapshot, state: state) }
+        if next.snapshot != .oldLog {
             readers += partition.publish(
                 log.snapshot, state: state, isSole: isSole, hasCopies: replica.hasCopies)
         }

@@ -39,7 +39,7 @@ extension World {
 extension SimulatedFileSystem {
     fileprivate var asideFolders: [String] {
         ["/data", "/data/partitions"].flatMap { (try? list($0)) ?? [] }.filter(
-            DataDirectory.isAside)
+            DataDirectory.isDamagedLogFolder)
     }
 }
 

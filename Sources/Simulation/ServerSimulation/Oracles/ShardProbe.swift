@@ -41,8 +41,8 @@ struct ShardProbe {
         // The log also changes without an input of the core.
         (callers.checkedInputs, callers.hasFailed) = (nil, next.failure != nil)
         // A log without other voters may have lost records that were not synced.
-        if next.readers != .keep, replica.log.highWatermark < callers.partition.end,
-            next.readers == .follow || !replica.isAlone
+        if next.snapshot != .oldLog, replica.log.highWatermark < callers.partition.end,
+            next.snapshot == .currentLog || !replica.isAlone
         {
             timeline.fail("the readers of \(replica.name) lose committed records")
         }

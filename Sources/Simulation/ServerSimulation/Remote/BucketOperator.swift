@@ -42,7 +42,7 @@ final class BucketOperator {
                 // A server without the file has seen nothing.
                 let mark = try? BucketIdentityFile.read(
                     in: process.directory.path, on: process.machine.disk)
-                return mark?.sighting?.token != token
+                return mark?.lastFound?.token != token
             })
         else { return }
         let key = ObjectKeys(of: cluster).identity(token)

@@ -167,7 +167,7 @@ struct RestoreCheck {
                 }
             }
         }
-        let promised = point.offsets.map { promise(of: $0) ?? .min }.min() ?? .min
+        let promised = point.groupLogs.map { promise(of: $0) ?? .min }.min() ?? .min
         for commit in source.offsets.history
         where commit.time < promised && point.state.topic(id: commit.topic) != nil {
             guard restored[commit.group]?[commit.topic.number] ?? -1 < commit.offset.rawValue else {

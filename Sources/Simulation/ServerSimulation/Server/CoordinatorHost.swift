@@ -121,7 +121,7 @@ final class CoordinatorHost {
             guard process.machine.isDamaged else {
                 return process.timeline.fail("\(process.name) cannot load groups: \(error)")
             }
-            process.shards.perform(.host(.check(group)))
+            process.shards.perform(.host(.checkFiles(group)))
             return process.after(100) { [self] in review(group) }
         }
         if !process.machine.isLost {

@@ -81,11 +81,11 @@ final class ReplicaCallers: ShardReplica {
 
     static let notLeader = Fault(.notLeader, "the partition has another leader, or none")
 
-    init(partition: Readers, replica: Replica, spec: ReplicaSpec, isSucceeding: Bool) {
+    init(partition: Readers, replica: Replica, spec: ReplicaSpec, replacesEarlierReplica: Bool) {
         self.partition = partition
         self.replica = replica
         self.spec = spec
-        publisher = ReplicaPublisher(of: replica, isSucceeding: isSucceeding)
+        publisher = ReplicaPublisher(of: replica, replacesEarlierReplica: replacesEarlierReplica)
     }
 
     var hasBatches: Bool { !partition.queued.isEmpty || admissions.hasGrants }

@@ -53,7 +53,7 @@ final class ShardThread {
         }
         if let plan = process.world.plan.remote, let bucket = process.bucket {
             host.archiver.configure(bucket, seed: process.random.next())
-            (host.archiver.pageCount, host.archiver.retryPause) = (plan.pageCount, 300)
+            (host.archiver.rowsPerPage, host.archiver.retryPause) = (plan.pageCount, 300)
         }
         host.inquiries.interval = TransactionPort.inquiryInterval
         loop = Loop(host, in: process.directory)
@@ -82,7 +82,7 @@ final class ShardThread {
             in: process.directory, record: records[spec.group], now: process.time.wall,
             seed: process.random.next())
         let callers = ReplicaCallers(
-            partition: .init(of: spec, in: world), replica: replica, spec: spec, isSucceeding: false
+            partition: .init(of: spec, in: world), replica: replica, spec: spec, replacesEarlierReplica: false
         )
         submit { $0.adopt(callers) }
         return replica
@@ -101,7 +101,7 @@ final class ShardThread {
                 return process.after(5) { [self] in open(specs, areNew: areNew, then: resume) }
             }
             let folders = Result { () throws(FileError) in
-                if areNew { try process.directory.make(specs.compactMap(\.folder)) }
+                if areNew { try process.directory.createFolders(specs.compactMap(\.folder)) }
             }
             for spec in specs.map(limited) {
                 do throws(Fault) {
@@ -175,9 +175,9 @@ final class ShardThread {
     private func appendQueued(of callers: ReplicaCallers, to loop: Loop) {
         guard callers.replica.callers != nil else { return }
         callers.appendQueued(to: loop.node)
-        process.transactions.send(callers.admissions.takeQuestions()) { [self] call, reply in
+        process.transactions.send(callers.admissions.takeCoordinatorRequests()) { [self] call, reply in
             submit { [self] loop in
-                for append in callers.admissions.note(reply, to: call) {
+                for append in callers.admissions.handle(reply, to: call) {
                     append.completion(.failure(Fault(reply.error ?? .unavailable, of: call.id)))
                 }
                 appendQueued(of: callers, to: loop)
@@ -211,7 +211,7 @@ final class ShardThread {
         guard now >= stalledUntil else {
             return waker.set(after: stalledUntil - now) { [self] in turn() }
         }
-        (loop.node.now, loop.hasRoom) = (process.time, !process.machine.isDiskFull)
+        (loop.node.now, loop.hasDiskSpace) = (process.time, !process.machine.isDiskFull)
         let taken = commands
         commands = []
         for command in taken where process.isAlive {
@@ -219,7 +219,7 @@ final class ShardThread {
             performOutputs(of: loop)
         }
         guard !loop.isClosed else { return endIfIdle(loop) }
-        loop.advance()
+        loop.runPendingWork()
         performOutputs(of: loop)
         guard process.isAlive else { return }
         endTurn(of: loop)
@@ -295,7 +295,7 @@ final class ShardThread {
                 }
             case .run(let job, _): begin(job)
             // A real server only logs the failure too.
-            case .mark(let callers): try? callers.spec.markIncomplete(in: process.directory)
+            case .markIncomplete(let callers): try? callers.spec.markIncomplete(in: process.directory)
             case .reply(let reply): reply()
             case .event(let readers, let event): probe.check(event, of: readers)
             }
@@ -310,7 +310,7 @@ final class ShardThread {
             } then: { [self] ended in
                 store.hold(step, at: process) { [self] in submit { $0.end(ended) } }
             }
-        case (.confirm(let check), let store?):
+        case (.checkArchive(let check), let store?):
             store.perform(at: process) { [self] in
                 (run(job), store.lostKeys.count)
             } then: { [self] ended, lossCount in
@@ -376,9 +376,9 @@ final class ShardThread {
 
     private func publish(_ callers: ReplicaCallers) {
         let replica = callers.replica
-        let next = callers.publisher.next(of: replica, after: callers.partition.end)
+        let next = callers.publisher.nextPublication(of: replica, after: callers.partition.end)
         probe.check(callers, publishing: next)
-        if next.readers != .keep {
+        if next.snapshot != .oldLog {
             callers.partition.end = replica.log.highWatermark
             if replica.group == .metadata {
                 let snapshot = replica.log.snapshot
@@ -425,7 +425,7 @@ final class ShardThread {
 
     private func scrub(_ host: ReplicaHost) {
         for replica in host.node.sortedReplicas where !replica.raft.hasFailed {
-            for path in replica.damagedStores { host.suspect(replica.group, store: path) }
+            for path in replica.damagedStores { host.reportDamage(in: replica.group, store: path) }
         }
     }
 

@@ -184,7 +184,7 @@ final class World {
             }
             do throws(Fault) {
                 try launch(on: machine, directory, membership)
-            } catch  where machine.isDamaged && DamagedStore(directory).explains(error) {
+            } catch  where machine.isDamaged && DamagedStore(directory).isCause(of: error) {
                 timeline.trace("\(machine.name) joins anew: \(error)")
                 askForAdmission(of: machine, directory, isDamaged: true)
             }

@@ -42,7 +42,7 @@ struct ArchiveInspectionTests {
             inspection.damaged = damaged
             let plan = try #require(
                 harness.log.planMending(withTail: true, now: ArchiveHarness.now))
-            guard let state = try harness.run(plan, for: .mending(inspection)) else { return count }
+            guard let state = try harness.run(plan, for: .repair(inspection)) else { return count }
             try harness.commit(state)
         }
         Issue.record("the mending does not end")
@@ -57,7 +57,7 @@ struct ArchiveInspectionTests {
 
     @Test("an inspection of an intact archive finds no loss") func intact() throws {
         let harness = try uploaded()
-        #expect(try inventory(of: harness).flaw == nil)
+        #expect(try inventory(of: harness).firstProblem == nil)
         #expect(try mend(harness) == 0)
     }
 
@@ -71,9 +71,9 @@ struct ArchiveInspectionTests {
         for key in needed {
             let harness = try uploaded()
             harness.bucket[key] = nil
-            #expect(try inventory(of: harness).flaw?.contains(key) == true)
+            #expect(try inventory(of: harness).firstProblem?.contains(key) == true)
             #expect(try mend(harness) == 1)
-            #expect(try inventory(of: harness).flaw == nil)
+            #expect(try inventory(of: harness).firstProblem == nil)
             try harness.evict()
             #expect(try harness.records() == harness.retained)
         }
@@ -87,7 +87,7 @@ struct ArchiveInspectionTests {
         try follower.lead()
         remove("", from: follower)
         #expect(try mend(follower) > 1, "an upload has at most eight segments")
-        #expect(try inventory(of: follower).flaw == nil)
+        #expect(try inventory(of: follower).firstProblem == nil)
         try follower.evict()
         #expect(follower.log.localStart > Offset(50))
         #expect(try follower.records() == follower.retained)
@@ -104,9 +104,9 @@ struct ArchiveInspectionTests {
         #expect(try mend(leader) == 0)
         let offsets = row.first.offset..<row.end.offset
         let plan = try #require(follower.log.planRescue(of: offsets, now: ArchiveHarness.now))
-        #expect(try follower.run(plan, for: .rescuing) == nil)
+        #expect(try follower.run(plan, for: .followerRepair) == nil)
         #expect(try mend(leader) == 1)
-        #expect(try inventory(of: leader).flaw == nil)
+        #expect(try inventory(of: leader).firstProblem == nil)
         #expect(try leader.records() == leader.retained)
     }
 
@@ -122,7 +122,7 @@ struct ArchiveInspectionTests {
         #expect(follower.log.uploadableOffsets == .zero..<end)
         let plan = try #require(follower.log.planRescue(of: .zero..<end, now: ArchiveHarness.now))
         #expect(plan.segments.map(\.end.offset) == [end])
-        #expect(try follower.run(plan, for: .rescuing) == nil)
+        #expect(try follower.run(plan, for: .followerRepair) == nil)
     }
 
     @Test("a lost manifest and its pages are rebuilt without uploading any segment again")
@@ -180,9 +180,9 @@ struct ArchiveInspectionTests {
             random: SplitMix64(seed: 1))
         state.manifest = try writer.put(Manifest(rows: rows), .manifest, in: harness.bucket)
         try harness.commit(state)
-        #expect(try inventory(of: harness).flaw != nil)
+        #expect(try inventory(of: harness).firstProblem != nil)
         #expect(try mend(harness) == 1)
-        #expect(try inventory(of: harness).flaw == nil)
+        #expect(try inventory(of: harness).firstProblem == nil)
         #expect(try harness.records() == harness.retained)
     }
 
@@ -192,7 +192,7 @@ struct ArchiveInspectionTests {
         let row = try harness.segments()[2]
         harness.bucket[key(row)] = nil
         try harness.delete(before: row.end.offset)
-        #expect(try inventory(of: harness).flaw == nil)
+        #expect(try inventory(of: harness).firstProblem == nil)
     }
 
     @Test("an inspection that reads all data finds a flipped bit, and a repair replaces the object")
@@ -200,15 +200,15 @@ struct ArchiveInspectionTests {
         let harness = try uploaded()
         let row = try harness.segments()[2]
         harness.bucket[key(row)]?[200] ^= 1
-        #expect(try inventory(of: harness).flaw == nil)
+        #expect(try inventory(of: harness).firstProblem == nil)
         var inspection = try harness.inspection()
         var found: [ArchiveLoss.DamagedObject] = []
         var start = Offset?.some(.zero)
         var parts = 0
         while let offset = start {
-            inspection.reading = .init(from: offset, sizeMax: 2000)
+            inspection.verification = .init(from: offset, sizeMax: 2000)
             let part = try inspection.run(harness.bucket)
-            start = part.unreadStart
+            start = part.unverifiedStart
             found += part.damaged
             parts += 1
         }
@@ -227,9 +227,9 @@ struct ArchiveInspectionTests {
         harness.bucket[key(row)] = nil
         let found = try inventory(of: harness)
         try harness.commit(
-            try #require(try harness.run(.keeping(found.state), for: .skipping(found))))
+            try #require(try harness.run(.keeping(found.state), for: .skipLostRecords(found))))
         let lost = row.first.offset..<row.end.offset
-        #expect(try inventory(of: harness).flaw == nil)
+        #expect(try inventory(of: harness).firstProblem == nil)
         #expect(try harness.records() == harness.retained.filter { !lost.contains($0.offset) })
         let match = try harness.whole.firstRecord(
             atOrAfter: Timestamp(milliseconds: lost.lowerBound.rawValue), inflatedSizeMax: 1 << 20)
@@ -242,10 +242,10 @@ struct ArchiveInspectionTests {
     func confirmation(suffix: String) throws {
         let harness = try uploaded()
         let offsets = Offset.zero..<(try harness.segments()[1].end.offset)
-        try harness.archive().confirm(offsets)
+        try harness.archive().requireObjects(for: offsets)
         remove(suffix, from: harness)
         #expect(
-            #expect(throws: BucketError.self) { try harness.archive().confirm(offsets) }?.isLoss
+            #expect(throws: BucketError.self) { try harness.archive().requireObjects(for: offsets) }?.isLoss
                 == true)
     }
 

@@ -54,7 +54,7 @@ struct BucketSweepTests {
         let heirs = try sweep.expirePoints(in: bucket)
         guard heirs.isEmpty else { return heirs }
         try sweep.readPoints(in: bucket)
-        for log in try sweep.logs(in: bucket) { _ = try sweep.clean(log, in: bucket) }
+        for log in try sweep.logs(in: bucket) { _ = try sweep.deleteUnreferencedObjects(of: log, in: bucket) }
         return []
     }
 
@@ -73,7 +73,7 @@ struct BucketSweepTests {
         try harness.tier()
         for key in bucket.keys where !key.hasSuffix(".tail") { bucket[key] = nil }
         let plan = try #require(harness.log.planMending(withTail: true, now: ArchiveHarness.now))
-        let mended = try #require(try harness.run(plan, for: .mending(harness.inspection())))
+        let mended = try #require(try harness.run(plan, for: .repair(harness.inspection())))
         #expect(harness.log.logStartOffset < harness.log.localStart)
         let logs = folder.keys.folder(of: id)
         let stored = bucket.keys.count { $0.hasPrefix(logs) }
@@ -155,7 +155,7 @@ struct BucketSweepTests {
         try harness.evict()
         bucket[ObjectKeys.key(of: archives[3].manifest, .manifest, in: id)] = nil
         let plan = try #require(harness.log.planMending(withTail: true, now: ArchiveHarness.now))
-        let mended = try #require(try harness.run(plan, for: .mending(harness.inspection())))
+        let mended = try #require(try harness.run(plan, for: .repair(harness.inspection())))
         try harness.commit(mended)
         try #require(try !harness.inspection().run(bucket).segmentGaps.isEmpty)
         for number in 5...6 as ClosedRange<UInt64> { try keep(mended, as: number) }
@@ -167,10 +167,10 @@ struct BucketSweepTests {
         "a bucket sweep deletes nothing while any cluster has marked the folder as still needed",
         arguments: [7, 8] as [UInt128])
     func heirs(heir: UInt128) throws {
-        try folder.add(heir: StoreID(rawValue: heir))
+        try folder.addMarker(ofDependent: StoreID(rawValue: heir))
         #expect(try sweep() == [StoreID(rawValue: heir)])
         #expect(bucket.takeDeleted().isEmpty)
-        try folder.remove(heir: StoreID(rawValue: heir))
+        try folder.removeMarker(ofDependent: StoreID(rawValue: heir))
         #expect(try sweep().isEmpty && bucket.takeDeleted().count > 1)
     }
 }

@@ -41,15 +41,15 @@ struct ClusterFolderTests {
 
     @Test("a claim to another cluster's bucket folder lapses if that cluster is still running")
     func yielding() throws {
-        #expect(try !folder.yields(to: owner))
+        #expect(try !folder.isInactive(sinceClaimBy: owner))
         try folder.add(.init(owner: owner, lastNumber: 4))
-        #expect(try folder.yields(to: owner) && !folder.yields(to: StoreID(rawValue: 0xbb)))
+        #expect(try folder.isInactive(sinceClaimBy: owner) && !folder.isInactive(sinceClaimBy: StoreID(rawValue: 0xbb)))
         try writePoint(5)
-        #expect(try !folder.yields(to: owner))
+        #expect(try !folder.isInactive(sinceClaimBy: owner))
         try folder.add(.init(owner: owner, lastNumber: 5))
-        #expect(try folder.yields(to: owner))
-        try folder.keep(for: cluster)
-        #expect(try !folder.yields(to: owner))
+        #expect(try folder.isInactive(sinceClaimBy: owner))
+        try folder.protectObjects(for: cluster)
+        #expect(try !folder.isInactive(sinceClaimBy: owner))
     }
 
     @Test("a cluster's bucket folder is deleted only if no other cluster needs its objects")
@@ -59,11 +59,11 @@ struct ClusterFolderTests {
         }
         for key in foreign { bucket[key] = [1] }
         try folder.add(.init(owner: owner, lastNumber: 4))
-        try ClusterFolder(of: owner, in: bucket).add(heir: cluster)
-        try folder.add(heir: owner)
+        try ClusterFolder(of: owner, in: bucket).addMarker(ofDependent: cluster)
+        try folder.addMarker(ofDependent: owner)
         let stored = bucket.keys
         #expect(try !folder.remove() && bucket.keys == stored)
-        try folder.remove(heir: owner)
+        try folder.removeMarker(ofDependent: owner)
         #expect(try folder.remove() && Set(bucket.keys) == Set(foreign))
     }
 }

@@ -20,7 +20,7 @@ struct TailReaderTests {
                 now: ArchiveHarness.now)
         }
         let inventory = try harness.inspection().run(harness.bucket)
-        if let flaw = inventory.flaw { throw BucketError(.missingObject, flaw) }
+        if let flaw = inventory.firstProblem { throw BucketError(.missingObject, flaw) }
         var reader = TailReader(inventory, in: harness.bucket)
         while case let entries = try reader.next(), !entries.isEmpty {
             let neutral = entries.map {

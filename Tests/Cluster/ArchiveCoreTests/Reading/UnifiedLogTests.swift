@@ -41,7 +41,7 @@ struct UnifiedLogTests {
         var random = TestSeed.generator(run)
         func draw(_ range: ClosedRange<Int64>) -> Int64 { .random(in: range, using: &random) }
         let harness = try ArchiveHarness(segmentSize: Int(draw(500...1500)))
-        harness.pageCount = Int(draw(1...4))
+        harness.rowsPerPage = Int(draw(1...4))
         try harness.lead()
         for round in 0..<8 as Range<Int64> {
             for _ in 0..<draw(1...25) {

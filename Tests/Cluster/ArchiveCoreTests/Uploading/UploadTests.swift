@@ -70,17 +70,17 @@ struct UploadTests {
             return try part.read(from: bucket)
         }
 
-        func description<Value: ObjectMetadata>(_ part: ObjectPart) throws(BucketError) -> Value
+        func metadata<Value: ObjectMetadata>(_ part: ObjectPart) throws(BucketError) -> Value
         { try part.decode(block(part)) }
-        func aheadCount(in key: String) -> Int { 0 }
+        func prefetchBlockCount(in key: String) -> Int { 0 }
         func prefetch(blocks: [ObjectPart]) {}
-        func prefetch<Value: ObjectMetadata>(description part: ObjectPart) -> Value? { nil }
+        func prefetch<Value: ObjectMetadata>(metadata part: ObjectPart) -> Value? { nil }
     }
 
     @Test("an upload or a read touches only a small part of a manifest with 100,000 objects")
     func manyObjects() throws {
         let harness = try ArchiveHarness()
-        harness.pageCount = Upload.pageCount
+        harness.rowsPerPage = Upload.rowsPerPage
         func store(_ rows: [Manifest.Row], as kind: ObjectKeys.Kind) -> ObjectReference {
             var object = rows[0].object
             let bytes = Manifest(rows: rows).encoded
@@ -88,9 +88,9 @@ struct UploadTests {
             harness.bucket[ObjectKeys.key(of: object, kind, in: ArchiveHarness.id)] = bytes
             return object
         }
-        let rows = stride(from: 0, to: 100_000, by: Upload.pageCount).flatMap { first in
-            let rows = (first..<min(first + Upload.pageCount, 100_000)).map(Manifest.Row.sample)
-            guard rows.count == Upload.pageCount else { return rows }
+        let rows = stride(from: 0, to: 100_000, by: Upload.rowsPerPage).flatMap { first in
+            let rows = (first..<min(first + Upload.rowsPerPage, 100_000)).map(Manifest.Row.sample)
+            guard rows.count == Upload.rowsPerPage else { return rows }
             return [Manifest.Row(page: store(rows, as: .page), of: rows)]
         }
         let end = rows[rows.count - 1].end

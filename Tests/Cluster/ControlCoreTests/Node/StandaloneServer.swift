@@ -72,7 +72,7 @@ final class StandaloneServer {
     }
 
     func setControlling(_ isControlling: Bool) {
-        inputs.append(.observed(.report(.controlling(isControlling ? (Term(1), .zero) : nil))))
+        inputs.append(.observed(.report(.metadataLeadership(isControlling ? (Term(1), .zero) : nil))))
         settle()
     }
 

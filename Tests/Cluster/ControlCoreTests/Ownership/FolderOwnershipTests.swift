@@ -77,7 +77,7 @@ struct FolderOwnershipTests {
         server.tasksBeforeHold = tasksBeforeHold
         try server.whileTaskIsHeld { _ = try adopt(.confirmed) }
         #expect(!server.remote.isDisputed)
-        #expect(try server.folder.heirs().isEmpty)
+        #expect(try server.folder.dependentClusters().isEmpty)
     }
 
     @Test("a cluster writes a new identity token to its bucket if the bucket has been emptied")

@@ -62,7 +62,7 @@ struct PeerBytesTests {
 
     @Test("the call that asks a server which log directories have files keeps its wire format")
     func files() {
-        let logs = [false, true].map { UnopenedLog(group: group, assignment: 2, isAside: $0) }
+        let logs = [false, true].map { UnopenedLog(group: group, assignment: 2, isFromBeforeRebuild: $0) }
         check(FilesCall(logs: logs), "\(narrowGroup) 00000002 00 \(narrowGroup) 00000002 01")
     }
 

@@ -43,13 +43,13 @@ struct SweeperTests {
     @Test("nothing is deleted from the bucket while a cluster restored from this one depends on it")
     func heir() throws {
         let heir = StoreID(rawValue: 2)
-        try server.folder.add(heir: heir)
+        try server.folder.addMarker(ofDependent: heir)
         try server.pass(untilPoint: 6)
         #expect(try server.storedPoints == [1, 2, 3, 4, 5, 6])
         #expect(server.bucket[orphan] != nil)
         #expect(server.permit.failures.contains { $0.contains(heir.text) })
 
-        try server.folder.remove(heir: heir)
+        try server.folder.removeMarker(ofDependent: heir)
         try server.pass(untilPoint: 7)
         #expect(try server.storedPoints == [6, 7])
         #expect(server.permit.failures.isEmpty)

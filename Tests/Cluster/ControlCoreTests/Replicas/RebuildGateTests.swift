@@ -73,7 +73,7 @@ struct RebuildGateTests {
                     context.complete(.called(ticket, response))
                 }
                 for case .replicas(.host(let command)) in context.outputs {
-                    if case .stop = command { return (.stop, second) }
+                    if case .stopForRebuild = command { return (.stop, second) }
                     if case .stopStalled = command { return (.stop, second) }
                     if case .rebuild = command { return (.rebuild, second) }
                 }

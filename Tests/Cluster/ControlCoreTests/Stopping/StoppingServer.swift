@@ -54,7 +54,7 @@ final class StoppingServer {
         let partitions = [ReplicaSet(voters: voters)]
         state.apply(.topic(.create(id: topic, name: "logs", partitions: partitions, settings: [])))
         context.observe(.state(state))
-        context.observe(.report(.controllers([1, 2, 3, 4, 5])))
+        context.observe(.report(.metadataVoters([1, 2, 3, 4, 5])))
     }
 
     /// The phase that the server tells the others.

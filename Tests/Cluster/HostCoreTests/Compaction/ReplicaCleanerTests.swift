@@ -39,14 +39,14 @@ struct ReplicaCleanerTests {
             while let step = cleaner.nextStep() { cleaner.end(step, step.run()) }
             cluster.run(seconds: 1)
         }
-        return cluster.take(from: 1) { if case .planned(let pass) = $0 { pass } else { nil } }
+        return cluster.take(from: 1) { if case .compactionPlanned(let pass) = $0 { pass } else { nil } }
     }
 
     @Test("a planned compaction starts only after the topic's settings are confirmed as current")
     func confirmation() throws {
         let planned = clean(seconds: 3)
         #expect(cleanOffset == .zero)
-        cluster[1].perform(.clean(try #require(planned.last)))
+        cluster[1].perform(.runCompaction(try #require(planned.last)))
         clean(seconds: 1)
         #expect(cleanOffset == Offset(2))
     }
@@ -58,21 +58,21 @@ struct ReplicaCleanerTests {
         let alone = Configuration(voters: [HostCluster.id(1)], learners: [])
         if isGoalOutdated {
             // As if an earlier leader had followed a reassignment that this server has not seen.
-            cluster.confirmsGoals = false
-            cluster.perform(.setGoal(RaftGroupTarget(), of: HostCluster.group))
+            cluster.confirmsTargets = false
+            cluster.perform(.setTarget(RaftGroupTarget(), of: HostCluster.group))
             cluster[1].node.perform(
                 .changeMembers(voters: alone.voters, learners: []), of: HostCluster.group)
         } else {
             cluster.perform(
-                .setGoal(RaftGroupTarget(members: alone, assignment: 2), of: HostCluster.group))
+                .setTarget(RaftGroupTarget(members: alone, assignment: 2), of: HostCluster.group))
         }
-        cluster[1].perform(.clean(try #require(clean(seconds: 3).last)))
+        cluster[1].perform(.runCompaction(try #require(clean(seconds: 3).last)))
         clean(seconds: 5)
         try #require(cluster.replica(1).raft.configuration == alone && cleanOffset == Offset(2))
         #expect(cluster.replica(1).log.horizon == .zero)
 
-        cluster.confirmsGoals = true
-        cluster.perform(.setGoal(RaftGroupTarget(), of: HostCluster.group))
+        cluster.confirmsTargets = true
+        cluster.perform(.setTarget(RaftGroupTarget(), of: HostCluster.group))
         clean(seconds: 3)
         #expect(cluster.replica(1).log.horizon == Offset(2))
     }
@@ -81,7 +81,7 @@ struct ReplicaCleanerTests {
     func changedPolicy() throws {
         let planned = clean(seconds: 3)
         try cluster[1].configure(HostCluster.group, TopicSettings())
-        for pass in planned { cluster[1].perform(.clean(pass)) }
+        for pass in planned { cluster[1].perform(.runCompaction(pass)) }
         clean(seconds: 3)
         #expect(cleanOffset == .zero)
     }
@@ -90,7 +90,7 @@ struct ReplicaCleanerTests {
     func lateConfirmation() throws {
         let planned = clean(seconds: 9)
         try #require(planned.count == 2)
-        cluster[1].perform(.clean(planned[0]))
+        cluster[1].perform(.runCompaction(planned[0]))
         clean(seconds: 1)
         #expect(cleanOffset == .zero)
     }

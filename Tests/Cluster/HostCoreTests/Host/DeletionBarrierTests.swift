@@ -26,11 +26,11 @@ struct DeletionBarrierTests {
         }
         let commit = cluster.replica(1).raft.commit
         try #require(commit > before)
-        var permit = host.permitDiscard()
+        var permit = host.permitDeletion()
         #expect(permit == nil)
         for _ in 0..<100 where permit == nil {
             cluster.run(milliseconds: 10)
-            permit = host.permitDiscard()
+            permit = host.permitDeletion()
         }
         #expect(permit == .granted)
         #expect(host.node.journal.record(of: .metadata)?.commit == commit)
@@ -41,7 +41,7 @@ struct DeletionBarrierTests {
     func withheld() throws {
         let host = cluster[1]
         host.remove(.metadata)
-        let permit = try #require(host.permitDiscard())
+        let permit = try #require(host.permitDeletion())
         #expect(host.filterRemovable([folder], by: permit).isEmpty)
         #expect(host.takeWithheldFolders() == [folder])
     }

@@ -25,8 +25,8 @@ final class HostCluster {
     /// The senders and receivers of all messages so far.
     var routes: Set<[UInt64]> = []
 
-    /// Whether the servers reach a controller, which confirms that the goals are current.
-    var confirmsGoals = true
+    /// Whether the servers reach a controller, which confirms that the targets are current.
+    var confirmsTargets = true
 
     static func id(_ server: UInt32) -> ReplicaID {
         ReplicaID(server, of: StoreID(rawValue: UInt128(server)), assignment: 1)
@@ -55,7 +55,7 @@ final class HostCluster {
             let spec = ReplicaSpec(
                 group: group, topic: "logs",
                 content: .partition(ReplicaFolder(topic: group.topic, partition: 0), settings),
-                place: InitialMembership(
+                membership: InitialMembership(
                     id: Self.id(server), voters: voters.contains(server) ? voters.map(Self.id) : []),
                 hasPeers: true)
             host.add(
@@ -100,8 +100,8 @@ final class HostCluster {
                 let new = host.takeReports()
                 reports[server, default: []] += new
                 for output in outputs { perform(output, at: host.node) }
-                for case .unconfirmed(let goals) in new where confirmsGoals {
-                    host.perform(.confirmGoals(goals))
+                for case .targetsUnconfirmed(let targets) in new where confirmsTargets {
+                    host.perform(.confirmTargets(targets))
                 }
             }
         }

@@ -10,8 +10,8 @@ struct ReplicaChangeTrackerTests {
         "an idle replica is checked against its assignment twice after a change, and then skipped")
     func changes() {
         var changeTracker = ReplicaChangeTracker()
-        func looks(_ inputCount: UInt64, _ view: UInt64) -> [Bool] {
-            (0..<3).map { _ in changeTracker.isDue(inputCount: inputCount, view: view) }
+        func looks(_ inputCount: UInt64, _ version: UInt64) -> [Bool] {
+            (0..<3).map { _ in changeTracker.isDue(inputCount: inputCount, version: version) }
         }
         #expect(looks(0, 0) == [true, true, false])
         #expect(looks(1, 0) == [true, true, false])
@@ -23,11 +23,11 @@ struct ReplicaChangeTrackerTests {
     func renewal() {
         var changeTracker = ReplicaChangeTracker()
         for _ in 0..<5 {
-            let isDue = changeTracker.isDue(inputCount: 1, view: 1)
+            let isDue = changeTracker.isDue(inputCount: 1, version: 1)
             #expect(isDue)
-            changeTracker.renew()
+            changeTracker.requestChecks()
         }
-        let looks = (0..<3).map { _ in changeTracker.isDue(inputCount: 1, view: 1) }
+        let looks = (0..<3).map { _ in changeTracker.isDue(inputCount: 1, version: 1) }
         #expect(looks == [true, true, false])
     }
 }

@@ -20,17 +20,17 @@ struct ReplicaHostTests {
     private func settled(_ cluster: HostCluster, at server: UInt32) -> Set<UInt32> {
         Set(
             cluster.take(from: server) {
-                if case .settled(let groups) = $0 { groups.first?.assignment } else { nil }
+                if case .reassignmentsCompleted(let groups) = $0 { groups.first?.assignment } else { nil }
             })
     }
 
-    // MARK: Goals
+    // MARK: Targets
 
     @Test("a leader keeps reporting a reassignment as done once the target voters are in place")
     func reachesMembers() throws {
         let cluster = try HostCluster(voters: [1])
         let wanted = members([1, 2, 3])
-        cluster.perform(.setGoal(RaftGroupTarget(members: wanted, assignment: 2), of: group))
+        cluster.perform(.setTarget(RaftGroupTarget(members: wanted, assignment: 2), of: group))
         cluster.run(seconds: 1)
         #expect(settled(cluster, at: 1) == [])
         cluster.run(seconds: 20)
@@ -41,7 +41,7 @@ struct ReplicaHostTests {
         #expect(settled(cluster, at: 2) == [])
         cluster.run(seconds: 2)
         #expect(settled(cluster, at: 1) == [2])
-        cluster.perform(.setGoal(RaftGroupTarget(), of: group))
+        cluster.perform(.setTarget(RaftGroupTarget(), of: group))
         cluster.run(seconds: 2)
         #expect(settled(cluster, at: 1) == [])
     }
@@ -49,13 +49,13 @@ struct ReplicaHostTests {
     @Test("a reassignment waits until a majority of the target voters is in sync")
     func waitsForMajority() throws {
         let cluster = try HostCluster()
-        cluster[3].perform(.refuse([1, 2]))
+        cluster[3].perform(.refuseServers([1, 2]))
         cluster.run(seconds: 3)
-        cluster.perform(.setGoal(RaftGroupTarget(members: members([1, 3]), assignment: 2), of: group))
+        cluster.perform(.setTarget(RaftGroupTarget(members: members([1, 3]), assignment: 2), of: group))
         cluster.run(seconds: 5)
         #expect(cluster.leaders == [1])
         #expect(cluster.replica(1).raft.configuration == members([1, 2, 3]))
-        cluster[3].perform(.refuse([]))
+        cluster[3].perform(.refuseServers([]))
         cluster.run(seconds: 5)
         #expect(cluster.replica(1).raft.configuration == members([1, 3]))
     }
@@ -64,20 +64,20 @@ struct ReplicaHostTests {
         "a leader starts no reassignment that the controller has not confirmed in the current term")
     func outdatedGoal() throws {
         let cluster = try HostCluster()
-        cluster.confirmsGoals = false
-        cluster.perform(.setGoal(RaftGroupTarget(members: members([1, 2]), assignment: 2), of: group))
+        cluster.confirmsTargets = false
+        cluster.perform(.setTarget(RaftGroupTarget(members: members([1, 2]), assignment: 2), of: group))
         cluster.run(seconds: 3)
         let earlier = cluster.take(from: 1) {
-            if case .unconfirmed(let goals) = $0 { goals } else { nil }
+            if case .targetsUnconfirmed(let targets) = $0 { targets } else { nil }
         }
         for server: UInt32 in [2, 1] {
             _ = try cluster[cluster.leaders[0]].respond(to: .transfer(group, to: server))
             cluster.run(seconds: 1)
         }
-        cluster[1].perform(.confirmGoals(try #require(earlier.last)))
+        cluster[1].perform(.confirmTargets(try #require(earlier.last)))
         cluster.run(seconds: 3)
         #expect(cluster.replica(1).raft.configuration == members([1, 2, 3]))
-        cluster.confirmsGoals = true
+        cluster.confirmsTargets = true
         cluster.run(seconds: 3)
         #expect(cluster.replica(1).raft.configuration == members([1, 2]))
     }
@@ -92,7 +92,7 @@ struct ReplicaHostTests {
         }
         cluster.run(seconds: 5)
         #expect(reported() == [[1, 2, 3]])
-        cluster.perform(.setGoal(RaftGroupTarget(members: members([1, 2]), assignment: 2), of: group))
+        cluster.perform(.setTarget(RaftGroupTarget(members: members([1, 2]), assignment: 2), of: group))
         cluster.run(seconds: 10)
         #expect(reported() == [[1, 2]])
     }
@@ -108,23 +108,23 @@ struct ReplicaHostTests {
         let replica = cluster.replica(1)
         #expect(replica.syncing == .never)
         // Server 2 never answers, so it stays a learner.
-        cluster[2].perform(.refuse([1]))
-        cluster.perform(.setGoal(RaftGroupTarget(members: members([1, 2]), assignment: 2), of: group))
+        cluster[2].perform(.refuseServers([1]))
+        cluster.perform(.setTarget(RaftGroupTarget(members: members([1, 2]), assignment: 2), of: group))
         cluster.run(seconds: 3)
         #expect(replica.syncing == .always)
         #expect(replica.raft.configuration.learners == [HostCluster.id(2)])
 
-        // The log keeps syncing every append, even without a goal or after a change of settings.
-        cluster.perform(.setGoal(nil, of: group))
+        // The log keeps syncing every append, even without a target or after a change of settings.
+        cluster.perform(.setTarget(nil, of: group))
         settings.durability = .interval(milliseconds: 100)
         try cluster[1].configure(group, settings)
         #expect(replica.syncing == .always)
         cluster.run(seconds: 3)
         #expect(replica.syncing == .always)
 
-        cluster.perform(.setGoal(RaftGroupTarget(members: members([1]), assignment: 3), of: group))
+        cluster.perform(.setTarget(RaftGroupTarget(members: members([1]), assignment: 3), of: group))
         cluster.run(seconds: 5)
-        cluster.perform(.setGoal(RaftGroupTarget(), of: group))
+        cluster.perform(.setTarget(RaftGroupTarget(), of: group))
         cluster.run(seconds: 2)
         #expect(replica.syncing == .interval(milliseconds: 100))
     }
@@ -134,7 +134,7 @@ struct ReplicaHostTests {
     @Test("leadership moves to the preferred leader once it is eligible and no reassignment runs")
     func preferredLeader() throws {
         let cluster = try HostCluster()
-        cluster.perform(.setGoal(RaftGroupTarget(leader: 3), of: group))
+        cluster.perform(.setTarget(RaftGroupTarget(leader: 3), of: group))
         cluster.run(seconds: 5)
         #expect(cluster.leaders == [1])
         let story: [(Set<UInt32>, isMoving: Bool, leader: UInt32)] = [
@@ -150,7 +150,7 @@ struct ReplicaHostTests {
     @Test("a new leader waits for the configured delay before it yields to the preferred leader")
     func leaderPause() throws {
         let cluster = try HostCluster(leaderPause: 20_000)
-        cluster.perform(.setGoal(RaftGroupTarget(leader: 2), of: group))
+        cluster.perform(.setTarget(RaftGroupTarget(leader: 2), of: group))
         cluster.perform(.setLeaderPolicy(LeaderPolicy(eligible: [1, 2, 3], isMoving: false)))
         cluster.run(seconds: 15)
         #expect(cluster.leaders == [1])
@@ -161,7 +161,7 @@ struct ReplicaHostTests {
     @Test("a server that may no longer lead hands over its leaderships, even during a reassignment")
     func leaves() throws {
         let cluster = try HostCluster(leaderPause: 60_000)
-        cluster.perform(.setGoal(RaftGroupTarget(leader: 1), of: group))
+        cluster.perform(.setTarget(RaftGroupTarget(leader: 1), of: group))
         cluster.perform(.setLeaderPolicy(LeaderPolicy(eligible: [2], isMoving: true)))
         cluster.run(seconds: 8)
         #expect(cluster.leaders == [2])
@@ -191,7 +191,7 @@ struct ReplicaHostTests {
     func handOver(isAnswered: Bool) throws {
         let cluster = try HostCluster()
         #expect(try cluster[2].respond(to: .handOver).transfers == [])
-        if !isAnswered { cluster[3].perform(.refuse([1, 2])) }
+        if !isAnswered { cluster[3].perform(.refuseServers([1, 2])) }
         #expect(try cluster[1].respond(to: .handOver).transfers == [group])
         cluster.run(seconds: 10)
         #expect(cluster.leaders == [isAnswered ? 3 : 1])
@@ -207,7 +207,7 @@ struct ReplicaHostTests {
     func lostServers() throws {
         let cluster = try HostCluster()
         let term = cluster.replica(1).raft.term
-        cluster[1].perform(.refuse([2, 3]))
+        cluster[1].perform(.refuseServers([2, 3]))
         cluster.routes = []
         cluster.run(seconds: 10)
         // The others have elected a leader in a later term, but server 1 ignores their messages.
@@ -220,7 +220,7 @@ struct ReplicaHostTests {
     @Test("a recovery refuses a surviving replica whose log does not end at the expected index")
     func restores() throws {
         let cluster = try HostCluster()
-        cluster[2].perform(.refuse([1, 3]))
+        cluster[2].perform(.refuseServers([1, 3]))
         cluster.run(seconds: 5)
         let left = try #require(try cluster[2].respond(to: .listReplicas).replicas.first).survivor
         var order = GroupRestoration(
@@ -246,8 +246,8 @@ struct ReplicaHostTests {
         cluster.run(seconds: 2)
         let story = cluster.take(from: 1) { report -> String? in
             switch report {
-            case .controllers(let voters): "voters \(voters)"
-            case .controlling(let leader): leader == nil ? "follows" : "leads"
+            case .metadataVoters(let voters): "voters \(voters)"
+            case .metadataLeadership(let leader): leader == nil ? "follows" : "leads"
             default: nil
             }
         }

@@ -46,18 +46,18 @@ struct TransactionalBatchGateTests {
     @discardableResult
     private mutating func step(_ queue: Queued...) throws -> [TransactionCall] {
         let batches = admissions.takeGranted(at: leader) + queue
-        guard !batches.isEmpty else { return admissions.takeQuestions() }
+        guard !batches.isEmpty else { return admissions.takeCoordinatorRequests() }
         let result = try admissions.append(batches, bytes: 100, to: leader, of: cluster[1].node)
         for case (let batch, .refused(let error)) in zip(batches, result.outcomes) {
             let isParked = admissions.park(batch, after: error, at: leader)
             #expect(isParked)
         }
-        return admissions.takeQuestions()
+        return admissions.takeCoordinatorRequests()
     }
 
     private mutating func grant(_ questions: [TransactionCall]) throws {
         try #require(questions.count == 1)
-        #expect(admissions.note(.granted(transaction.ticket), to: questions[0]).isEmpty)
+        #expect(admissions.handle(.granted(transaction.ticket), to: questions[0]).isEmpty)
     }
 
     @Test("a transaction's first batches are appended only after the coordinator approves them")
@@ -96,14 +96,14 @@ struct TransactionalBatchGateTests {
         try step(marker)
         try grant(questions)
         let again = try #require(try step().first)
-        #expect(admissions.note(.refused(.fenced), to: again).count == 1)
+        #expect(admissions.handle(.refused(.fenced), to: again).count == 1)
         #expect(leader.log.nextOffset == .zero && leader.log.openTransactions.isEmpty)
     }
 
     @Test("a batch still unapproved when its transaction ends cannot join the next transaction")
     mutating func besideMarker() throws {
         let question = try #require(try step(records(0), marker).first)
-        #expect(admissions.note(.granted(TransactionTicket(2)), to: question).count == 1)
+        #expect(admissions.handle(.granted(TransactionTicket(2)), to: question).count == 1)
         #expect(!admissions.hasGrants)
     }
 

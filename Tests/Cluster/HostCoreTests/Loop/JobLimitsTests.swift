@@ -12,18 +12,18 @@ struct JobLimitsTests {
         let spec = try HostCluster().stores[0].spec
         let folder = try #require(spec.folder)
         var jobs = JobLimits()
-        let starts = [ShardJob.removeFolder(folder), .removeFolder(folder), .removeAside(spec)]
+        let starts = [ShardJob.removeFolder(folder), .removeFolder(folder), .removeDamagedLog(spec)]
             .map { jobs.add($0) }
         #expect(starts == [true, true, false])
         #expect(jobs.isChangingFiles(of: spec.group) && jobs.hasRoom(for: .reopening))
-        guard case .removeAside? = jobs.end(.removeFolder(folder)) else {
+        guard case .removeDamagedLog? = jobs.end(.removeFolder(folder)) else {
             Issue.record("the waiting job does not start")
             return
         }
         #expect(!jobs.hasRoom(for: .folderRemoval))
         _ = jobs.end(.removeFolder(folder))
         #expect(jobs.isChangingFiles(of: spec.group) && !jobs.isEmpty)
-        _ = jobs.end(.removeAside(spec))
+        _ = jobs.end(.removeDamagedLog(spec))
         #expect(!jobs.isChangingFiles(of: spec.group) && jobs.isEmpty)
     }
 }

@@ -21,7 +21,7 @@ struct RebuildRestartTests {
         var record = cluster[3].node.record(of: cluster.replica(3))
         change(&record)
         let (directory, spec) = cluster.stores[2]
-        try spec.prepareReopening(in: directory, settingAside: true)
+        try spec.prepareReopening(in: directory, startingRebuild: true)
         // Use the old files as the log that the rebuild has copied.
         let path = spec.path(in: directory)
         try directory.fileSystem.rename(path + ".damaged/log", to: path)
@@ -45,7 +45,7 @@ struct RebuildRestartTests {
         #expect(try !votes { $0.durable.index = LogIndex(100) })
         #expect(
             try !votes {
-                try $0.prepareReopening(in: $1, settingAside: true)
+                try $0.prepareReopening(in: $1, startingRebuild: true)
             } journal: {
                 ($0.commit, $0.durable) = (.zero, .none)
                 $0.state = HardState(term: Term(1), vote: HostCluster.id(1))

@@ -19,7 +19,7 @@ struct ReplicaRepairsTests {
         try #require(leader.isReady)
         cluster[1].repairs.handle(.unrepairable(leader.raft.commit), of: leader)
         #expect(
-            cluster[1].repairs.takeUnsound() == [
+            cluster[1].repairs.takeReplicasToRebuild() == [
                 DamagedReplica(group: HostCluster.group, isStopped: false, stalledVoters: [])
             ])
     }

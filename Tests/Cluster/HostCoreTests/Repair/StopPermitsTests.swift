@@ -40,7 +40,7 @@ struct StopPermitsTests {
         let servers = order.map { UInt32($0) }
         let cluster = try cluster(unsound: servers)
         let permits = try servers.map { try ask(1, for: $0, in: cluster) }
-        for (server, permit) in zip(servers, permits) { cluster[server].perform(.stop(permit)) }
+        for (server, permit) in zip(servers, permits) { cluster[server].perform(.stopForRebuild(permit)) }
         cluster.run(seconds: 30)
         #expect(stopped(in: cluster) == [servers[0]])
         let leader = try #require(cluster.leaders.first)
@@ -71,7 +71,7 @@ struct StopPermitsTests {
         cluster.run(seconds: 8)
         #expect(try ask(1, for: 3, in: cluster) == [])
         #expect(try ask(1, for: 2, in: cluster) == first)
-        cluster[2].perform(.stop(first))
+        cluster[2].perform(.stopForRebuild(first))
         #expect(stopped(in: cluster) == [2])
     }
 
@@ -83,8 +83,8 @@ struct StopPermitsTests {
         _ = try cluster[1].respond(to: .transfer(group, to: 3))
         cluster.run(seconds: 2)
         #expect(try ask(1, for: 3, in: cluster) == [])
-        cluster[3].perform(.stop(try ask(3, for: 3, in: cluster)))
-        cluster[2].perform(.stop(late))
+        cluster[3].perform(.stopForRebuild(try ask(3, for: 3, in: cluster)))
+        cluster[2].perform(.stopForRebuild(late))
         cluster.run(seconds: 5)
         #expect(stopped(in: cluster) == [3])
         #expect(cluster.leaders.count == 1)
@@ -100,8 +100,8 @@ struct StopPermitsTests {
             cluster.run(seconds: 1)
         }
         let leader = try #require(cluster.leaders.first)
-        cluster[3].perform(.stop(try ask(leader, for: 3, in: cluster)))
-        cluster[2].perform(.stop(late))
+        cluster[3].perform(.stopForRebuild(try ask(leader, for: 3, in: cluster)))
+        cluster[2].perform(.stopForRebuild(late))
         #expect(stopped(in: cluster) == [3])
     }
 
@@ -119,9 +119,9 @@ struct StopPermitsTests {
         let cluster = try cluster(unsound: [2])
         let late = try ask(1, for: 2, in: cluster)
         let members = Configuration(voters: [HostCluster.id(1), HostCluster.id(2)])
-        cluster.perform(.setGoal(RaftGroupTarget(members: members, assignment: 2), of: group))
+        cluster.perform(.setTarget(RaftGroupTarget(members: members, assignment: 2), of: group))
         cluster.run(seconds: 5)
-        cluster[2].perform(.stop(late))
+        cluster[2].perform(.stopForRebuild(late))
         cluster.run(seconds: 10)
         #expect(stopped(in: cluster) == [2])
         #expect(cluster.leaders == [1])
@@ -132,7 +132,7 @@ struct StopPermitsTests {
         let cluster = try HostCluster(voters: [1])
         let members = Configuration(
             voters: [HostCluster.id(1)], learners: [HostCluster.id(2), HostCluster.id(3)])
-        cluster.perform(.setGoal(RaftGroupTarget(members: members, assignment: 2), of: group))
+        cluster.perform(.setTarget(RaftGroupTarget(members: members, assignment: 2), of: group))
         cluster.run(seconds: 10)
         #expect(try (1...3).map { try ask(1, for: $0, in: cluster).count } == [0, 1, 1])
         cluster.run(seconds: 12)

@@ -37,9 +37,9 @@ struct ShardRouterTests {
     @Test("a command for a partition goes to its shard, and a server-wide command to all shards")
     func commands() {
         let permits = [0, 3].map { StopPermit(group: group($0), term: .zero) }
-        #expect(router.split(.stop(permits)).map(\.shard) == [1])
+        #expect(router.split(.stopForRebuild(permits)).map(\.shard) == [1])
         #expect(router.split(.stopStalled([group(0), group(3)])).map(\.shard) == [1])
-        #expect(router.split(.check(group(1))).map(\.shard) == [2])
+        #expect(router.split(.checkFiles(group(1))).map(\.shard) == [2])
         #expect(router.split(.peerLost(2)).map(\.shard) == [0, 1, 2])
     }
 

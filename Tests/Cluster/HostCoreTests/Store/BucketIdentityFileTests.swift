@@ -13,13 +13,13 @@ struct BucketIdentityFileTests {
         state.apply(ClusterEvent(.found(token: 0xab)))
         state.apply(ClusterEvent(.dispute))
         let mark = BucketIdentityFile(
-            of: StoreID(rawValue: 7), state.remote, sighting: .init(token: 1, location: "b/p"))
+            of: StoreID(rawValue: 7), state.remote, lastFound: .init(token: 1, location: "b/p"))
         let lines = [
             "cordwood-bucket-mark-1", "00000000000000000000000000000007", "00000000000000ab",
             "disputed", "0000000000000001", "b/p",
         ]
         #expect(mark.lines == lines && BucketIdentityFile(lines: lines.map { $0[...] }) == mark)
-        #expect(BucketIdentityFile(lines: lines.dropLast().map { $0[...] })?.sighting == nil)
+        #expect(BucketIdentityFile(lines: lines.dropLast().map { $0[...] })?.lastFound == nil)
         #expect(BucketIdentityFile(lines: lines.dropFirst().map { $0[...] }) == nil)
     }
 }

@@ -85,7 +85,7 @@ struct DataDirectoryTests {
         let fault = try #require(throws: Fault.self) {
             _ = try directory.openJournal()
         }
-        #expect(DamagedStore(directory).explains(fault))
+        #expect(DamagedStore(directory).isCause(of: fault))
     }
 
     @Test("a cluster member that has lost store.id treats its data directory as damaged")
@@ -100,7 +100,7 @@ struct DataDirectoryTests {
         try disk.remove("/data/store.id")
         let other = try open(newID: 8)
         let fault = try #require(throws: Fault.self) { _ = try other.openJournal() }
-        #expect(DamagedStore(other).explains(fault))
+        #expect(DamagedStore(other).isCause(of: fault))
     }
 
     @Test("a damaged data directory is still refused after a crash interrupts its replacement")
@@ -123,10 +123,10 @@ struct DataDirectoryTests {
             let fault = try #require(throws: Fault.self) {
                 _ = try again.openJournal()
             }
-            #expect(DamagedStore(again).explains(fault))
+            #expect(DamagedStore(again).isCause(of: fault))
             guard isComplete else { continue }
             #expect(again.storeID == DamagedStore(directory).successor.storeID)
-            #expect(try disk.list(DamagedStore(directory).asidePath) == ["meta", "partitions"])
+            #expect(try disk.list(DamagedStore(directory).damagedFilesPath) == ["meta", "partitions"])
             return
         }
     }
@@ -185,7 +185,7 @@ struct DataDirectoryTests {
         let folders = [1, 4].map {
             ReplicaFolder(topic: TopicID(high: 1, low: 2), partition: 3, assignment: $0)
         }
-        try directory.make(folders)
+        try directory.createFolders(folders)
         try write("x", to: "partitions/notes.txt")
         try write("x", to: "partitions/\(folders[0].name)/file")
         #expect(try Set(directory.partitions().known) == Set(folders))

@@ -62,7 +62,7 @@ struct CutOffAnswersTests {
     @Test("names the other servers and what they lead, since clients may reach them")
     func others() async throws {
         try await withStillBroker { fixture, _ in
-            fixture.broker.view.observe([.report(.controllers([1, 2]))])
+            fixture.broker.view.observe([.report(.metadataVoters([1, 2]))])
             fixture.broker.disconnected(from: 2)
             #expect(!fixture.broker.reachesCluster)
             var request = MetadataRequest()

@@ -43,7 +43,7 @@ struct TopicSettingsClusterTests {
         for (name, value) in values { try expected.set(name, to: value) }
         let partition = try broker.partition("orders", 0)
         let found = try await broker.inspect(partition.group) { replica in
-            (replica.log.settings, replica.partitionReplica?.spec.syncingAlone)
+            (replica.log.settings, replica.partitionReplica?.spec.unreplicatedSyncPolicy)
         }
         guard let (log, syncing) = found else { return false }
         let wanted = expected.logSettings

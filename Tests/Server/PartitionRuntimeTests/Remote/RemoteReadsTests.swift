@@ -144,9 +144,9 @@ final class RemoteReadsTests: Sendable {
         let now = Atomic<Int64>(0)
         let clock = BrokerClock(wall: { .none }, monotonic: { now.load(ordering: .relaxed) })
         let cache = ObjectCache(bucket, capacity: 16 << 20, loaders: pool, clock: clock) { false }
-        #expect(["a", "b", "c", "d", "a"].map(cache.aheadCount) == [8, 4, 2, 2, 2])
+        #expect(["a", "b", "c", "d", "a"].map(cache.prefetchBlockCount) == [8, 4, 2, 2, 2])
         now.store(2000, ordering: .relaxed)
-        #expect(cache.aheadCount(in: "a") == 8)
+        #expect(cache.prefetchBlockCount(in: "a") == 8)
         pool.close()
     }
 }
