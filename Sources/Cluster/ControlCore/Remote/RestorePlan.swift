@@ -9,19 +9,23 @@ internal import Records
 
 /// The preview of a restore that an operator sees before confirming it.
 package struct RestorePlan: Sendable, Equatable {
+    /// How far a restore brings back the records of a topic.
+    package enum Coverage: Sendable, Equatable {
+        /// The topic was not tiered, so it may be restored empty.
+        case notTiered
+        /// The topic was tiered, but a partition had not finished its first upload.
+        case awaitingFirstUpload
+        /// All records up to this time are restored; it is in milliseconds since 1970.
+        case complete(upTo: Int64)
+    }
+
     /// The preview of one topic that the restore creates.
     package struct Topic: Sendable, Equatable {
         package var name: String
         package var partitionCount: Int
-        /// Whether the topic was tiered; otherwise it may be restored empty.
-        package var isUploaded: Bool
+        package var coverage: Coverage
         /// The number of offsets that will be restored, over all partitions.
         package var offsetCount: Int64 = 0
-        /// The time up to which all records are restored, in milliseconds since 1970.
-        ///
-        /// It is `nil` if the topic was not tiered, and 0 if a partition had not finished its first
-        /// upload.
-        package var time: Int64?
     }
 
     /// Records of one log whose objects are missing or damaged.
@@ -62,10 +66,8 @@ package struct RestorePlan: Sendable, Equatable {
             let rows = (0..<UInt32(stored.partitionCount)).compactMap {
                 source.rows[LogID(topic: stored.id, partition: $0)]
             }
-            let time = rows.compactMap(\.coverage.encodedTime).min()
             var topic = Topic(
-                name: stored.name, partitionCount: stored.partitionCount, isUploaded: time != nil)
-            topic.time = time?.rawValue
+                name: stored.name, partitionCount: stored.partitionCount, coverage: Coverage(rows))
             for row in rows { topic.offsetCount &+= row.end.rawValue - row.start.rawValue }
             return topic
         }
@@ -95,6 +97,23 @@ package struct RestorePlan: Sendable, Equatable {
             .dataLoss, "the restore point is incomplete: \(loss.text)",
             hint: "Put the object back, restore another point, or leave the records out with "
                 + "--skip-missing.")
+    }
+}
+
+extension RestorePlan.Coverage {
+    /// The coverage of the tiered partition that is furthest behind.
+    fileprivate init(_ partitions: [RestorePointRow]) {
+        var times: [Timestamp] = []
+        for partition in partitions {
+            switch partition.coverage {
+            case .notTiered: break
+            case .awaitingFirstUpload:
+                self = .awaitingFirstUpload
+                return
+            case .complete(let time): times.append(time)
+            }
+        }
+        self = times.min().map { .complete(upTo: $0.rawValue) } ?? .notTiered
     }
 }
 

@@ -85,7 +85,11 @@ extension Cordwood_V1_RestoreClusterResponse {
                 $0.name = topic.name
                 $0.offsets = topic.offsetCount
                 $0.partitions = Int32(clamping: topic.partitionCount)
-                if let time = topic.time { $0.timeMs = time }
+                switch topic.coverage {
+                case .notTiered: break
+                case .awaitingFirstUpload: $0.timeMs = 0
+                case .complete(let time): $0.timeMs = time
+                }
             }
         }
     }
