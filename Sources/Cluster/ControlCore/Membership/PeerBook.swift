@@ -47,8 +47,8 @@ package struct PeerBook: Sendable {
     ///
     /// - Parameters:
     ///   - cluster: The id of this server's cluster.
-    ///   - own: This server's number.
-    package func servers(of cluster: StoreID, besides own: UInt32) -> [PeerServer] {
+    ///   - own: This server's number; `nil` before its admission.
+    package func servers(of cluster: StoreID, besides own: UInt32?) -> [PeerServer] {
         let alive = alive.filter { $0.cluster == cluster && !$0.address.isEmpty }
         let published = gone.filter { $0.cluster == cluster && !$0.address.isEmpty } + alive
         var wanted = members
@@ -73,9 +73,12 @@ package struct PeerBook: Sendable {
         of server: PeerServer, alive: [PublishedServer], published: [PublishedServer]
     ) -> String? {
         if let told = introduced.first(where: { $0.store == server.store }) { return told.address }
-        let recorded = server.start?.incarnation ?? 0
-        let member = alive.last {
-            $0.store.rawValue == server.store && ($0.incarnation ?? .max) >= recorded
+        let member = alive.last { member in
+            guard member.store.rawValue == server.store else { return false }
+            guard let incarnation = member.incarnation, let recorded = server.start else {
+                return true
+            }
+            return incarnation >= recorded.incarnation
         }
         if let member { return member.address }
         if !server.address.isEmpty { return server.address }

@@ -18,8 +18,8 @@ package import ClusterCore
 package struct PeerJudge: Sendable {
     /// Another server, as it introduces itself on one connection.
     package struct Peer: Sendable, Equatable {
-        /// The peer's number; 0 before its admission.
-        package var server: UInt32
+        /// The peer's number; `nil` before its admission.
+        package var server: UInt32?
         /// The id of the peer's data directory.
         package var store: UInt128
         /// The id of the peer's current startup, which changes with each restart.
@@ -38,7 +38,7 @@ package struct PeerJudge: Sendable {
         package var address = ""
 
         package init(
-            server: UInt32, store: UInt128, start: StartID, lineage: [StartID] = [],
+            server: UInt32?, store: UInt128, start: StartID, lineage: [StartID] = [],
             name: String = "",
             clusterName: String = "", address: String = ""
         ) {
@@ -61,6 +61,8 @@ package struct PeerJudge: Sendable {
 
     /// A refused process that runs on a copy of a member's data directory.
     private struct Copy {
+        /// The number of the member whose data directory was copied.
+        var server: UInt32
         var peer: Peer
         var refusal: Refusal
         var firstAttempt: Int64
@@ -81,8 +83,8 @@ package struct PeerJudge: Sendable {
     /// The maximum number of refused copies that are remembered.
     private static let copiesMax = 16
 
-    /// This server's number; 0 before its admission.
-    package var own: UInt32 = 0
+    /// This server's number; `nil` before its admission.
+    package var own: UInt32?
     /// This server's `cluster.name`.
     package var clusterName = ""
     /// The servers that were declared permanently lost.
@@ -120,10 +122,10 @@ package struct PeerJudge: Sendable {
     ///   caller must check again whether each connection is allowed.
     @discardableResult
     package mutating func opened(to other: Peer) -> Bool {
-        guard other.server != 0 else { return false }
+        guard let number = other.server else { return false }
         connections.append(other)
-        if members[other.server] != nil, holder(of: other)?.start == other.start {
-            lastConnected[other.server] = other
+        if members[number] != nil, holder(of: other)?.start == other.start {
+            lastConnected[number] = other
             // If this process was refused as a copy, it was in fact a restart. It had only come
             // before the connections of the previous process closed.
             copies.removeAll { $0.peer.server == other.server && $0.peer.start == other.start }
@@ -139,12 +141,12 @@ package struct PeerJudge: Sendable {
     /// The connected servers that have sent their addresses, ascending by number.
     package var introduced: [PeerServer] {
         var servers: [PeerServer] = []
-        for peer in connections
-        where !peer.address.isEmpty && holder(of: peer)?.start == peer.start
-            && !servers.contains(where: { $0.number == peer.server })
-        {
-            servers.append(
-                PeerServer(number: peer.server, store: peer.store, address: peer.address))
+        for peer in connections {
+            guard let number = peer.server, !peer.address.isEmpty,
+                holder(of: peer)?.start == peer.start,
+                !servers.contains(where: { $0.number == number })
+            else { continue }
+            servers.append(PeerServer(number: number, store: peer.store, address: peer.address))
         }
         return servers.sorted { $0.number < $1.number }
     }
@@ -163,23 +165,27 @@ package struct PeerJudge: Sendable {
 
     /// Whether the peer's startup id is the latest that the cluster state has for its server
     /// number.
-    private func isRecorded(_ other: Peer) -> Bool { members[other.server]?.start == other.start }
+    private func isRecorded(_ other: Peer) -> Bool { member(for: other)?.start == other.start }
+
+    /// The member that has the peer's server number, if there is one.
+    private func member(for other: Peer) -> PeerServer? { other.server.flatMap { members[$0] } }
 
     // MARK: Verdicts
 
     /// Returns the reason to refuse a peer's connection; `nil` if the peer may connect.
     package mutating func judge(_ other: Peer, at now: Int64) -> Refusal? {
-        let number = other.server
         if hasAnotherClusterName(other) {
             let refusal = Refusal(
                 reason:
                     "\(other.name) has the cluster.name \(other.clusterName), not \(clusterName)")
-            return members[number]?.store == other.store
-                ? recordCopy(other, refusal, at: now) : refusal
+            guard let member = member(for: other), member.store == other.store else {
+                return refusal
+            }
+            return recordCopy(other, of: member.number, refusal, at: now)
         }
         if let refusal = dismissal(of: other) { return refusal }
         // A server without a number may only ask for admission.
-        guard number != 0 else { return nil }
+        guard let number = other.server else { return nil }
         guard number != own, members[number].map({ $0.store == other.store }) ?? true else {
             return Refusal(reason: "server \(number) is registered with a different data directory")
         }
@@ -187,7 +193,8 @@ package struct PeerJudge: Sendable {
         // runs, any later process with its server number must run on a copy.
         if isRecorded(other) { return nil }
         if let holder = holder(of: other) {
-            return holder.start == other.start ? nil : refuse(other, beside: holder, at: now)
+            guard holder.start != other.start else { return nil }
+            return refuse(other, asCopyOf: number, beside: holder, at: now)
         }
         // Each startup raises a server's `incarnation` counter. A real restart would therefore have
         // a higher counter than the process that connected last.
@@ -203,10 +210,9 @@ package struct PeerJudge: Sendable {
     /// Returns the reason why a peer can never connect with its data directory; `nil` if there is
     /// none.
     package func dismissal(of other: Peer) -> Refusal? {
-        let number = other.server
         // Never refuse a peer with another cluster name permanently. This server may itself run on
         // the copied data directory, and then its cluster state says nothing about the peer.
-        guard number != 0, !hasAnotherClusterName(other) else { return nil }
+        guard let number = other.server, !hasAnotherClusterName(other) else { return nil }
         if lost.contains(number) {
             return Refusal(
                 reason:
@@ -239,7 +245,7 @@ package struct PeerJudge: Sendable {
     ///
     /// An old copy does not know the server's latest startup that the cluster state records.
     package func isOldCopy(_ other: Peer) -> Bool {
-        guard !hasAnotherClusterName(other), let member = members[other.server],
+        guard !hasAnotherClusterName(other), let member = member(for: other),
             member.store == other.store, let recorded = member.start, other.start != recorded
         else { return false }
         guard let lineage = StartLineage(other.lineage) else {
@@ -262,7 +268,7 @@ package struct PeerJudge: Sendable {
         copies.filter { now - $0.lastAttempt < Self.reportAge }.map { copy in
             let location = copy.peer.address.isEmpty ? "" : " at \(copy.peer.address)"
             return ServerReport.Refusal(
-                name: "a copy of server \(copy.peer.server)\(location)", reason: copy.refusal.reason
+                name: "a copy of server \(copy.server)\(location)", reason: copy.refusal.reason
             )
         }
     }
@@ -276,23 +282,27 @@ package struct PeerJudge: Sendable {
     ///
     /// The refusal becomes permanent after ``overlapMax``, but only if the cluster state has the
     /// startup id of the connected process.
-    private mutating func refuse(_ other: Peer, beside holder: Peer, at now: Int64) -> Refusal {
+    private mutating func refuse(
+        _ other: Peer, asCopyOf server: UInt32, beside holder: Peer, at now: Int64
+    ) -> Refusal {
         let overlap = now - (copy(other)?.firstAttempt ?? now)
         let refusal = Refusal(
-            reason: "server \(other.server) is running and connected, and a second process has a "
+            reason: "server \(server) is running and connected, and a second process has a "
                 + "copy of its data directory",
             isFinal: overlap >= Self.overlapMax && isRecorded(holder))
-        return recordCopy(other, refusal, at: now)
+        return recordCopy(other, of: server, refusal, at: now)
     }
 
     /// Remembers that a process on a copied data directory was refused, and returns `refusal`.
-    private mutating func recordCopy(_ other: Peer, _ refusal: Refusal, at now: Int64) -> Refusal {
+    private mutating func recordCopy(
+        _ other: Peer, of server: UInt32, _ refusal: Refusal, at now: Int64
+    ) -> Refusal {
         let known = copy(other)
         copies.removeAll { $0.peer.server == other.server && $0.peer.start == other.start }
         if copies.count == Self.copiesMax { copies.removeFirst() }
         copies.append(
             Copy(
-                peer: other.address.isEmpty ? known?.peer ?? other : other, refusal: refusal,
+                server: server, peer: other.address.isEmpty ? known?.peer ?? other : other, refusal: refusal,
                 firstAttempt: known?.firstAttempt ?? now, lastAttempt: now))
         return refusal
     }

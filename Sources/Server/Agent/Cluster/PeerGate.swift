@@ -39,7 +39,7 @@ final class PeerGate: PeerNetworkDelegate {
     func setIdentity(_ identity: PeerIdentity) {
         state.withLock { state in
             state.identity = identity
-            state.judge.own = identity.server
+            state.judge.own = identity.admittedServer
             state.judge.clusterName = identity.clusterName
         }
     }
@@ -163,7 +163,7 @@ final class PeerGate: PeerNetworkDelegate {
     }
 
     func answer(_ call: IncomingCall) async -> Result<[UInt8], Fault> {
-        guard call.from.server != 0 || call.kind == Broker.Admission.kind else {
+        guard call.from.admittedServer != nil || call.kind == Broker.Admission.kind else {
             return .failure(Fault(.invalidArgument, "a new server can only request admission"))
         }
         if call.kind == Broker.Invitation.kind, let invitation = Broker.Invitation(call.payload),
@@ -195,13 +195,18 @@ final class PeerGate: PeerNetworkDelegate {
     }
 }
 
+extension PeerIdentity {
+    /// The server's number; `nil` before its admission, when the handshake carries the number 0.
+    fileprivate var admittedServer: UInt32? { server == 0 ? nil : server }
+}
+
 extension PeerJudge.Peer {
     fileprivate init(_ identity: PeerIdentity) {
         func id(_ start: PeerIdentity.Start) -> StartID {
             StartID(incarnation: start.incarnation, mark: start.mark)
         }
         self.init(
-            server: identity.server, store: identity.store, start: id(identity.start),
+            server: identity.admittedServer, store: identity.store, start: id(identity.start),
             lineage: identity.lineage.map(id), name: identity.name,
             clusterName: identity.clusterName, address: identity.address)
     }

@@ -15,7 +15,7 @@ struct LinkPolicy {
 
     init(_ membership: StoreMembership?, clusterName: String) {
         cluster = membership?.cluster
-        judge.own = membership?.server ?? 0
+        judge.own = membership?.server
         judge.clusterName = clusterName
     }
 

@@ -10,12 +10,12 @@ import Testing
 @Suite("Servers that may connect")
 struct PeerJudgeTests {
     private func server(
-        _ number: UInt32, store: UInt128, incarnation: UInt64 = 1, mark: UInt64 = 1,
+        _ number: UInt32?, store: UInt128, incarnation: UInt64 = 1, mark: UInt64 = 1,
         lineage: [UInt64] = []
     ) -> PeerJudge.Peer {
         PeerJudge.Peer(
             server: number, store: store, start: .init(incarnation: incarnation, mark: mark),
-            lineage: lineage.map { .init(incarnation: $0, mark: $0) }, name: "s\(number)",
+            lineage: lineage.map { .init(incarnation: $0, mark: $0) }, name: number.map { "s\($0)" } ?? "new",
             address: "host-\(mark)")
     }
 
@@ -33,7 +33,7 @@ struct PeerJudgeTests {
     func accepted() {
         var judge = judge
         #expect(judge.judge(server(1, store: 10)) == nil)
-        #expect(judge.judge(server(0, store: 99)) == nil)
+        #expect(judge.judge(server(nil, store: 99)) == nil)
         #expect(judge.judge(server(4, store: 40)) == nil)
         var ignorant = PeerJudge()
         #expect(ignorant.judge(server(2, store: 20)) == nil)
