@@ -15,9 +15,10 @@ struct LogReplicas {
 
     /// The leading replica; if two replicas claim to lead, the replica with the later manifest.
     var leader: (server: UInt32, holding: ReplicaArchiveStatus)? {
-        let none = ObjectReference.Serial(term: .zero, sequence: 0)
-        return responses.filter(\.holding.leads).max {
-            $0.holding.state?.manifest.serial ?? none < $1.holding.state?.manifest.serial ?? none
+        responses.filter(\.holding.leads).max { first, second in
+            guard let later = second.holding.state?.manifest.serial else { return false }
+            guard let earlier = first.holding.state?.manifest.serial else { return true }
+            return earlier < later
         }
     }
 

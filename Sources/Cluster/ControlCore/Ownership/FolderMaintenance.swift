@@ -75,8 +75,8 @@ final class FolderMaintenance {
     private func deleteEmpty(among points: [PointName], then completion: @escaping Completion<Void>)
     {
         let cluster = context.clusterID
-        let last = remote.ownership.origin?.lastEmptyNumber ?? 0
-        let empty = points.filter { $0.number <= last }
+        guard let origin = remote.ownership.origin else { return completion(.success(())) }
+        let empty = points.filter { $0.number <= origin.lastEmptyNumber }
         guard !empty.isEmpty else { return completion(.success(())) }
         context.inBucket { bucket throws(BucketError) in
             try ClusterFolder(of: cluster, in: bucket).delete(empty)

@@ -159,11 +159,10 @@ final class RestorePointRounds {
     private func run(
         in term: Term, _ settings: PointSettings, then completion: @escaping Completion<PointName>
     ) {
-        var point = RestorePoint(
-            of: context.clusterID, name: PointName(number: 0, random: context.random.next()),
-            time: context.now.wall)
+        var draft = Draft(
+            cluster: context.clusterID, random: context.random.next(), time: context.now.wall)
         let round = Round(
-            term: term, time: point.time, began: context.now.milliseconds,
+            term: term, time: draft.time, began: context.now.milliseconds,
             timeout: max(settings.interval, settings.timeoutMin))
         let attemptCount = context.state.remote.attemptCount
         Steps(monitor.checkFolder)
@@ -172,23 +171,23 @@ final class RestorePointRounds {
                 let pass = beginPass(of: round, endingAfterQuarters: 1)
                 poll(pass, for: try groupLogs(), after: lastPoint?.groupLogs ?? [], then: next)
             }
-            .map { rows in point.groupLogs = rows }
+            .map { rows in draft.groupLogs = rows }
             .then { [self] _, next throws(Fault) in
                 let pass = beginPass(of: round, endingAfterQuarters: 2)
                 poll(pass, for: try groupLogs(), after: lastPoint?.laterGroupLogs ?? [], then: next)
             }
-            .map { rows in point.laterGroupLogs = rows }
+            .map { rows in draft.laterGroupLogs = rows }
             .then { [self] _, next in
                 let pass = beginPass(of: round, endingAfterQuarters: 4)
                 poll(pass, for: partitions(), after: lastPoint?.partitions ?? [], then: next)
             }
-            .map { rows in point.partitions = rows }
+            .map { rows in draft.partitions = rows }
             .then { [proposals] _, next in proposals.catchUp(then: next) }
             .then { [self] _, next throws(Fault) in
                 guard context.state.remote.attemptCount == attemptCount else {
                     throw Fault(.overloaded, "a restore has replaced logs that the round has asked")
                 }
-                store(point, in: term, keeping: settings.count, then: next)
+                store(draft, in: term, keeping: settings.count, then: next)
             }
             .run(then: completion)
     }
@@ -214,6 +213,26 @@ final class RestorePointRounds {
     }
 
     // MARK: Collecting the states of the logs
+
+    /// The contents of a restore point that has no number and no cluster state yet.
+    private struct Draft {
+        let cluster: StoreID
+        /// The random part of the restore point's name.
+        let random: UInt64
+        let time: Timestamp
+        var offsets: [PointRow] = []
+        var transactions: [PointRow] = []
+        var partitions: [PointRow] = []
+
+        func restorePoint(number: UInt64) -> RestorePoint {
+            var point = RestorePoint(
+                of: cluster, name: PointName(number: number, random: random), time: time)
+            point.offsets = offsets
+            point.transactions = transactions
+            point.partitions = partitions
+            return point
+        }
+    }
 
     /// The values that stay the same while one restore point is made.
     private struct Round {
@@ -383,10 +402,10 @@ final class RestorePointRounds {
 
     /// Numbers a restore point, uploads it, and records it in the metadata log as retained.
     private func store(
-        _ collected: RestorePoint, in term: Term, keeping count: Int,
+        _ draft: Draft, in term: Term, keeping count: Int,
         then completion: @escaping Completion<PointName>
     ) {
-        Steps { [self] next in announce(collected, in: term, then: next) }
+        Steps { [self] next in announce(draft, in: term, then: next) }
             .then { [self] point, next in upload(point, then: next) }
             .then { [self] point, next in keep(point, in: term, countMax: count, then: next) }
             .run(then: completion)
@@ -397,18 +416,23 @@ final class RestorePointRounds {
     /// `completion` receives the restore point with that number and the current cluster state
     /// added.
     private func announce(
-        _ collected: RestorePoint, in term: Term,
+        _ draft: Draft, in term: Term,
         then completion: @escaping Completion<RestorePoint>
     ) {
-        var point = collected
+        var numbered: RestorePoint?
         commit(in: term) { [context] state in
+            var point = draft.restorePoint(number: state.remote.lastNumber + 1)
             let topics = Set(state.topics.map(\.id))
             point.partitions.removeAll { !topics.contains($0.log.topic) }
             point.state = state.recording(context.topicDefaults)
-            point.name.number = state.remote.lastNumber + 1
+            numbered = point
             return .announce(number: point.name.number)
         } then: { result in
-            completion(result.map { point })
+            completion(
+                result.map {
+                    guard let numbered else { preconditionFailure("a success without a decision") }
+                    return numbered
+                })
         }
     }
 

@@ -60,7 +60,10 @@ final class LeaderRelay {
         guard !isAsking else { return }
         let view = context.view
         let now = context.now.milliseconds
-        let silent = view.others.filter { view.silence(of: $0, at: now) ?? 0 >= Self.silenceMin }
+        let silent = view.others.filter { server in
+            guard let silence = view.silence(of: server, at: now) else { return false }
+            return silence >= Self.silenceMin
+        }
         let reachable = view.reachable
         guard !silent.isEmpty, !reachable.isEmpty else { return updateRelays([:]) }
         round += 1
