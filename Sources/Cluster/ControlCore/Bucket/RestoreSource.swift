@@ -70,7 +70,8 @@ struct RestoreSource: Sendable {
 
     /// Inspects the objects from which a log is restored; blocks on the bucket.
     ///
-    /// - Throws: ``Faults/ErrorCode/dataLoss`` if records are missing, unless they are to be skipped.
+    /// - Throws: ``Faults/ErrorCode/dataLoss`` if records are missing, unless they are to be
+    ///   skipped.
     func inventory(of row: RestorePointRow, skipsMissing: Bool, in bucket: any Bucket, now: Timestamp)
         throws(Fault) -> ArchiveInventory?
     {
