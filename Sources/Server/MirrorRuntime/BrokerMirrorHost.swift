@@ -123,5 +123,5 @@ final class BrokerMirrorHost: MirrorHost, NodeHost {
         }
     }
 
-    func log(_ notice: ControlNotice) { service.logger.log(notice) }
+    func log(_ notice: ControlLogLine) { service.logger.log(notice) }
 }

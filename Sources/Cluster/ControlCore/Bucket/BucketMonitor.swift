@@ -16,7 +16,8 @@ internal import Replication
 final class BucketMonitor {
     /// The kinds of bucket operations whose failures are tracked separately.
     ///
-    /// `point` is the creation of restore points, and `upkeep` is the work of `FolderMaintenance`.
+    /// `point` is the creation of restore points, and `upkeep` is the work of
+    /// `BucketFolderMaintenance`.
     enum Work: CaseIterable {
         case identity, point, sweep, audit, restore, upkeep
     }
@@ -43,8 +44,8 @@ final class BucketMonitor {
     private let metadata: MetadataLog
     /// Tells which features all servers of the cluster support.
     private let gate: FeatureGate
-    private let inspector: FolderInspector
-    private let maintenance: FolderMaintenance
+    private let inspector: FolderDisputeDetector
+    private let maintenance: BucketFolderMaintenance
     /// The token (random id) of the bucket in which this server last found that no other cluster
     /// uses this cluster's folder.
     private var inspectedToken: UInt64?
@@ -70,8 +71,8 @@ final class BucketMonitor {
         self.gate = gate
         let log = OwnershipProposals(proposals: proposals, gate: gate)
         identity = BucketIdentity(context, log)
-        inspector = FolderInspector(context: context, log: log)
-        maintenance = FolderMaintenance(context, log)
+        inspector = FolderDisputeDetector(context: context, log: log)
+        maintenance = BucketFolderMaintenance(context, log)
         nextCheck = context.now.milliseconds
     }
 
@@ -215,7 +216,7 @@ final class BucketMonitor {
 
     /// Allows uploads, or fails if another cluster uses this cluster's folder in the bucket.
     ///
-    /// After a success, the controller also starts `FolderMaintenance`.
+    /// After a success, the controller also starts `BucketFolderMaintenance`.
     private func inspect(then completion: @escaping Completion<Void>) {
         let token = remote.token
         Steps(inspector.inspect)

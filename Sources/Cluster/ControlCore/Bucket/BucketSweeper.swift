@@ -14,7 +14,7 @@ internal import Replication
 /// A sweep first chooses what to delete; no restore point is made during that time. It then deletes
 /// log by log. A deposed controller may continue deleting, since an unreferenced object never
 /// becomes referenced again.
-final class Sweeper {
+final class BucketSweeper {
     enum Phase {
         case idle
         /// The sweep is listing the bucket and choosing what to delete; no restore point may be

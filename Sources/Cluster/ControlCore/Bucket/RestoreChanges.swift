@@ -12,7 +12,7 @@ internal import Replication
 
 /// Handles an operator's requests to restore this cluster from a restore point, or to abort the
 /// restore.
-package final class RemoteChanges {
+package final class RestoreChanges {
     /// Milliseconds to wait for the servers to report whether they have records.
     private static let surveyTimeout: Int64 = 5000
 
@@ -145,7 +145,7 @@ package final class RemoteChanges {
         let servers = context.state.servers.map(\.number)
         let state = context.state
         context.gather(
-            RemainsCall(lost: [], isFinal: false), from: servers, atMost: Self.surveyTimeout
+            ListReplicasCall(lost: [], isFinal: false), from: servers, atMost: Self.surveyTimeout
         ) { responses in
             let used = responses.values.flatMap(\.replicas).filter { $0.end > .zero }
                 .compactMap { state.topic(id: $0.group.topic)?.name }.filter {

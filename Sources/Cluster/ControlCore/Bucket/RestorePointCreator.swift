@@ -25,7 +25,7 @@ internal import Replication
 /// Each step sees everything that was committed before the step began. So if a restore brings back
 /// an offset that was committed in a transaction, it also brings back the transaction's outcome
 /// (its decision or its markers) and the records written before that offset commit.
-final class RestorePointRounds {
+final class RestorePointCreator {
     private enum Phase {
         case idle
         /// The controller is collecting the states of the logs, or storing the restore point.
@@ -58,7 +58,7 @@ final class RestorePointRounds {
     private let metadata: MetadataLog
     private let monitor: BucketMonitor
     /// Deletes unreferenced objects from the bucket, between restore points.
-    private let sweeper: Sweeper
+    private let sweeper: BucketSweeper
     /// When the next restore point is due; `nil` until this server, as the controller, has
     /// scheduled its first restore point.
     private var nextRoundTime: Int64?
@@ -79,14 +79,14 @@ final class RestorePointRounds {
         self.proposals = proposals
         self.metadata = metadata
         self.monitor = monitor
-        sweeper = Sweeper(context, proposals, monitor)
+        sweeper = BucketSweeper(context, proposals, monitor)
     }
 
     /// Registers the handler that tells the controller what this server's replicas have uploaded.
     func register(in handlers: inout PeerHandlers) {
-        handlers.add(ArchiveCall.self) { [context] call, _, completion in
+        handlers.add(RestorePointRowsCall.self) { [context] call, _, completion in
             context.ask(.archive(call.logs.map(\.group), round: call.round)) {
-                completion($0.map { ArchiveCall.Response(rows: $0.restorePointRows) })
+                completion($0.map { RestorePointRowsCall.Response(rows: $0.restorePointRows) })
             }
         }
     }
@@ -129,7 +129,7 @@ final class RestorePointRounds {
     /// The milliseconds until a new controller makes its first restore point.
     ///
     /// That restore point is due one interval after the newest existing restore point.
-    private func firstDelay(_ settings: PointSettings) -> Int64 {
+    private func firstDelay(_ settings: RestorePointSettings) -> Int64 {
         guard let newest = context.state.remote.points.last else { return 0 }
         let age = context.now.wall.milliseconds(since: Timestamp(rawValue: newest.time))
         return settings.interval - min(max(0, age), settings.interval)
@@ -139,7 +139,7 @@ final class RestorePointRounds {
     ///
     /// A failure schedules a retry. A success starts the deletion of unreferenced objects, if that
     /// is due.
-    private func endRound(with result: Result<PointName, Fault>, _ settings: PointSettings) {
+    private func endRound(with result: Result<PointName, Fault>, _ settings: RestorePointSettings) {
         monitor.recordOutcome(result, of: .point)
         phase = .idle
         guard case .success(let name) = result else {
@@ -157,7 +157,7 @@ final class RestorePointRounds {
 
     /// Makes one restore point: collects the states of all logs, and stores them in the bucket.
     private func run(
-        in term: Term, _ settings: PointSettings, then completion: @escaping Completion<PointName>
+        in term: Term, _ settings: RestorePointSettings, then completion: @escaping Completion<PointName>
     ) {
         var draft = Draft(
             cluster: context.clusterID, random: context.random.next(), time: context.now.wall)
@@ -260,7 +260,7 @@ final class RestorePointRounds {
         let deadline: Int64
         /// The log states that the leaders have reported so far.
         var rows: [LogID: RestorePointRow] = [:]
-        var backoff = RestorePointRounds.pollBackoff
+        var backoff = RestorePointCreator.pollBackoff
         /// Whether the leaders have been asked at least once in this pass.
         var hasPolled = false
     }
@@ -347,7 +347,7 @@ final class RestorePointRounds {
         var openCount = logsByLeader.count
         let uploaded = Set(missing.filter(\.isUploaded).map(\.log))
         for (server, logs) in logsByLeader.sorted(by: { $0.key < $1.key }) {
-            context.call(server, ArchiveCall(round: pass.id, logs: logs)) { result in
+            context.call(server, RestorePointRowsCall(round: pass.id, logs: logs)) { result in
                 openCount -= 1
                 // Logs without a usable response are asked for again in the next poll. A tiered
                 // log's state is unusable if it says "not tiered": its leader has not applied the

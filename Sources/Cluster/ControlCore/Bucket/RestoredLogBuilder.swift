@@ -24,7 +24,7 @@ internal import Replication
 /// Entries keep their indexes, so the new log can use the restore point's manifest, and nothing is
 /// uploaded again. If objects are lost, the builder writes a new manifest in which their offsets
 /// have no records.
-struct SeedBuilder: Sendable {
+struct RestoredLogBuilder: Sendable {
     /// The partition to build, with the assignment number and the term of its first replica.
     let seed: Restoration.Seed
     /// The restore point from which the log is built.

@@ -161,7 +161,7 @@ final class Restorer {
                 [ClusterEvent(.built(attempt: attempt, seeds: built))]
             }
         }
-        let builder = SeedBuilder(
+        let builder = RestoredLogBuilder(
             seed: restoration.seeds[index], source: source, filtersGroups: restoration.importsState,
             skipsMissing: restoration.skipsMissing, cluster: context.clusterID,
             identity: context.settings.identity, directory: context.directory,

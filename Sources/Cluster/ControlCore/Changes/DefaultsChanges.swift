@@ -67,7 +67,7 @@ package final class DefaultsChanges {
 
     /// Validates a change of topic defaults, and returns the call that sends it to the controller.
     private func checkedCall(set changes: [TopicOverride], reset: [String]) throws(Fault)
-        -> DefaultsCall
+        -> TopicDefaultsCall
     {
         guard context.settings.layout.hasPeers else {
             throw Fault(
@@ -77,7 +77,7 @@ package final class DefaultsChanges {
         let changes = TopicSettingDefinition.normalized(changes)
         try checkLevel(of: changes)
         try gate.check(changes)
-        let call = DefaultsCall(set: changes, reset: Set(reset).sorted())
+        let call = TopicDefaultsCall(set: changes, reset: Set(reset).sorted())
         try TopicChecks(context).checkLimits(of: changes)
         try TopicChecks(context).checkBucket(for: changes)
         // Computing the new defaults validates the names and values, which also bounds the call's
@@ -90,7 +90,7 @@ package final class DefaultsChanges {
     ///
     /// Throws if topics must keep an old default, but the controller's release may be too old to
     /// give them overrides.
-    private func checkedPlan(of call: DefaultsCall) throws(Fault) -> SettingsPlan {
+    private func checkedPlan(of call: TopicDefaultsCall) throws(Fault) -> SettingsPlan {
         let plan = try plan(for: entries(after: call))
         guard let first = plan.kept.first, context.state.servers.count > 1,
             gate.level < ClusterState.lastCopyLevel
@@ -106,7 +106,7 @@ package final class DefaultsChanges {
     }
 
     /// Sends a change to the controller, and waits until this server has applied it.
-    private func send(_ call: DefaultsCall, then completion: @escaping Completion<[KeptSetting]>)
+    private func send(_ call: TopicDefaultsCall, then completion: @escaping Completion<[KeptSetting]>)
         throws(Fault)
     {
         _ = try checkedPlan(of: call)
@@ -139,7 +139,7 @@ package final class DefaultsChanges {
     }
 
     func register(in handlers: inout PeerHandlers) {
-        handlers.add(DefaultsCall.self) { [self] call, _, completion in
+        handlers.add(TopicDefaultsCall.self) { [self] call, _, completion in
             record({ () throws(Fault) in try self.entries(after: call) }, then: completion)
         }
     }
@@ -148,7 +148,7 @@ package final class DefaultsChanges {
     /// in time.
     private func review(then completion: @escaping Completion<TopicSettingsReview>) {
         let connected = context.view.reachable + [context.own]
-        context.gather(ReportCall(), from: connected, atMost: 900) { [context] responses in
+        context.gather(StatusReportCall(), from: connected, atMost: 900) { [context] responses in
             let survey = ClusterSurvey(
                 asker: context.own, cluster: context.state, connected: Set(connected),
                 answers: responses.mapValues { ClusterSurvey.Answer($0.report) })
@@ -166,7 +166,7 @@ package final class DefaultsChanges {
     }
 
     /// The topic defaults that result from applying a change to the current defaults.
-    private func entries(after call: DefaultsCall) throws(Fault) -> [TopicOverride] {
+    private func entries(after call: TopicDefaultsCall) throws(Fault) -> [TopicOverride] {
         try TopicDefaults.entries(
             of: context.state, configured: context.settings.topicDefaults, set: call.set,
             reset: call.reset)

@@ -41,7 +41,7 @@ struct DeletionTermSurvey {
                 .flatMap { $0.1.replicas.map(\.server) }
         }
         context.gather(
-            RemainsCall(lost: [], isFinal: false),
+            ListReplicasCall(lost: [], isFinal: false),
             from: Set(servers).filter(view.isConnected).sorted(), atMost: Self.timeout
         ) { responses in
             var stored: TermsByGroup = [:]

@@ -12,12 +12,12 @@ package final class LeaderChanges {
     private static let transferTimeout: Int64 = 5000
 
     private let context: ControlContext
-    private let stopping: StopGate
+    private let stopping: ShutdownGate
     /// The Raft groups whose leadership transfer has ended since ``handOver(within:then:)`` was
     /// last called.
     private var transferred: Set<RaftGroupID> = []
 
-    init(_ context: ControlContext, _ stopping: StopGate) {
+    init(_ context: ControlContext, _ stopping: ShutdownGate) {
         self.context = context
         self.stopping = stopping
     }
@@ -49,7 +49,7 @@ package final class LeaderChanges {
         }
         let late = Fault(.overloaded, "server \(preferred) cannot lead \(name)-\(number) yet")
         Steps { [context] next in
-            context.call(leader, TransferCall(group: group, heir: preferred), then: next)
+            context.call(leader, TransferLeadershipCall(group: group, heir: preferred), then: next)
         }
         .then { [context] _, next in
             context.wait(
@@ -90,7 +90,7 @@ package final class LeaderChanges {
     func noteEnd(ofTransferOf group: RaftGroupID) { transferred.insert(group) }
 
     func register(in handlers: inout PeerHandlers) {
-        handlers.add(TransferCall.self) { [context] call, _, completion in
+        handlers.add(TransferLeadershipCall.self) { [context] call, _, completion in
             context.ask(.transfer(call.group, to: call.heir)) {
                 completion($0.map { _ in NoContent() })
             }

@@ -7,9 +7,9 @@ internal import Faults
 internal import HostCore
 
 /// Joins this server to its cluster each time the server starts.
-package final class ClusterEntry {
+package final class ClusterJoiner {
     /// Milliseconds for which a removed server stays connected, so that it learns of its removal.
-    package static let partingPause = PeerDirectory.partingPause
+    package static let partingPause = PeerTracker.partingPause
 
     private let context: ControlContext
     private let proposals: Proposals

@@ -48,7 +48,7 @@ package final class MajorityRecovery {
 
     /// Milliseconds to wait for restored Raft groups to elect a leader.
     ///
-    /// This wait is shorter than the timeout of a ``RestoreCall``.
+    /// This wait is shorter than the timeout of a ``RestoreQuorumCall``.
     private static let restorationTimeout: Int64 = 20_000
     /// Milliseconds to wait for a newly admitted server to connect.
     private static let connectionTimeout: Int64 = 10_000
@@ -62,14 +62,14 @@ package final class MajorityRecovery {
     private let proposals: Proposals
     private let metadata: MetadataLog
     /// Knows which servers were declared permanently lost.
-    private let peers: PeerDirectory
+    private let peers: PeerTracker
     private let unopened: UnopenedLogSearch
     /// Restores partitions from the bucket.
     private let bucket: BucketRecovery
 
     init(
         _ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog,
-        _ peers: PeerDirectory
+        _ peers: PeerTracker
     ) {
         self.context = context
         self.proposals = proposals
@@ -156,7 +156,7 @@ package final class MajorityRecovery {
     /// Calls `completion` once each listed server has applied all events that this server has
     /// applied.
     private func awaitMetadata(on servers: [UInt32], then completion: @escaping Completion<Void>) {
-        let call = FollowCall(end: metadata.next)
+        let call = AwaitMetadataCall(end: metadata.next)
         forEach(servers, then: completion) { [context] server, done in
             context.call(server, call) { done($0.map { _ in }) }
         }
@@ -330,7 +330,7 @@ package final class MajorityRecovery {
                 hint: "Start it, or include it in the command if it is permanently lost.")
         }
         var remains: ReplicasByGroup = [:]
-        let call = RemainsCall(lost: lost, isFinal: isFinal)
+        let call = ListReplicasCall(lost: lost, isFinal: isFinal)
         Steps { [self] next in
             forEach(remainingServers(without: lost), then: next) { [context] server, done in
                 context.call(server, call) { result in
@@ -347,7 +347,7 @@ package final class MajorityRecovery {
 
     func register(in handlers: inout PeerHandlers) {
         unopened.register(in: &handlers)
-        handlers.add(RemainsCall.self) { [context, peers] call, _, completion throws(Fault) in
+        handlers.add(ListReplicasCall.self) { [context, peers] call, _, completion throws(Fault) in
             let present = context.view.servers.first {
                 call.lost.contains($0.number) && $0.isConnected
             }
@@ -359,10 +359,10 @@ package final class MajorityRecovery {
             }
             if call.isFinal { try peers.giveUp(call.lost) }
             context.ask(.listReplicas) {
-                completion($0.map { RemainsCall.Response(replicas: $0.replicas) })
+                completion($0.map { ListReplicasCall.Response(replicas: $0.replicas) })
             }
         }
-        handlers.add(RestoreCall.self) { [self] call, _, completion in
+        handlers.add(RestoreQuorumCall.self) { [self] call, _, completion in
             let deadline = context.now.milliseconds + Self.restorationTimeout
             Steps { [context] next in context.ask(.restore(call.orders), then: next) }
                 .then { [self] _, next in awaitLeaders(of: call.orders, until: deadline, then: next)
@@ -432,7 +432,7 @@ package final class MajorityRecovery {
             context.log(
                 .warning, "recovering Raft groups that have lost their majority",
                 ["server": "\(entry.key)", "groups": "\(entry.value.count)"])
-            context.call(entry.key, RestoreCall(orders: entry.value)) { done($0.map { _ in }) }
+            context.call(entry.key, RestoreQuorumCall(orders: entry.value)) { done($0.map { _ in }) }
         }
     }
 

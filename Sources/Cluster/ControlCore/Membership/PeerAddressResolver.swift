@@ -14,7 +14,7 @@ package import ClusterCore
 /// 2. its address in gossip while it is alive, unless the cluster state shows a restart since then;
 /// 3. the address that the cluster state records for its latest startup;
 /// 4. any other address that gossip shows.
-package struct PeerBook: Sendable {
+package struct PeerAddressResolver: Sendable {
     /// The connected servers that have sent their addresses.
     package var introduced: [PeerServer] = []
     /// The other members in the cluster's state.
@@ -68,7 +68,8 @@ package struct PeerBook: Sendable {
         }
     }
 
-    /// The best known address of a server, in the order of preference that ``PeerBook`` describes.
+    /// The best known address of a server, in the order of preference that ``PeerAddressResolver``
+    /// describes.
     private func address(
         of server: PeerServer, alive: [PublishedServer], published: [PublishedServer]
     ) -> String? {

@@ -9,7 +9,7 @@ internal import Replication
 ///
 /// It also stores the ids of this server's recent startups, which prove to other servers that the
 /// data directory is not an old copy.
-final class PeerDirectory {
+final class PeerTracker {
     /// Milliseconds for which a removed server stays connected, so that it learns of its removal.
     ///
     /// The operator may have sent the removal request to that very server.

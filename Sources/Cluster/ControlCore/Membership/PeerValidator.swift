@@ -15,7 +15,7 @@ package import ClusterCore
 ///   stop if the member stays connected.
 ///
 /// Times are milliseconds of a clock that never jumps.
-package struct PeerJudge: Sendable {
+package struct PeerValidator: Sendable {
     /// Another server, as it introduces itself on one connection.
     package struct Peer: Sendable, Equatable {
         /// The peer's number; `nil` before its admission.

@@ -9,7 +9,7 @@ internal import Replication
 /// Admits new servers to the cluster.
 ///
 /// A new server may send its admission request to any member.
-struct Admission {
+struct ServerAdmission {
     /// Milliseconds for which a server must be unreachable before a new server may take its name.
     ///
     /// This is longer than most restarts.

@@ -37,9 +37,9 @@ final class UnopenedLogSearch {
     init(_ context: ControlContext) { self.context = context }
 
     func register(in handlers: inout PeerHandlers) {
-        handlers.add(FilesCall.self) { [context] call, _, completion in
+        handlers.add(UnopenedLogsCall.self) { [context] call, _, completion in
             let logs = call.logs.filter { $0.mayHaveFiles(in: context.directory) }
-            completion(.success(FilesCall(logs: logs)))
+            completion(.success(UnopenedLogsCall(logs: logs)))
         }
     }
 
@@ -66,7 +66,7 @@ final class UnopenedLogSearch {
         _ server: UInt32, for logs: [UnopenedLog], then completion: @escaping Completion<[Finding]>
     ) {
         guard !logs.isEmpty else { return completion(.success([])) }
-        context.call(server, FilesCall(logs: logs)) { result in
+        context.call(server, UnopenedLogsCall(logs: logs)) { result in
             switch result {
             case .success(let response):
                 completion(.success(response.logs.map { Finding(server: server, log: $0) }))

@@ -32,7 +32,7 @@ final class Controller {
     private let context: ControlContext
     private let proposals: Proposals
     private let metadata: MetadataLog
-    private let peers: PeerDirectory
+    private let peers: PeerTracker
     private let defaults: DefaultsChanges
     private let deletions: DeletionConfirmer
     /// The state that is discarded when this server stops being the controller.
@@ -50,7 +50,7 @@ final class Controller {
 
     init(
         _ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog,
-        _ peers: PeerDirectory, _ defaults: DefaultsChanges
+        _ peers: PeerTracker, _ defaults: DefaultsChanges
     ) {
         self.context = context
         self.proposals = proposals
@@ -214,7 +214,7 @@ extension ClusterView {
         // Otherwise be cautious: the old server may have returned, and be restarting under a new
         // name.
         return server.mode == .draining && namesakes.contains { $0.number > server.number }
-            && silence >= Admission.takeoverSilence && !isRelayed(server.number)
+            && silence >= ServerAdmission.takeoverSilence && !isRelayed(server.number)
     }
 }
 

@@ -77,12 +77,12 @@ package final class Proposals {
     private let context: ControlContext
     private let metadata: MetadataLog
     /// Knows the servers that were declared lost, and stores the ids of this server's startups.
-    private let peers: PeerDirectory
+    private let peers: PeerTracker
     private var queue: Deque<Proposal> = []
     /// Whether a proposal is being committed; the next proposal waits in the queue.
     private var isBusy = false
 
-    init(_ context: ControlContext, _ metadata: MetadataLog, _ peers: PeerDirectory) {
+    init(_ context: ControlContext, _ metadata: MetadataLog, _ peers: PeerTracker) {
         self.context = context
         self.metadata = metadata
         self.peers = peers
@@ -292,8 +292,8 @@ package final class Proposals {
         _ change: Change, to controller: UInt32,
         then completion: @escaping Completion<ClusterOutcome>
     ) {
-        var response: Result<ChangeCall.Response, Fault>?
-        context.call(controller, ChangeCall(request: change.request, event: change.event)) {
+        var response: Result<CommitEventCall.Response, Fault>?
+        context.call(controller, CommitEventCall(request: change.request, event: change.event)) {
             response = $0.mapError { fault in
                 // The controller has failed or is shutting down, but this server still works. Make
                 // the error retryable, since another server will become the controller.
@@ -326,7 +326,7 @@ package final class Proposals {
         then completion: @escaping Completion<(outcomes: [ClusterOutcome], end: Offset)>
     ) throws(Fault) {
         for change in changes {
-            try Admission.checkTakeover(change.event, in: context)
+            try ServerAdmission.checkTakeover(change.event, in: context)
             // Do not validate a retried request again: it gets the outcome of its first attempt.
             guard TopicChecks.needsReview(change.event),
                 context.state.outcome(of: change.request) == nil
@@ -356,13 +356,13 @@ package final class Proposals {
     ///
     /// Writes nothing, so it works on a full disk.
     package func catchUp(then completion: @escaping (Result<Void, Fault>) -> Void) {
-        context.call(context.view.controller ?? context.own, CommittedCall()) { [self] result in
+        context.call(context.view.controller ?? context.own, CommittedOffsetCall()) { [self] result in
             switch result {
             case .success(let end):
                 metadata.awaitApplied(end, within: Self.timeout / 2, then: completion)
             case .failure(let fault) where fault.code == .invalidArgument:
-                // The controller runs an earlier release that lacks `CommittedCall`. Committing a
-                // no-op event has the same effect.
+                // The controller runs an earlier release that lacks `CommittedOffsetCall`.
+                // Committing a no-op event has the same effect.
                 propose(then: completion) { _ in [.producerIDsReserved(upTo: 0)] }
             case .failure(let fault): completion(.failure(fault))
             }
@@ -383,7 +383,7 @@ package final class Proposals {
     /// A client may create a topic on one server and immediately use it on another. The wait for
     /// the other servers is limited to one second.
     package func awaitEffect(then completion: @escaping Completion<Void>) {
-        let call = FollowCall(end: metadata.next)
+        let call = AwaitMetadataCall(end: metadata.next)
         Steps { [context] next in context.ask(.flush, then: next) }
             .then { [context] _, next in
                 context.gather(call, from: context.view.reachable, atMost: 1000) { _ in
@@ -396,7 +396,7 @@ package final class Proposals {
     // MARK: Calls of other servers
 
     func register(in handlers: inout PeerHandlers) {
-        handlers.add(ChangeCall.self) { [self] call, caller, completion in
+        handlers.add(CommitEventCall.self) { [self] call, caller, completion in
             Steps { [self] next in
                 context.wait(
                     atMost: Self.drainTimeout, until: { self.mayAppend(forwarded: call.event) },
@@ -405,7 +405,7 @@ package final class Proposals {
             .then { [self] _, next throws(Fault) in try append(call, of: caller, then: next) }
             .run(then: completion)
         }
-        handlers.add(CommittedCall.self) { [context] _, _, completion in
+        handlers.add(CommittedOffsetCall.self) { [context] _, _, completion in
             var outcome: Result<Offset, Fault>?
             context.commit(MetadataCommand.confirm) { outcome = $0 }
             // Limit the wait here, because a server's call to itself has no network timeout.
@@ -415,7 +415,7 @@ package final class Proposals {
                 completion(outcome ?? .failure(Self.noController))
             }
         }
-        handlers.add(FollowCall.self) { [context, metadata] call, _, completion in
+        handlers.add(AwaitMetadataCall.self) { [context, metadata] call, _, completion in
             Steps { next in metadata.awaitApplied(call.end, within: 30_000, then: next) }
                 .then { _, next in context.ask(.flush, then: next) }
                 .map { _ in NoContent() }
@@ -434,8 +434,8 @@ package final class Proposals {
     }
 
     private func append(
-        _ call: ChangeCall, of caller: PeerCaller,
-        then completion: @escaping Completion<ChangeCall.Response>
+        _ call: CommitEventCall, of caller: PeerCaller,
+        then completion: @escaping Completion<CommitEventCall.Response>
     ) throws(Fault) {
         // Only the controller commits changes for other servers, so no two servers wait for each
         // other. The controller also knows the id of the caller's latest recorded startup. It can
@@ -445,7 +445,7 @@ package final class Proposals {
         }
         if let fault = metadata.refusal ?? caller.dismissal() { throw fault }
         try append([(call.event, call.request)]) { result in
-            completion(result.map { ChangeCall.Response(end: $0.end, outcome: $0.outcomes[0]) })
+            completion(result.map { CommitEventCall.Response(end: $0.end, outcome: $0.outcomes[0]) })
         }
     }
 }

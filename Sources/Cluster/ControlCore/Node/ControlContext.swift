@@ -43,7 +43,7 @@ final class ControlContext {
     /// They stay in effect until the existing topics have overrides that keep the old values.
     var heldDefaults: TopicDefaults?
     /// Tracks the terms of deleted topics, so that a recreated topic gets a higher leader epoch.
-    lazy var deletedTerms = DeletedTerms(in: directory, isStandalone: !settings.layout.hasPeers)
+    lazy var deletedTerms = DeletedTopicTerms(in: directory, isStandalone: !settings.layout.hasPeers)
 
     /// The callbacks that wait for a condition or a deadline.
     private var waits: [Wait] = []
@@ -98,10 +98,10 @@ final class ControlContext {
     func command(_ command: HostCommand) { outputs.append(.replicas(.host(command))) }
 
     func log(
-        _ level: ControlNotice.Level, _ message: String,
-        _ fields: KeyValuePairs<String, String> = [:], event: ControlNotice.Event? = nil
+        _ level: ControlLogLine.Level, _ message: String,
+        _ fields: KeyValuePairs<String, String> = [:], event: ControlLogLine.Event? = nil
     ) {
-        var notice = ControlNotice(level: level, message: message, fields: fields)
+        var notice = ControlLogLine(level: level, message: message, fields: fields)
         notice.event = event
         outputs.append(.log(notice))
     }

@@ -50,22 +50,22 @@ package final class ControlNode {
     /// Transfers the leadership of partitions.
     package let leaders: LeaderChanges
     /// Delays this server's shutdown until no Raft majority depends on the server.
-    package let stopping: StopGate
+    package let stopping: ShutdownGate
     /// Joins this server to its cluster each time the server starts.
-    package let entry: ClusterEntry
+    package let entry: ClusterJoiner
     /// Recovers a cluster that has permanently lost a majority.
     package let recovery: MajorityRecovery
     package let producerIDs: ProducerIDs
     /// Commits events to the metadata log.
     package let proposals: Proposals
     /// Handles an operator's requests to restore data from the bucket.
-    package let remote: RemoteChanges
+    package let remote: RestoreChanges
     /// Checks the log data in the bucket at an operator's request.
     package let verifier: ArchiveVerifier
     /// Lists the clusters in the bucket and their restore points.
-    package let points: PointCatalog
+    package let points: RestorePointCatalog
     /// Handles an operator's requests that concern the data of other clusters in the same bucket.
-    package let folders: FolderChanges
+    package let folders: BucketFolderChanges
     /// Replaces or abandons a lost bucket.
     package let buckets: BucketChanges
     /// Adds, changes and removes mirrors of other clusters.
@@ -74,7 +74,7 @@ package final class ControlNode {
     private let context: ControlContext
     private let metadata: MetadataLog
     /// Tracks which servers this server connects to or refuses.
-    private let peers: PeerDirectory
+    private let peers: PeerTracker
     private let featureGate: FeatureGate
     private let configuredDefaults: ConfiguredDefaults
     /// Opens, configures and removes local replicas so that they match the cluster state.
@@ -86,13 +86,13 @@ package final class ControlNode {
     /// Decides when a damaged replica may be stopped and rebuilt.
     private let rebuilds: RebuildGate
     /// Tells other servers of this server's leaderships, disk space and clock.
-    private let announcer: Announcer
+    private let announcer: StatusAnnouncer
     /// Learns through other servers which partitions an unreachable server leads.
     private let relay: LeaderRelay
     /// Decides whether this server may write to its bucket.
     private let bucket: BucketMonitor
     /// Creates restore points periodically.
-    private let rounds: RestorePointRounds
+    private let rounds: RestorePointCreator
     /// Checks in the background that the bucket still has the uploaded log data.
     private let audit: ArchiveAudit
     /// Carries out restores from the bucket.
@@ -124,7 +124,7 @@ package final class ControlNode {
         context = ControlContext(settings, directory: directory, now: now, seed: seed)
         metadata = MetadataLog(context)
         featureGate = try FeatureGate(context)
-        peers = try PeerDirectory(context)
+        peers = try PeerTracker(context)
         proposals = Proposals(context, metadata, peers)
         reconciler = ReplicaReconciler(context)
         topics = TopicChanges(context, proposals, featureGate)
@@ -136,27 +136,27 @@ package final class ControlNode {
         groups = GroupChanges(proposals, featureGate)
         schemas = SchemaChanges(context, proposals, metadata, featureGate)
         access = AccessChanges(proposals, featureGate)
-        stopping = StopGate(context)
+        stopping = ShutdownGate(context)
         leaders = LeaderChanges(context, stopping)
         controller = Controller(context, proposals, metadata, peers, defaults)
-        entry = ClusterEntry(context, proposals, featureGate, configuredDefaults)
+        entry = ClusterJoiner(context, proposals, featureGate, configuredDefaults)
         bucket = BucketMonitor(context, proposals, metadata, featureGate)
-        rounds = RestorePointRounds(context, proposals, metadata, bucket)
+        rounds = RestorePointCreator(context, proposals, metadata, bucket)
         let checks = ArchiveChecks(context, proposals, featureGate)
         audit = ArchiveAudit(context, metadata, bucket, checks)
         verifier = ArchiveVerifier(context, bucket, checks)
         restorer = Restorer(context, proposals, metadata, bucket, reconciler, featureGate)
-        remote = RemoteChanges(context, proposals, bucket, featureGate)
-        points = PointCatalog(context: context)
+        remote = RestoreChanges(context, proposals, bucket, featureGate)
+        points = RestorePointCatalog(context: context)
         let ownership = OwnershipProposals(proposals: proposals, gate: featureGate)
-        folders = FolderChanges(context, bucket, ownership)
+        folders = BucketFolderChanges(context, bucket, ownership)
         buckets = BucketChanges(context, bucket, ownership, topics, defaults)
         mirrors = MirrorChanges(context, proposals, featureGate)
         recovery = MajorityRecovery(context, proposals, metadata, peers)
         producerIDs = ProducerIDs(context, proposals, featureGate)
         retention = RetentionGate(context, proposals)
         rebuilds = RebuildGate(context)
-        announcer = Announcer(context)
+        announcer = StatusAnnouncer(context)
         relay = LeaderRelay(context, metadata)
         nextTick = now.milliseconds
 
@@ -170,7 +170,7 @@ package final class ControlNode {
         rounds.register(in: &handlers)
         checks.register(in: &handlers)
         buckets.register(in: &handlers)
-        Admission(context, proposals).register(in: &handlers)
+        ServerAdmission(context, proposals).register(in: &handlers)
         try start(from: snapshot)
     }
 

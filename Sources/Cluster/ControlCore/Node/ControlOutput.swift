@@ -32,14 +32,14 @@ package enum ControlOutput {
     /// ``ControlInput/stored(_:_:)``.
     case bucket(BucketTask, CorrelationID)
     /// Send a one-way message to the listed servers.
-    case tell([UInt32], PeerNote)
+    case tell([UInt32], PeerNotification)
     /// Connect to the listed servers, and refuse the `lost` servers.
     ///
     /// Every other server number up to `lastServer` belongs to a removed server.
     case peers([PeerServer], lost: Set<UInt32>, lastServer: UInt32)
     /// The membership file of the data directory was rewritten.
     case membership(StoreMembership)
-    case log(ControlNotice)
+    case log(ControlLogLine)
     /// Run the callback that answers a request.
     ///
     /// By this point, the request has taken full effect on this server.
@@ -97,7 +97,7 @@ package struct AppliedTopic: Sendable {
 }
 
 /// A line for the server's log.
-package struct ControlNotice: Sendable {
+package struct ControlLogLine: Sendable {
     package enum Level: Sendable { case debug, notice, warning, error }
 
     /// A kind of log line that the runtime can recognize without parsing the message.

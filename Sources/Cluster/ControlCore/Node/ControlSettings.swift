@@ -28,7 +28,7 @@ package struct ControlSettings: Sendable {
     /// ``ControlNode/releaseGroupLog()`` is called.
     package var holdsGroupLog = false
     /// The settings of restore points; `nil` for a server without a bucket.
-    package var remote: PointSettings?
+    package var remote: RestorePointSettings?
 
     package init(name: String, identity: NodeIdentity, layout: StoreLayout) {
         self.name = name
@@ -38,7 +38,7 @@ package struct ControlSettings: Sendable {
 }
 
 /// The settings of restore points.
-package struct PointSettings: Sendable, Equatable {
+package struct RestorePointSettings: Sendable, Equatable {
     /// Milliseconds between two restore points, from `remote.point.interval`.
     package var interval: Int64 = 300_000
     /// The number of restore points to retain, from `remote.points`.

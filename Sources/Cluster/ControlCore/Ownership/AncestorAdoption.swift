@@ -10,11 +10,11 @@ internal import Records
 /// Takes ownership of the bucket folders of this cluster's ancestors, which are the clusters that
 /// it was restored from.
 struct AncestorAdoption {
-    private let request: FolderRequest
+    private let request: BucketFolderRequest
     /// The cluster's bucket state when the request began.
     private let remote: RemoteState
 
-    init(_ request: FolderRequest, _ remote: RemoteState) {
+    init(_ request: BucketFolderRequest, _ remote: RemoteState) {
         self.request = request
         self.remote = remote
     }
@@ -47,7 +47,7 @@ struct AncestorAdoption {
     ///
     /// These records exist only in the clusters that this cluster was restored from.
     private func compare(
-        after findings: ActivityMonitor.Findings, then completion: @escaping Completion<BucketPlan>
+        after findings: ClusterActivityMonitor.Findings, then completion: @escaping Completion<BucketPlan>
     ) {
         let remote = remote
         Steps { next in ReplicaOffsets.gather(context, then: next) }
@@ -90,7 +90,7 @@ struct AncestorAdoption {
     /// Builds the preview for the operator, and takes over the bucket folders if the operator has
     /// confirmed it, including any loss of records.
     private func decide(
-        _ findings: ActivityMonitor.Findings, _ losses: [BucketPlan.Loss],
+        _ findings: ClusterActivityMonitor.Findings, _ losses: [BucketPlan.Loss],
         then completion: @escaping Completion<BucketPlan>
     ) throws(Fault) {
         let hold = findings.holdCount(atLeast: request.settings.count, request.settings)

@@ -41,7 +41,7 @@ package final class BucketChanges {
     ///
     /// Offsets whose records existed only in the old bucket stay in their logs. They are reported
     /// as lost until the caller deletes them.
-    package func replace(_ consent: Consent, then completion: @escaping Completion<BucketPlan>)
+    package func replace(_ consent: OperatorConsent, then completion: @escaping Completion<BucketPlan>)
         throws(Fault)
     {
         guard context.settings.remote != nil else { throw .noBucket }
@@ -88,7 +88,7 @@ package final class BucketChanges {
     // MARK: Giving up
 
     /// Ends the tiering of all topics, and forgets the bucket.
-    package func abandon(_ consent: Consent, then completion: @escaping Completion<BucketPlan>)
+    package func abandon(_ consent: OperatorConsent, then completion: @escaping Completion<BucketPlan>)
         throws(Fault)
     {
         try log.require(for: "giving the bucket up")

@@ -16,26 +16,26 @@ package import Faults
 ///
 /// If one of the other clusters restarts before the deletion, it finds the claim and contests it.
 /// The deletion is then called off, so that cluster loses nothing.
-package final class FolderChanges {
+package final class BucketFolderChanges {
     private let context: ControlContext
     private let monitor: BucketMonitor
     /// Commits changes of folder ownership to the metadata log.
     private let log: OwnershipProposals
     /// Detects whether other clusters are still running.
-    private let activity: ActivityMonitor
+    private let activity: ClusterActivityMonitor
 
     init(_ context: ControlContext, _ monitor: BucketMonitor, _ log: OwnershipProposals) {
         self.context = context
         self.monitor = monitor
         self.log = log
-        activity = ActivityMonitor(context)
+        activity = ClusterActivityMonitor(context)
     }
 
     /// Carries out `cordwood remote adopt`, which makes this cluster the owner of bucket folders.
     ///
     /// If another cluster has used this cluster's own folder, it takes that folder back. Otherwise
     /// it takes over the folders of the clusters that this cluster was restored from.
-    package func adopt(_ consent: Consent, then completion: @escaping Completion<BucketPlan>)
+    package func adopt(_ consent: OperatorConsent, then completion: @escaping Completion<BucketPlan>)
         throws(Fault)
     {
         let request = try request(consent, for: "an adoption")
@@ -52,7 +52,7 @@ package final class FolderChanges {
                 // A copy of this cluster may have left a marker that forbids deletions. If the copy
                 // wrote no restore point, no dispute is recorded, so check for the marker too.
                 if remote.isDisputed || heirs.contains(cluster) {
-                    DisputeSettlement(request, remote).run(then: next)
+                    OwnFolderTakeover(request, remote).run(then: next)
                 } else if !remote.ancestors.isEmpty, !remote.ownsAncestors {
                     AncestorAdoption(request, remote).run(then: next)
                 } else {
@@ -64,7 +64,7 @@ package final class FolderChanges {
 
     /// Declares that another cluster is gone for good, and needs no objects.
     package func release(
-        _ cluster: StoreID, _ consent: Consent, then completion: @escaping Completion<BucketPlan>
+        _ cluster: StoreID, _ consent: OperatorConsent, then completion: @escaping Completion<BucketPlan>
     ) throws(Fault) {
         let request = try request(consent, for: "a release")
         Steps(log.proposals.catchUp)
@@ -75,25 +75,25 @@ package final class FolderChanges {
     }
 
     /// Checks that the bucket and the feature level allow the request, and returns its context.
-    private func request(_ consent: Consent, for feature: String) throws(Fault) -> FolderRequest {
+    private func request(_ consent: OperatorConsent, for feature: String) throws(Fault) -> BucketFolderRequest {
         guard let settings = context.settings.remote else { throw .noBucket }
         try monitor.requireVerified()
         try log.require(for: feature)
-        return FolderRequest(
+        return BucketFolderRequest(
             consent: consent, context: context, log: log, activity: activity, settings: settings)
     }
 }
 
 /// The context that the steps of one `cordwood remote adopt` or `cordwood remote release` share.
-struct FolderRequest {
+struct BucketFolderRequest {
     /// Whether the operator wants a preview, has confirmed, or also accepts a loss of records.
-    let consent: Consent
+    let consent: OperatorConsent
     let context: ControlContext
     /// Commits changes of folder ownership to the metadata log.
     let log: OwnershipProposals
     /// Detects whether other clusters are still running.
-    let activity: ActivityMonitor
-    let settings: PointSettings
+    let activity: ClusterActivityMonitor
+    let settings: RestorePointSettings
 
     /// Writes this cluster's ownership claim into the bucket folders of stopped clusters, and then
     /// commits `change`.

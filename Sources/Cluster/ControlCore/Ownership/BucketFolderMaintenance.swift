@@ -11,7 +11,7 @@ internal import Faults
 /// It has three jobs. It publishes this cluster's name and restore point interval. It protects the
 /// objects that this cluster was restored from. And it carries out each pending
 /// `cordwood remote release` once its delay has passed.
-final class FolderMaintenance {
+final class BucketFolderMaintenance {
     /// The outcome of an attempt to carry out a pending `cordwood remote release`.
     ///
     /// `refuted` means that the released cluster is still running, and `waiting` that another

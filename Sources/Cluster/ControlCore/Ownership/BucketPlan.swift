@@ -6,7 +6,7 @@ internal import Faults
 internal import Records
 
 /// The level of confirmation that an operator has given for a change of the bucket.
-package enum Consent: Sendable {
+package enum OperatorConsent: Sendable {
     /// Nothing is changed.
     case preview
     /// The change is made unless records would be lost.
@@ -40,7 +40,7 @@ package struct BucketPlan: Sendable, Equatable {
     /// loss.
     ///
     /// - Parameter alternative: A hint on how to keep the records.
-    func isApproved(by consent: Consent, alternative: String) throws(Fault) -> Bool {
+    func isApproved(by consent: OperatorConsent, alternative: String) throws(Fault) -> Bool {
         guard consent == .confirmed, !losses.isEmpty else {
             return consent != .preview && !effects.isEmpty
         }

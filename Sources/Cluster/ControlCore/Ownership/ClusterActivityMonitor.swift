@@ -13,7 +13,7 @@ internal import Replication
 ///
 /// This server measures the time, since another cluster's clock may be wrong. The wait can outlast
 /// one operator request. If the operator repeats the request at this server, the wait continues.
-final class ActivityMonitor {
+final class ClusterActivityMonitor {
     /// The newest restore point of a watched cluster, and the time when this server first saw it.
     private struct NewestPoint {
         var newest: PointName?
@@ -49,7 +49,7 @@ final class ActivityMonitor {
     /// Fails if a cluster writes a restore point meanwhile, or if the wait outlasts this request. A
     /// preview does not wait: it lists the restore points once.
     func watch(
-        _ clusters: [StoreID], for consent: Consent, then completion: @escaping Completion<Findings>
+        _ clusters: [StoreID], for consent: OperatorConsent, then completion: @escaping Completion<Findings>
     ) {
         guard consent != .preview else { return listFolders(at: clusters, then: completion) }
         let deadline = context.now.milliseconds + Self.timeout
@@ -131,19 +131,19 @@ final class ActivityMonitor {
     }
 }
 
-extension ActivityMonitor.Findings {
+extension ClusterActivityMonitor.Findings {
     /// Returns the number of restore points by which deletions are delayed.
     ///
     /// The delay is at least `count` restore points. It is also long enough for a watched cluster
     /// that restarts to prevent the deletion.
-    func holdCount(atLeast count: Int, _ settings: PointSettings) -> UInt32 {
+    func holdCount(atLeast count: Int, _ settings: RestorePointSettings) -> UInt32 {
         let time = activities.map(\.quietTime).max() ?? 0
         return UInt32(
             clamping: max(Int64(count), (time + settings.interval - 1) / settings.interval))
     }
 }
 
-extension PointSettings {
+extension RestorePointSettings {
     /// Describes a number of restore points and the time that they take, for messages.
     func durationText(of hold: UInt32) -> String {
         let seconds = Int64(hold) * (interval / 100) / 10

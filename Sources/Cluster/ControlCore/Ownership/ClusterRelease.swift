@@ -28,11 +28,11 @@ struct ClusterRelease {
 
     /// The cluster to release.
     private let cluster: StoreID
-    private let request: FolderRequest
+    private let request: BucketFolderRequest
     /// This cluster's bucket state when the request began.
     private let remote: RemoteState
 
-    init(of cluster: StoreID, _ request: FolderRequest, _ remote: RemoteState) throws(Fault) {
+    init(of cluster: StoreID, _ request: BucketFolderRequest, _ remote: RemoteState) throws(Fault) {
         guard cluster != request.context.clusterID else {
             throw Fault(
                 .invalidArgument, "\(cluster.text) is this cluster",
@@ -104,7 +104,7 @@ struct ClusterRelease {
     /// Finds the records that deleting the released cluster's bucket folder would lose, then calls
     /// `decide`.
     private func compare(
-        _ dependencies: Dependencies, after findings: ActivityMonitor.Findings,
+        _ dependencies: Dependencies, after findings: ClusterActivityMonitor.Findings,
         then completion: @escaping Completion<BucketPlan>
     ) {
         let cluster = cluster
@@ -146,7 +146,7 @@ struct ClusterRelease {
     /// Nothing is committed if the operator has not confirmed, or if the same release is already
     /// pending.
     private func decide(
-        _ dependencies: Dependencies, _ findings: ActivityMonitor.Findings,
+        _ dependencies: Dependencies, _ findings: ClusterActivityMonitor.Findings,
         _ own: [BucketPlan.Loss],
         then completion: @escaping Completion<BucketPlan>
     ) {

@@ -12,7 +12,7 @@ internal import Faults
 /// from a copy of this cluster, or from before a rollback. The second is an ownership claim, which
 /// another cluster writes if it considers this cluster lost. Either sign is recorded as a dispute,
 /// which stops uploads.
-struct FolderInspector {
+struct FolderDisputeDetector {
     /// The restore points and the latest ownership claim in this cluster's bucket folder.
     private struct Listing: Sendable {
         var points: [PointName]

@@ -8,12 +8,12 @@ internal import Faults
 
 /// Takes back the cluster's own folder in the bucket, after a copy of the cluster has written to it
 /// or another cluster has claimed it.
-struct DisputeSettlement {
-    private let request: FolderRequest
+struct OwnFolderTakeover {
+    private let request: BucketFolderRequest
     /// The cluster's bucket state when the request began.
     private let remote: RemoteState
 
-    init(_ request: FolderRequest, _ remote: RemoteState) {
+    init(_ request: BucketFolderRequest, _ remote: RemoteState) {
         self.request = request
         self.remote = remote
     }
@@ -41,7 +41,7 @@ struct DisputeSettlement {
     /// These are the records that only a copy of this cluster has, according to the copy's newest
     /// restore point.
     private func compare(
-        after findings: ActivityMonitor.Findings, then completion: @escaping Completion<BucketPlan>
+        after findings: ClusterActivityMonitor.Findings, then completion: @escaping Completion<BucketPlan>
     ) {
         let cluster = context.clusterID
         let hasCopy = !findings.activities.isEmpty
@@ -62,7 +62,7 @@ struct DisputeSettlement {
     /// Builds the preview for the operator, and takes the bucket folder back if the operator has
     /// confirmed it, including any loss of records.
     private func decide(
-        _ findings: ActivityMonitor.Findings, _ losses: [BucketPlan.Loss],
+        _ findings: ClusterActivityMonitor.Findings, _ losses: [BucketPlan.Loss],
         then completion: @escaping Completion<BucketPlan>
     ) throws(Fault) {
         let hold = findings.holdCount(atLeast: request.settings.count, request.settings)

@@ -7,7 +7,7 @@ package import Completions
 internal import Faults
 
 /// The restore points of one cluster in a bucket, and the other clusters that use its objects.
-package struct PointListing: Sendable, Equatable {
+package struct RestorePointListing: Sendable, Equatable {
     package var cluster: StoreID
     /// Whether `cluster` is the local cluster.
     package var isOwn = false
@@ -27,7 +27,7 @@ package struct PointListing: Sendable, Equatable {
 }
 
 /// Lists the clusters in the bucket, and their restore points.
-package struct PointCatalog {
+package struct RestorePointCatalog {
     let context: ControlContext
 
     /// Lists the restore points of the clusters whose id or name is `wanted`, or of all clusters if
@@ -35,7 +35,7 @@ package struct PointCatalog {
     ///
     /// - Parameter limit: The maximum number of restore points to read for each cluster.
     package func list(
-        _ wanted: String?, limit: Int, then completion: @escaping Completion<[PointListing]>
+        _ wanted: String?, limit: Int, then completion: @escaping Completion<[RestorePointListing]>
     ) {
         let own = context.clusterID
         let released = context.state.remote.ownership.releases.map(\.cluster)
@@ -73,10 +73,10 @@ package struct PointCatalog {
     /// folder.
     private static func listing(
         of cluster: StoreID, limit: Int, without released: [StoreID], in bucket: any Bucket
-    ) throws(BucketError) -> PointListing {
+    ) throws(BucketError) -> RestorePointListing {
         let folder = ClusterFolder(of: cluster, in: bucket)
         let names = try folder.points()
-        var listing = PointListing(
+        var listing = RestorePointListing(
             cluster: cluster, name: try folder.label()?.name, count: names.count,
             heirs: try folder.dependentClusters().filter { !released.contains($0) },
             claimant: try folder.claims().last?.owner)

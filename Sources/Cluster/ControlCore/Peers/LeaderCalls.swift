@@ -8,7 +8,7 @@ internal import Replication
 ///
 /// The request has the topic id, the partition (u32) and the number of the new leader's server
 /// (u32).
-package struct TransferCall: PeerCall {
+package struct TransferLeadershipCall: PeerCall {
     package static let kind = PeerCallKind.transfer
     package static let timeout = Duration.seconds(5)
 
@@ -17,7 +17,7 @@ package struct TransferCall: PeerCall {
     var heir: UInt32
 }
 
-extension TransferCall {
+extension TransferLeadershipCall {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         group = try reader.read()
         heir = try reader.read()
@@ -32,22 +32,22 @@ extension TransferCall {
 /// Asks a server which Raft groups are led by servers that the caller cannot reach.
 ///
 /// The request is the list of the unreachable servers' numbers (u32 each).
-package struct LeadersCall: PeerCall {
+package struct UnreachableLeadersCall: PeerCall {
     /// The servers that the responding server reaches, and the Raft groups that the requested
     /// servers lead.
     ///
     /// The encoding has:
     ///
     /// - `connected`, as a list of server numbers (u32 each)
-    /// - `led`, as a list of pairs: a server number (u32), and a list of ``LeaderNote``s that each
-    ///   begin with their size (u32)
+    /// - `led`, as a list of pairs: a server number (u32), and a list of ``LeaderAnnouncement``s
+    ///   that each begin with their size (u32)
     package struct Response: ByteCodable {
         /// The other servers that the responding server reaches.
         var connected: [UInt32]
         /// The Raft groups that each requested server leads.
         ///
         /// A server that the responding server cannot reach has no entry.
-        var led: [UInt32: [LeaderNote]]
+        var led: [UInt32: [LeaderAnnouncement]]
     }
 
     package static let kind = PeerCallKind.leaders
@@ -57,7 +57,7 @@ package struct LeadersCall: PeerCall {
     var servers: [UInt32]
 }
 
-extension LeadersCall {
+extension UnreachableLeadersCall {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         servers = try reader.read()
     }
@@ -65,11 +65,11 @@ extension LeadersCall {
     package func append(to bytes: inout [UInt8]) { bytes.write(servers) }
 }
 
-extension LeadersCall.Response {
+extension UnreachableLeadersCall.Response {
     /// The Raft groups that one server leads.
     fileprivate struct Entry {
         var server: UInt32
-        var notes: [LeaderNote]
+        var notes: [LeaderAnnouncement]
     }
 
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
@@ -84,13 +84,13 @@ extension LeadersCall.Response {
     }
 }
 
-/// Each ``LeaderNote`` is prefixed with its size, because its list of in-sync servers is encoded
-/// without a count.
-extension LeadersCall.Response.Entry: ByteCodable {
+/// Each ``LeaderAnnouncement`` is prefixed with its size, because its list of in-sync servers is
+/// encoded without a count.
+extension UnreachableLeadersCall.Response.Entry: ByteCodable {
     fileprivate init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         server = try reader.read()
         notes = try reader.read([[UInt8]].self).map { note throws(ByteReader.Malformed) in
-            try LeaderNote(decoding: note).orMalformed()
+            try LeaderAnnouncement(decoding: note).orMalformed()
         }
     }
 

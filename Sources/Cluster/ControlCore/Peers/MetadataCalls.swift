@@ -8,7 +8,7 @@ package import Records
 /// Asks the controller to commit a metadata event.
 ///
 /// The request has the request id, followed by the event.
-package struct ChangeCall: PeerCall {
+package struct CommitEventCall: PeerCall {
     /// The result of a committed event: the offset after the event (i64), and the event's outcome.
     package struct Response: ByteCodable {
         var end: Offset
@@ -22,7 +22,7 @@ package struct ChangeCall: PeerCall {
     var event: ClusterEvent
 }
 
-extension ChangeCall {
+extension CommitEventCall {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         request = try reader.read()
         event = try reader.read()
@@ -34,7 +34,7 @@ extension ChangeCall {
     }
 }
 
-extension ChangeCall.Response {
+extension CommitEventCall.Response {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         end = try reader.read()
         outcome = try reader.read()
@@ -50,14 +50,14 @@ extension ChangeCall.Response {
 /// replicas.
 ///
 /// The request is that offset (i64).
-package struct FollowCall: PeerCall {
+package struct AwaitMetadataCall: PeerCall {
     package static let kind = PeerCallKind.follow
     package static let timeout = Duration.seconds(30)
 
     var end: Offset
 }
 
-extension FollowCall {
+extension AwaitMetadataCall {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         end = try reader.read()
     }
@@ -67,7 +67,7 @@ extension FollowCall {
 
 /// Asks the controller to confirm that it still leads, and to return the offset after all committed
 /// events.
-package struct CommittedCall: PeerCall, EmptyPayload {
+package struct CommittedOffsetCall: PeerCall, EmptyPayload {
     package typealias Response = Offset
 
     package static let kind = PeerCallKind.committed
@@ -80,7 +80,7 @@ package struct CommittedCall: PeerCall, EmptyPayload {
 ///
 /// The request is encoded as a `configure` event with the topic id 0. The response is an offset of
 /// the metadata log after the change.
-package struct DefaultsCall: PeerCall {
+package struct TopicDefaultsCall: PeerCall {
     package typealias Response = Offset
 
     package static let kind = PeerCallKind.defaults
@@ -92,7 +92,7 @@ package struct DefaultsCall: PeerCall {
     var reset: [String]
 }
 
-extension DefaultsCall {
+extension TopicDefaultsCall {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         guard case .topic(.configure(_, let set, let reset)) = try reader.read(ClusterEvent.self)
         else {
@@ -170,7 +170,7 @@ extension AdmitCall.Response {
 }
 
 /// Asks a server for its status report.
-package struct ReportCall: PeerCall, EmptyPayload {
+package struct StatusReportCall: PeerCall, EmptyPayload {
     package struct Response: ByteCodable {
         package var report: ServerReport
 

@@ -7,9 +7,9 @@ package import Records
 package import Replication
 
 /// A one-way message between servers; later releases may append fields.
-package enum PeerNote: Sendable, Equatable {
+package enum PeerNotification: Sendable, Equatable {
     /// The sender leads a Raft group.
-    case leader(LeaderNote)
+    case leader(LeaderAnnouncement)
     /// Whether the sender's disk is full.
     ///
     /// The payload is one byte: 1 if the sender accepts records, and 0 while its disk is full.
@@ -85,7 +85,7 @@ extension ServerCapacity: ByteCodable {
 ///     20     8  term
 ///     28     …  the in-sync servers (u32 each), whose replicas vote and have nearly all records
 /// ```
-package struct LeaderNote: ByteCodable, Equatable {
+package struct LeaderAnnouncement: ByteCodable, Equatable {
     package var group: RaftGroupID
     package var term: Term
     package var inSync: [UInt32]

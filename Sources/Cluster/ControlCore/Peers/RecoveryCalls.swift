@@ -9,7 +9,7 @@ internal import Records
 /// During a majority recovery, asks a remaining server to list its open replicas.
 ///
 /// The request has `isFinal` (u8), followed by the number of each lost server (u32).
-package struct RemainsCall: PeerCall {
+package struct ListReplicasCall: PeerCall {
     /// The Raft state of each open replica on the server.
     ///
     /// Each entry has:
@@ -37,7 +37,7 @@ package struct RemainsCall: PeerCall {
     var isFinal: Bool
 }
 
-extension RemainsCall {
+extension ListReplicasCall {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         isFinal = try reader.readStrictBool()
         lost = Set(try reader.readToEnd() as [UInt32])
@@ -49,7 +49,7 @@ extension RemainsCall {
     }
 }
 
-extension RemainsCall.Response {
+extension ListReplicasCall.Response {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         replicas = try reader.readToEnd()
     }
@@ -125,7 +125,7 @@ extension SurvivingReplica: ByteCodable {
 /// - the index and the term of the replica's last log entry (u64 each)
 /// - the new term (u64)
 /// - the list of learners
-package struct RestoreCall: PeerCall {
+package struct RestoreQuorumCall: PeerCall {
     package static let kind = PeerCallKind.restore
     package static let timeout = Duration.seconds(30)
 
@@ -133,7 +133,7 @@ package struct RestoreCall: PeerCall {
     var orders: [GroupRestoration]
 }
 
-extension RestoreCall {
+extension RestoreQuorumCall {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         orders = try reader.readToEnd()
     }

@@ -13,7 +13,7 @@ package import Completions
 ///
 /// - `round` (u64)
 /// - for each log, its topic id and partition (u32)
-package struct ArchiveCall: PeerCall {
+package struct RestorePointRowsCall: PeerCall {
     /// The new restore point's entries for the logs that are ready, encoded as in the restore point
     /// itself.
     package struct Response: ByteCodable {
@@ -28,7 +28,7 @@ package struct ArchiveCall: PeerCall {
     var logs: [LogID]
 }
 
-extension ArchiveCall {
+extension RestorePointRowsCall {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         round = try reader.read()
         logs = try reader.readToEnd()
@@ -40,7 +40,7 @@ extension ArchiveCall {
     }
 }
 
-extension ArchiveCall.Response {
+extension RestorePointRowsCall.Response {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         rows = try reader.readToEnd()
     }

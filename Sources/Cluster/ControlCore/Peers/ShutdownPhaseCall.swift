@@ -4,15 +4,15 @@ internal import Bytes
 internal import Completions
 
 /// Asks a server whether it is about to stop.
-struct StopPhaseCall: PeerCall, EmptyPayload {
-    typealias Response = StopPhase
+struct ShutdownPhaseCall: PeerCall, EmptyPayload {
+    typealias Response = ShutdownPhase
 
     static let kind = PeerCallKind.stopPhase
     static let timeout = Duration.seconds(2)
 }
 
 /// The progress of a server's shutdown, encoded as one byte.
-enum StopPhase: UInt8, ByteCodable {
+enum ShutdownPhase: UInt8, ByteCodable {
     /// The server was not asked to stop.
     case serving = 0
     /// The server was asked to stop but is still needed, and will check again before it stops.

@@ -13,8 +13,8 @@ internal import Replication
 /// - the topic id and the partition (u32)
 /// - the replica's assignment number (u32), or 0 for the metadata log
 /// - 1 for the old files that a rebuild has set aside, or 0 for the current files (u8)
-struct FilesCall: PeerCall {
-    typealias Response = FilesCall
+struct UnopenedLogsCall: PeerCall {
+    typealias Response = UnopenedLogsCall
 
     static let kind = PeerCallKind.files
     static let timeout = Duration.seconds(30)
@@ -22,7 +22,7 @@ struct FilesCall: PeerCall {
     var logs: [UnopenedLog]
 }
 
-extension FilesCall {
+extension UnopenedLogsCall {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         logs = try reader.readToEnd()
     }

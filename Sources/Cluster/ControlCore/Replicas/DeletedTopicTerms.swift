@@ -20,7 +20,7 @@ internal import Records
 /// Invariant: on a standalone server, no term exceeds the metadata log's term plus the number of
 /// topic deletions. This holds because each restart raises all terms by one. If the server founds a
 /// cluster, the metadata log continues with a term above those of the deleted topics.
-struct DeletedTerms {
+struct DeletedTopicTerms {
     private let directory: DataDirectory
     private let isStandalone: Bool
     private var deletions: TopicDeletionCount

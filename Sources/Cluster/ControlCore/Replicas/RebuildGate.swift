@@ -91,7 +91,7 @@ final class RebuildGate {
         for server in Set(servers).subtracting(asked).sorted()
         where context.view.isConnected(server) {
             asked.insert(server)
-            context.call(server, ReportCall()) { [self] result in
+            context.call(server, StatusReportCall()) { [self] result in
                 asked.remove(server)
                 guard case .success(let response) = result else { return }
                 let groups = response.report.failures.map {

@@ -5,10 +5,10 @@ internal import HostCore
 internal import Replication
 
 /// Finds the Raft groups that would lose their in-sync majority if this server stopped.
-struct StopCheck {
+struct ShutdownCheck {
     private let view: ClusterView
     /// The shutdown phase of each other server that has responded.
-    private let phases: [UInt32: StopPhase]
+    private let phases: [UInt32: ShutdownPhase]
     /// The servers that have sent a status report.
     private let reporters: Set<UInt32>
     /// The leader with the highest reported term in each Raft group, with its report on the group.
@@ -19,7 +19,7 @@ struct StopCheck {
     /// Creates the check from the servers' shutdown phases and status reports.
     ///
     /// No Raft group may rely on another server that has not sent its shutdown phase.
-    init(_ view: ClusterView, phases: [UInt32: StopPhase], reports: [UInt32: ServerReport]) {
+    init(_ view: ClusterView, phases: [UInt32: ShutdownPhase], reports: [UInt32: ServerReport]) {
         self.view = view
         self.phases = phases
         reporters = Set(reports.keys)

@@ -18,7 +18,7 @@ internal import Replication
 /// `leaving` as already stopped. If two servers check at once, at least one of them therefore sees
 /// that the other is stopping. Each server stores only its own shutdown phase, so a change of
 /// controller loses nothing.
-package final class StopGate {
+package final class ShutdownGate {
     /// The reason why the wait before a shutdown has ended.
     package enum Outcome: Sendable {
         case safe, allStopping, noController, timedOut
@@ -29,7 +29,7 @@ package final class StopGate {
     /// Milliseconds without a controller after which the cluster counts as down.
     private static let controllerTimeout: Int64 = 10_000
     /// Milliseconds in which the servers have to answer a call.
-    private static let responseTimeout = Int64(StopPhaseCall.timeout / .milliseconds(1))
+    private static let responseTimeout = Int64(ShutdownPhaseCall.timeout / .milliseconds(1))
     /// The minimum delay between two checks of whether the server may stop, in milliseconds.
     private static let pauseMin: Int64 = 400
     /// The minimum time between two "shutdown delayed" log lines, in milliseconds.
@@ -38,7 +38,7 @@ package final class StopGate {
     private static let logPauses: (changed: Int64, same: Int64) = (2000, 30_000)
 
     private let context: ControlContext
-    private var phase = StopPhase.serving
+    private var phase = ShutdownPhase.serving
     /// Why the wait before the shutdown has ended; `nil` until it ends.
     private var outcome: Outcome?
     /// The latest reason why the server may not stop yet.
@@ -51,7 +51,7 @@ package final class StopGate {
     init(_ context: ControlContext) { self.context = context }
 
     func register(in handlers: inout PeerHandlers) {
-        handlers.add(StopPhaseCall.self) { [self] _, _, completion in completion(.success(phase)) }
+        handlers.add(ShutdownPhaseCall.self) { [self] _, _, completion in completion(.success(phase)) }
     }
 
     /// Calls `completion` when this server should stop.
@@ -96,20 +96,20 @@ package final class StopGate {
             // Fetch the status reports after the shutdown phases: an older report could show a
             // server as in sync although it has restarted since.
             let servers = phases.keys.sorted() + [view.own]
-            context.gather(ReportCall(), from: servers, atMost: Self.responseTimeout) {
+            context.gather(StatusReportCall(), from: servers, atMost: Self.responseTimeout) {
                 [self] answers in
                 let reports = answers.mapValues { $0.report }
-                decide(by: StopCheck(context.view, phases: phases, reports: reports), begun: start)
+                decide(by: ShutdownCheck(context.view, phases: phases, reports: reports), begun: start)
             }
         }
     }
 
-    private func askForPhases(then resume: @escaping ([UInt32: StopPhase]) -> Void) {
+    private func askForPhases(then resume: @escaping ([UInt32: ShutdownPhase]) -> Void) {
         let servers = context.view.reachable
-        context.gatherResults(StopPhaseCall(), from: servers, atMost: Self.responseTimeout) {
+        context.gatherResults(ShutdownPhaseCall(), from: servers, atMost: Self.responseTimeout) {
             results in
             resume(
-                results.compactMapValues { result -> StopPhase? in
+                results.compactMapValues { result -> ShutdownPhase? in
                     switch result {
                     case .success(let phase): return phase
                     // A server on an earlier release does not know the call, and counts as serving.
@@ -122,7 +122,7 @@ package final class StopGate {
     /// Lets this server stop, or schedules another check if a Raft group still needs the server.
     ///
     /// - Parameter start: When the completed check began.
-    private func decide(by result: StopCheck, begun start: Int64) {
+    private func decide(by result: ShutdownCheck, begun start: Int64) {
         guard outcome == nil else { return }
         guard let found = result.obstacle else { return finish(.safe) }
         let now = context.now.milliseconds

@@ -13,7 +13,7 @@ package enum ViewChange: Sendable {
     case connected(UInt32)
     case disconnected(UInt32)
     /// Another server has sent a one-way message.
-    case note(PeerNote, from: UInt32)
+    case note(PeerNotification, from: UInt32)
     /// The local replicas have reported a change.
     case report(ReplicaReport)
     /// A server was refused because it runs on an old copy of its data directory.
@@ -26,7 +26,7 @@ package enum ViewChange: Sendable {
     case forget([RaftGroupID])
     /// The servers that this server cannot reach but another server can, each with the Raft groups
     /// that it leads.
-    case relayed([UInt32: [LeaderNote]])
+    case relayed([UInt32: [LeaderAnnouncement]])
     /// A new server has asked to join the cluster.
     ///
     /// `refusal` is the error if the server was refused permanently, and `nil` if it was admitted.
@@ -100,7 +100,7 @@ package struct ClusterView: Sendable {
     /// The servers that this server cannot reach but another server can.
     private var relayedServers: Set<UInt32> = []
     /// The Raft groups that the `relayedServers` lead, as other servers have reported them.
-    private var relayed: [RaftGroupID: (server: UInt32, note: LeaderNote)] = [:]
+    private var relayed: [RaftGroupID: (server: UInt32, note: LeaderAnnouncement)] = [:]
 
     package init(own: UInt32, at now: Int64) {
         self.own = own
@@ -143,7 +143,7 @@ package struct ClusterView: Sendable {
         }
     }
 
-    private mutating func apply(_ note: PeerNote, from server: UInt32, at now: Int64) {
+    private mutating func apply(_ note: PeerNotification, from server: UInt32, at now: Int64) {
         switch note {
         case .leader(let note):
             set(Leader(server: server, term: note.term), note.inSync, of: note.group, at: now)
@@ -214,7 +214,7 @@ package struct ClusterView: Sendable {
     /// Stores which Raft groups the unreachable servers lead, as other servers have reported it.
     ///
     /// The new reports replace all earlier reports.
-    private mutating func relay(_ notes: [UInt32: [LeaderNote]]) {
+    private mutating func relay(_ notes: [UInt32: [LeaderAnnouncement]]) {
         relayedServers = Set(notes.keys).subtracting(connected)
         relayed = [:]
         for server in relayedServers.sorted() {
@@ -339,7 +339,7 @@ package struct ClusterView: Sendable {
 
     /// The leader of a Raft group as another server has reported it, unless this server knows a
     /// later term.
-    private func relayedLeader(of group: RaftGroupID) -> (server: UInt32, note: LeaderNote)? {
+    private func relayedLeader(of group: RaftGroupID) -> (server: UInt32, note: LeaderAnnouncement)? {
         guard !relayed.isEmpty, let found = relayed[group] else { return nil }
         return found.note.term >= leaders[group]?.term ?? .zero ? found : nil
     }
@@ -361,14 +361,14 @@ package struct ClusterView: Sendable {
     ///
     /// - Parameter voters: The servers to list as in sync if no leader has reported any. All voters
     ///   of a new partition are in sync, since they have nothing to fetch yet.
-    func note(of group: RaftGroupID, voters: [UInt32]? = nil) -> LeaderNote {
+    func note(of group: RaftGroupID, voters: [UInt32]? = nil) -> LeaderAnnouncement {
         let wanted = { () -> [UInt32] in
             let placements = state.topic(id: group.topic)?.placements ?? []
             let number = Int(group.partition)
             return placements.indices.contains(number)
                 ? placements[number].wanted.voters : controllers
         }
-        return LeaderNote(
+        return LeaderAnnouncement(
             group: group, term: directLeader(of: group)?.term ?? .zero,
             inSync: inSync[group] ?? voters ?? wanted())
     }

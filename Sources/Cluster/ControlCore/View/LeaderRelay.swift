@@ -43,13 +43,13 @@ final class LeaderRelay {
     }
 
     func register(in handlers: inout PeerHandlers) {
-        handlers.add(LeadersCall.self) { [context] call, _, completion in
+        handlers.add(UnreachableLeadersCall.self) { [context] call, _, completion in
             let view = context.view
-            var led: [UInt32: [LeaderNote]] = [:]
+            var led: [UInt32: [LeaderAnnouncement]] = [:]
             for server in Set(call.servers) where view.isConnected(server) {
                 led[server] = view.groups(ledBy: server).map { view.note(of: $0) }
             }
-            completion(.success(LeadersCall.Response(connected: view.reachable, led: led)))
+            completion(.success(UnreachableLeadersCall.Response(connected: view.reachable, led: led)))
         }
     }
 
@@ -69,7 +69,7 @@ final class LeaderRelay {
         round += 1
         let asked = Set(relays + [reachable[round % reachable.count]]).intersection(reachable)
         isAsking = true
-        context.gather(LeadersCall(servers: silent), from: asked.sorted(), atMost: 900) {
+        context.gather(UnreachableLeadersCall(servers: silent), from: asked.sorted(), atMost: 900) {
             responses in
             self.isAsking = false
             self.updateRelays(responses)
@@ -78,9 +78,9 @@ final class LeaderRelay {
 
     /// Records which servers reach the unreachable servers, and which Raft groups the unreachable
     /// servers lead.
-    private func updateRelays(_ responses: [UInt32: LeadersCall.Response]) {
+    private func updateRelays(_ responses: [UInt32: UnreachableLeadersCall.Response]) {
         let hadRelays = !relays.isEmpty
-        var led: [UInt32: [LeaderNote]] = [:]
+        var led: [UInt32: [LeaderAnnouncement]] = [:]
         relays = []
         // Keep asking a metadata voter that reaches an unreachable server, even if another response
         // has the same information. That voter may become the controller.
@@ -98,7 +98,7 @@ final class LeaderRelay {
     /// Transfers the controller role to a metadata voter that reaches more servers than this one.
     ///
     /// A server that cannot reach the controller learns no changes and gets no producer ids.
-    private func handOverToBetterConnectedVoter(by responses: [UInt32: LeadersCall.Response]) {
+    private func handOverToBetterConnectedVoter(by responses: [UInt32: UnreachableLeadersCall.Response]) {
         let view = context.view
         let reached = Set(view.reachable + [view.own])
         // The successor must reach a strict superset of the servers reached from here, so that the

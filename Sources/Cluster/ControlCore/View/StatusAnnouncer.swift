@@ -11,7 +11,7 @@ internal import Replication
 ///
 /// A new leader announces itself to all servers, since a server without a replica cannot learn the
 /// leader from Raft.
-final class Announcer {
+final class StatusAnnouncer {
     private let context: ControlContext
     /// The conditions for leadership transfers, as they were last sent to the local replicas.
     private var policy: LeaderPolicy?
@@ -58,9 +58,9 @@ final class Announcer {
             // followers.
             tell(
                 .leader(
-                    LeaderNote(group: group, term: term, inSync: view.inSync(of: group) ?? voters)))
+                    LeaderAnnouncement(group: group, term: term, inSync: view.inSync(of: group) ?? voters)))
         case .inSync(let group, let term, let servers) where servers != view.inSync(of: group):
-            tell(.leader(LeaderNote(group: group, term: term, inSync: servers)))
+            tell(.leader(LeaderAnnouncement(group: group, term: term, inSync: servers)))
         case .diskIsFull(let isFull) where isFull != view.isFull(view.own):
             tell(.room(isFull: isFull))
         case .capacity(let capacity): tell(.capacity(capacity))
@@ -120,7 +120,7 @@ final class Announcer {
     ///
     /// By default the message goes to every connected server, even one that the cluster state does
     /// not list yet.
-    private func tell(_ note: PeerNote, to servers: [UInt32]? = nil) {
+    private func tell(_ note: PeerNotification, to servers: [UInt32]? = nil) {
         let servers = servers ?? context.view.connections
         if !servers.isEmpty { context.outputs.append(.tell(servers, note)) }
     }

@@ -43,5 +43,5 @@ package protocol MirrorHost: AnyObject {
     func call(
         _ server: UInt32, _ kind: PeerCallKind, _ payload: [UInt8], timeout: Duration,
         then completion: @escaping Completion<[UInt8]>)
-    func log(_ notice: ControlNotice)
+    func log(_ notice: ControlLogLine)
 }

@@ -194,7 +194,7 @@ package final class MirrorNode {
         next.failures = Array(Set(failures).sorted().prefix(Self.failuresMax))
         for failure in next.failures where !stats.failures.contains(failure) {
             context.host.log(
-                ControlNotice(
+                ControlLogLine(
                     level: .warning, message: "a mirror has a problem", fields: ["problem": failure]
                 ))
         }

@@ -52,7 +52,7 @@ extension Cordwood_V1_RemoteStatus {
 }
 
 extension Cordwood_V1_StoredCluster {
-    init(_ listing: PointListing, at broker: Broker) {
+    init(_ listing: RestorePointListing, at broker: Broker) {
         self.init()
         cluster = listing.cluster.text
         current = listing.isOwn

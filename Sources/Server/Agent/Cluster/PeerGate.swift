@@ -13,7 +13,7 @@ internal import Synchronization
 final class PeerGate: PeerNetworkDelegate {
     private struct State {
         var identity: PeerIdentity
-        var judge = PeerJudge()
+        var judge = PeerValidator()
         /// The servers that have accepted this one and are connected.
         var connected: Set<UInt32> = []
         /// `nil` before the broker is open and after it has closed.
@@ -200,7 +200,7 @@ extension PeerIdentity {
     fileprivate var admittedServer: UInt32? { server == 0 ? nil : server }
 }
 
-extension PeerJudge.Peer {
+extension PeerValidator.Peer {
     fileprivate init(_ identity: PeerIdentity) {
         func id(_ start: PeerIdentity.Start) -> StartID {
             StartID(incarnation: start.incarnation, mark: start.mark)

@@ -12,7 +12,7 @@ internal import Synchronization
 /// Any thread may call.
 final class PeerLinks: ClusterLink {
     private struct State {
-        var book = PeerBook()
+        var book = PeerAddressResolver()
         /// The addresses that the network has.
         var present: [PeerAddress] = []
         var isOpen = false

@@ -7,7 +7,7 @@ internal import HostCore
 internal import PartitionRuntime
 internal import Records
 
-// The administration of the bucket; see ``ControlCore/RemoteChanges``.
+// The administration of the bucket; see ``ControlCore/RestoreChanges``.
 extension ClusterAdmin {
     /// The server's wall clock, in milliseconds since 1970.
     package var wallTime: Int64 { queries.replicas.disk.clock.now.rawValue }
@@ -56,7 +56,7 @@ extension Broker {
     /// Lists the newest points of the clusters in the bucket: with an id, with a name, or all.
     package func restorePoints(
         of cluster: String?, limit: Int
-    ) async throws(Fault) -> [PointListing] {
+    ) async throws(Fault) -> [RestorePointListing] {
         try await clusterAdmin.control.request {
             $0.points.list(cluster, limit: limit, then: $1)
         }

@@ -60,8 +60,8 @@ final class ServerReporter: Sendable {
         started = queries.view.now()
         queries.peers.register(ClientsCall.self) { _ in ClientsCall.Response(report: clients.report)
         }
-        queries.peers.register(ReportCall.self) { [self] _ throws(Fault) in
-            ReportCall.Response(try await report())
+        queries.peers.register(StatusReportCall.self) { [self] _ throws(Fault) in
+            StatusReportCall.Response(try await report())
         }
     }
 
@@ -75,7 +75,7 @@ final class ServerReporter: Sendable {
         }
         let limit = Task {
             // Cancelled once all have answered.
-            try? await Task.sleep(for: ReportCall.timeout)
+            try? await Task.sleep(for: StatusReportCall.timeout)
             continuation.finish()
         }
         defer { limit.cancel() }
@@ -95,7 +95,7 @@ final class ServerReporter: Sendable {
     private func answer(of server: UInt32) async -> ClusterSurvey.Answer? {
         let asked = disk.clock.machine.now.rawValue
         // The survey names servers without an answer.
-        guard let report = try? await queries.peers.call(server, ReportCall()).report else {
+        guard let report = try? await queries.peers.call(server, StatusReportCall()).report else {
             return nil
         }
         // Its clock was read in the middle, as far as is known.

@@ -78,7 +78,7 @@ public struct BrokerSettings: Sendable, Equatable {
     package var deadLetterPrefix = DeadLetterTopic.defaultPrefix
     package var memory = MemorySettings()
     /// The settings of restore points, if the broker is opened with a bucket.
-    package var points = PointSettings()
+    package var points = RestorePointSettings()
 
     /// The default settings.
     public init() {}

@@ -4,7 +4,7 @@ package import ControlCore
 package import Logging
 
 extension Logger {
-    package func log(_ notice: ControlNotice) {
+    package func log(_ notice: ControlLogLine) {
         let level: Logger.Level =
             switch notice.level {
             case .debug: .debug

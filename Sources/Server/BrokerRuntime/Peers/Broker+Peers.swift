@@ -23,7 +23,7 @@ extension Broker {
 
     /// Takes a one-way message of another server; unknown kinds are from newer releases.
     public func receive(kind: UInt16, payload: [UInt8], from server: UInt32) {
-        guard let note = PeerNote(kind: kind, payload: payload) else { return }
+        guard let note = PeerNotification(kind: kind, payload: payload) else { return }
         if case .clock(let wall) = note { replicas.disk.clock.note(wall, of: server) }
         observe(.note(note, from: server))
     }

@@ -132,5 +132,5 @@ final class MirrorPort: MirrorHost, SimulatedNodeHost {
             server, kind.rawValue, payload, timeout: timeout, then: thread.returning(completion))
     }
 
-    func log(_ notice: ControlNotice) { process.trace("\(notice.message) \(notice.fields)") }
+    func log(_ notice: ControlLogLine) { process.trace("\(notice.message) \(notice.fields)") }
 }

@@ -52,7 +52,7 @@ final class StopProbe {
 
     private func signal(
         _ processes: [ServerProcess],
-        then stop: @escaping (ServerProcess, StopGate.Outcome) -> Void
+        then stop: @escaping (ServerProcess, ShutdownGate.Outcome) -> Void
     ) {
         pendingCount = processes.count
         let spread: Int64 = world.random.pick([0, 10, 1000])
@@ -61,7 +61,7 @@ final class StopProbe {
                 process.trace("is asked to stop")
                 process.control.request("wait to stop") { node, done in
                     node.stopping.wait(atMost: Self.limit, then: done)
-                } reply: { [self] (result: Result<StopGate.Outcome, Fault>) in
+                } reply: { [self] (result: Result<ShutdownGate.Outcome, Fault>) in
                     guard case .success(let outcome) = result else { return }
                     pendingCount -= 1
                     leaving.append(process)

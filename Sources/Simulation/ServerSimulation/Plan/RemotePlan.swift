@@ -6,7 +6,7 @@ internal import SimulationCore
 
 /// The use of a bucket that a seed draws, with times in milliseconds.
 struct RemotePlan {
-    private(set) var points = PointSettings()
+    private(set) var points = RestorePointSettings()
     /// The number of rows in a page of a manifest.
     let pageCount: Int
     /// The time for which a producer's retry is recognized, however much is evicted.

@@ -29,12 +29,12 @@ final class LossWatch {
 
     private unowned let world: World
     private let store: BucketService
-    private let points: PointSettings
+    private let points: RestorePointSettings
     private var calm: Calm?
     /// The time since which each flaw has been seen.
     private var flaws: [String: Int64] = [:]
 
-    init(in world: World, _ store: BucketService, _ points: PointSettings) {
+    init(in world: World, _ store: BucketService, _ points: RestorePointSettings) {
         (self.world, self.store, self.points) = (world, store, points)
         tick()
     }

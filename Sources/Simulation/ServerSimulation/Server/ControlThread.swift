@@ -86,9 +86,9 @@ final class ControlThread {
         _ kind: UInt16, _ payload: [UInt8], from caller: PeerCaller = PeerCaller(),
         then reply: @escaping Completion<[UInt8]>
     ) {
-        guard kind != ReportCall.kind.rawValue else {
+        guard kind != StatusReportCall.kind.rawValue else {
             return process.shards.ask(.listLeaderships) { [process] result in
-                reply(result.map { ReportCall.Response(process.report($0)).encoded })
+                reply(result.map { StatusReportCall.Response(process.report($0)).encoded })
             }
         }
         let counted = count("call \(kind)", reply)

@@ -69,11 +69,11 @@ final class PeerPort {
         }
     }
 
-    func tell(_ servers: [UInt32], _ note: PeerNote) {
+    func tell(_ servers: [UInt32], _ note: PeerNotification) {
         let ((kind, payload), sender) = (note.encoded, process.number)
         for connection in servers.compactMap({ connections[$0] }) {
             process.world.network.send(over: connection, from: process) { receiver in
-                guard let note = PeerNote(kind: kind, payload: payload) else {
+                guard let note = PeerNotification(kind: kind, payload: payload) else {
                     return receiver.timeline.fail("\(receiver.name) cannot decode a note")
                 }
                 receiver.control.receive(.observed(.note(note, from: sender)))

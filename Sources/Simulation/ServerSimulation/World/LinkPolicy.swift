@@ -6,9 +6,9 @@ internal import HostCore
 
 /// Decides with which servers one server keeps a connection, by the production book and judge.
 struct LinkPolicy {
-    private(set) var judge = PeerJudge()
+    private(set) var judge = PeerValidator()
 
-    private var book = PeerBook()
+    private var book = PeerAddressResolver()
     private let cluster: StoreID?
     /// The servers to dial, with their addresses.
     private var wanted: [PeerServer] = []
@@ -26,7 +26,7 @@ struct LinkPolicy {
     }
 
     /// Returns why to refuse a server; `nil` accepts it.
-    mutating func refusal(of other: PeerJudge.Peer, at now: Int64) -> PeerJudge.Refusal? {
+    mutating func refusal(of other: PeerValidator.Peer, at now: Int64) -> PeerValidator.Refusal? {
         judge.judge(other, at: now).map { judge.dismissal(of: other) ?? $0 }
     }
 
@@ -43,12 +43,12 @@ struct LinkPolicy {
         update()
     }
 
-    mutating func opened(to other: PeerJudge.Peer) {
+    mutating func opened(to other: PeerValidator.Peer) {
         judge.opened(to: other)
         update()
     }
 
-    mutating func closed(to other: PeerJudge.Peer) {
+    mutating func closed(to other: PeerValidator.Peer) {
         judge.closed(to: other)
         update()
     }
@@ -61,8 +61,8 @@ struct LinkPolicy {
 
 extension ServerProcess {
     /// The server as it introduces itself on a connection.
-    var introduction: PeerJudge.Peer {
-        PeerJudge.Peer(
+    var introduction: PeerValidator.Peer {
+        PeerValidator.Peer(
             server: number, store: identity.store.rawValue, start: membership?.start ?? .admission,
             lineage: membership?.lineage.starts ?? [], name: machine.name,
             clusterName: machine.clusterName, address: address)

@@ -11,7 +11,7 @@ final class PeerNetwork {
         unowned let first: ServerProcess
         unowned let second: ServerProcess
         /// The introductions of both ends.
-        let peers: (first: PeerJudge.Peer, second: PeerJudge.Peer)
+        let peers: (first: PeerValidator.Peer, second: PeerValidator.Peer)
         /// Whether nothing arrives any more.
         fileprivate var isBroken = false
         /// The arrival of the last message to each end.
@@ -24,7 +24,7 @@ final class PeerNetwork {
         }
 
         /// The introduction of the other end.
-        func introduction(to process: ServerProcess) -> PeerJudge.Peer {
+        func introduction(to process: ServerProcess) -> PeerValidator.Peer {
             process === first ? peers.second : peers.first
         }
 
@@ -120,7 +120,7 @@ final class PeerNetwork {
     }
 
     /// Whether a server accepts another one, which is told to stop after a final refusal.
-    private func accepts(_ judge: ServerProcess, _ other: ServerProcess, as peer: PeerJudge.Peer)
+    private func accepts(_ judge: ServerProcess, _ other: ServerProcess, as peer: PeerValidator.Peer)
         -> Bool
     {
         guard let refusal = judge.policy.refusal(of: peer, at: judge.time.milliseconds) else {

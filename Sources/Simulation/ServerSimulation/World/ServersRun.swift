@@ -239,7 +239,7 @@ struct ServersRun {
             world.switchOn(machine)
         }
         let links = members.map(\.peers.closedCount)
-        timeline.run(until: timeline.now + PeerJudge.overlapMax + 2000)
+        timeline.run(until: timeline.now + PeerValidator.overlapMax + 2000)
         if members.map(\.peers.closedCount) != links {
             timeline.fail("a copy has displaced a member")
         }

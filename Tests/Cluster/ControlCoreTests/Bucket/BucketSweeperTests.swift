@@ -11,7 +11,7 @@ import Testing
 @testable import ControlCore
 
 @Suite("Sweeps of the bucket")
-struct SweeperTests {
+struct BucketSweeperTests {
     private let server: StandaloneServer
     /// The key of an object whose topic does not exist.
     private let orphan = ObjectKeys.key(

@@ -8,7 +8,7 @@ import Testing
 @testable import ControlCore
 
 @Suite("The periodic creation of restore points")
-struct RestorePointRoundsTests {
+struct RestorePointCreatorTests {
     private let server: StandaloneServer
 
     init() throws {

@@ -48,7 +48,7 @@ final class StandaloneServer {
             seed: 1)
         log.beginTerm(Term(1))
 
-        var points = PointSettings()
+        var points = RestorePointSettings()
         points.interval = 2000
         points.count = 2
         points.sweepCount = 1

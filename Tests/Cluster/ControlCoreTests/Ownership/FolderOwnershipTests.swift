@@ -30,7 +30,7 @@ struct FolderOwnershipTests {
         server.pass(seconds: 3)
     }
 
-    private func adopt(_ consent: Consent) throws -> BucketPlan {
+    private func adopt(_ consent: OperatorConsent) throws -> BucketPlan {
         try server.request { node, completion throws(Fault) in
             try node.folders.adopt(consent, then: completion)
         }.get()

@@ -34,22 +34,22 @@ struct PeerBytesTests {
     @Test("each kind of call between control planes keeps its number on the wire")
     func kinds() {
         let kinds: [PeerCallKind] = [
-            AdmitCall.kind, ChangeCall.kind, ReportCall.kind, TransferCall.kind, FollowCall.kind,
-            RemainsCall.kind, RestoreCall.kind, CommittedCall.kind, DefaultsCall.kind,
-            LeadersCall.kind, StopPhaseCall.kind, StopPermitCall.kind, FilesCall.kind,
-            ArchiveCall.kind,
+            AdmitCall.kind, CommitEventCall.kind, StatusReportCall.kind, TransferLeadershipCall.kind, AwaitMetadataCall.kind,
+            ListReplicasCall.kind, RestoreQuorumCall.kind, CommittedOffsetCall.kind, TopicDefaultsCall.kind,
+            UnreachableLeadersCall.kind, ShutdownPhaseCall.kind, StopPermitCall.kind, UnopenedLogsCall.kind,
+            RestorePointRowsCall.kind,
         ]
         #expect(kinds.map(\.rawValue) == [1, 2, 3, 4, 5, 9, 10, 16, 17, 19, 22, 23, 24, 28])
     }
 
     @Test("the call that asks whether a server is about to stop keeps its wire format")
     func stopPhase() {
-        check(StopPhaseCall(), "")
-        check(StopPhase.serving, "00")
-        check(StopPhase.waiting, "01")
-        check(StopPhase.checking, "02")
-        check(StopPhase.leaving, "03")
-        #expect(StopPhase(decoding: [4]) == nil)
+        check(ShutdownPhaseCall(), "")
+        check(ShutdownPhase.serving, "00")
+        check(ShutdownPhase.waiting, "01")
+        check(ShutdownPhase.checking, "02")
+        check(ShutdownPhase.leaving, "03")
+        #expect(ShutdownPhase(decoding: [4]) == nil)
     }
 
     @Test("the call that asks a leader to let a damaged replica stop keeps its wire format")
@@ -63,15 +63,15 @@ struct PeerBytesTests {
     @Test("the call that asks a server which log directories have files keeps its wire format")
     func files() {
         let logs = [false, true].map { UnopenedLog(group: group, assignment: 2, isFromBeforeRebuild: $0) }
-        check(FilesCall(logs: logs), "\(narrowGroup) 00000002 00 \(narrowGroup) 00000002 01")
+        check(UnopenedLogsCall(logs: logs), "\(narrowGroup) 00000002 00 \(narrowGroup) 00000002 01")
     }
 
     @Test("the call that collects each log's archived offsets for a restore point keeps its format")
     func archive() {
         let log = LogID(topic: TopicID(high: 1, low: .max), partition: 7)
-        check(ArchiveCall(round: 2, logs: [log]), "0000000000000002 \(narrowGroup)")
+        check(RestorePointRowsCall(round: 2, logs: [log]), "0000000000000002 \(narrowGroup)")
         check(
-            ArchiveCall.Response(rows: [RestorePointRow(log: log, state: nil, term: Term(3))]),
+            RestorePointRowsCall.Response(rows: [RestorePointRow(log: log, state: nil, term: Term(3))]),
             "\(narrowGroup) 0000000000000003 0000000000000000 ffffffffffffffff 0000000000000000 00"
         )
     }
@@ -110,7 +110,7 @@ struct PeerBytesTests {
         row.coverage = .complete(upTo: Timestamp(milliseconds: 4))
         row.start = 6
         check(
-            ArchiveCall.Response(rows: [row]),
+            RestorePointRowsCall.Response(rows: [row]),
             """
             \(narrowGroup) 0000000000000003 0000000000000002 0000000000000004 0000000000000006
             01 \(stateHex)
@@ -155,24 +155,24 @@ struct PeerBytesTests {
     @Test("the call that asks the controller to commit a metadata event keeps its wire format")
     func change() {
         check(
-            ChangeCall(
+            CommitEventCall(
                 request: ClusterEvent.RequestID(rawValue: 5),
                 event: .server(.takeProducerIDs(2, count: 1000))),
             "0000000000000000 0000000000000005 0115 00000002 000003e8")
-        check(ChangeCall.Response(end: 8, outcome: .done), "0000000000000008 00")
-        check(ChangeCall.Response(end: 8, outcome: .server(2)), "0000000000000008 01 00000002")
+        check(CommitEventCall.Response(end: 8, outcome: .done), "0000000000000008 00")
+        check(CommitEventCall.Response(end: 8, outcome: .server(2)), "0000000000000008 01 00000002")
         let code = ErrorCode.invalidArgument
         check(
-            ChangeCall.Response(end: 8, outcome: .refused(Fault(code, "m"))),
+            CommitEventCall.Response(end: 8, outcome: .refused(Fault(code, "m"))),
             "0000000000000008 03 \(Hexadecimal.text(UInt16(code.rawValue), digits: 4)) 00016d")
         check(
-            ChangeCall.Response(end: 8, outcome: .producerIDs(1..<3)),
+            CommitEventCall.Response(end: 8, outcome: .producerIDs(1..<3)),
             "0000000000000008 02 0000000000000001 0000000000000003")
     }
 
     @Test("a server's status report keeps its wire format, and earlier formats still decode")
     func report() {
-        check(ReportCall(), "")
+        check(StatusReportCall(), "")
         let report = ServerReport(
             time: 5, freeBytes: 6, totalBytes: 7, oldCopies: [2], ruleFiles: [])
         let earlier = """
@@ -182,9 +182,9 @@ struct PeerBytesTests {
         // Earlier releases ignore the shared settings, and all fields after them.
         let golden = GoldenPayload(
             earlier + "0000" + String(repeating: "00000000", count: 6) + "00" + "00000000")
-        #expect(ReportCall.Response(report).encoded == golden.bytes)
+        #expect(StatusReportCall.Response(report).encoded == golden.bytes)
         for bytes in [GoldenPayload(earlier).bytes, golden.bytes, golden.bytes + [1]] {
-            #expect(ReportCall.Response(decoding: bytes)?.report == report)
+            #expect(StatusReportCall.Response(decoding: bytes)?.report == report)
         }
         var troubled = report
         let topic = TopicID(high: 1, low: 2)
@@ -193,28 +193,28 @@ struct PeerBytesTests {
         troubled.deadLetterFailures = [.init(group: "g", reason: "missing")]
         #expect(ServerReport(troubled.encoded) == troubled)
         for bytes in golden.truncations + golden.corruptions {
-            guard let encoded = ReportCall.Response(decoding: bytes)?.encoded else { continue }
-            #expect(ReportCall.Response(decoding: encoded)?.encoded == encoded)
+            guard let encoded = StatusReportCall.Response(decoding: bytes)?.encoded else { continue }
+            #expect(StatusReportCall.Response(decoding: encoded)?.encoded == encoded)
         }
     }
 
     @Test("the call that transfers the leadership of a partition keeps its wire format")
     func transfer() {
-        check(TransferCall(group: group, heir: 4), narrowGroup + "00000004")
-        check(TransferCall.Response(), "")
+        check(TransferLeadershipCall(group: group, heir: 4), narrowGroup + "00000004")
+        check(TransferLeadershipCall.Response(), "")
     }
 
     @Test("the call that waits for a server to apply the metadata log keeps its wire format")
     func follow() {
-        check(FollowCall(end: 258), "0000000000000102")
-        check(FollowCall.Response(), "")
+        check(AwaitMetadataCall(end: 258), "0000000000000102")
+        check(AwaitMetadataCall.Response(), "")
     }
 
     @Test("the call that lists a surviving server's replicas for a recovery keeps its wire format")
     func remains() {
-        check(RemainsCall(lost: [3, 2], isFinal: true), "01 00000002 00000003")
-        check(RemainsCall(lost: [], isFinal: false), "00")
-        #expect(RemainsCall(decoding: [2]) == nil && RemainsCall(decoding: []) == nil)
+        check(ListReplicasCall(lost: [3, 2], isFinal: true), "01 00000002 00000003")
+        check(ListReplicasCall(lost: [], isFinal: false), "00")
+        #expect(ListReplicasCall(decoding: [2]) == nil && ListReplicasCall(decoding: []) == nil)
         let id = ReplicaID(node: 3, incarnation: .max)
         let members = Configuration(
             voters: [ReplicaID(node: 1, incarnation: 5), id], outgoing: [id],
@@ -223,7 +223,7 @@ struct PeerBytesTests {
             id: id, lastIndex: LogIndex(9), lastTerm: Term(2), term: Term(4),
             configuration: members, votes: true, canLead: false)
         let replicas = [SurvivingReplica(group: group, survivor: survivor, end: 17)]
-        let response = RemainsCall.Response(replicas: replicas)
+        let response = ListReplicasCall.Response(replicas: replicas)
         check(
             response,
             """
@@ -233,15 +233,15 @@ struct PeerBytesTests {
             0000000000000001 0000000000000003 ffffffffffffffff
             0000000000000001 0000000000000009 0000000000000006
             """)
-        #expect(RemainsCall.Response(decoding: response.encoded)?.replicas == replicas)
+        #expect(ListReplicasCall.Response(decoding: response.encoded)?.replicas == replicas)
         var archived = replicas
         archived[0].latestUpload = .inLastTerm(sequence: 7)
-        let bytes = RemainsCall.Response(replicas: archived).encoded
+        let bytes = ListReplicasCall.Response(replicas: archived).encoded
         // Only the flags differ, of which earlier releases read three bits.
         var expected = response.encoded
         expected.replaceSubrange(64..<72, with: [0, 0, 0, 7, 0, 0, 0, 9])
         #expect(bytes == expected)
-        #expect(RemainsCall.Response(decoding: bytes)?.replicas == archived)
+        #expect(ListReplicasCall.Response(decoding: bytes)?.replicas == archived)
     }
 
     @Test(
@@ -254,7 +254,7 @@ struct PeerBytesTests {
             votes: flag == 1, canLead: flag == 2)
         survivor.isLeaving = flag == 4
         check(
-            RemainsCall.Response(replicas: [.init(group: group, survivor: survivor, end: 17)]),
+            ListReplicasCall.Response(replicas: [.init(group: group, survivor: survivor, end: 17)]),
             """
             \(wideGroup) 0000000000000003 0000000000000005
             0000000000000009 0000000000000002 0000000000000006 000000000000000\(flag) 0000000000000011
@@ -268,35 +268,35 @@ struct PeerBytesTests {
             group: group, lastIndex: LogIndex(9), lastTerm: Term(2), term: Term(1004),
             learners: [ReplicaID(node: 3, incarnation: .max)])
         check(
-            RestoreCall(orders: [order]),
+            RestoreQuorumCall(orders: [order]),
             """
             \(wideGroup) 0000000000000009 0000000000000002 00000000000003ec
             0000000000000001 0000000000000003 ffffffffffffffff
             """)
-        #expect(RestoreCall(decoding: RestoreCall(orders: [order]).encoded)?.orders == [order])
-        check(RestoreCall.Response(), "")
+        #expect(RestoreQuorumCall(decoding: RestoreQuorumCall(orders: [order]).encoded)?.orders == [order])
+        check(RestoreQuorumCall.Response(), "")
     }
 
     @Test("the call that asks for the metadata log's committed offset keeps its wire format")
     func committed() {
-        check(CommittedCall(), "")
-        check(CommittedCall.Response(258), "0000000000000102")
+        check(CommittedOffsetCall(), "")
+        check(CommittedOffsetCall.Response(258), "0000000000000102")
     }
 
     @Test("the call that changes the topic defaults keeps its wire format")
     func defaults() {
         check(
-            DefaultsCall(set: [TopicOverride(name: "a", value: "1")], reset: ["b"]),
+            TopicDefaultsCall(set: [TopicOverride(name: "a", value: "1")], reset: ["b"]),
             "0124 0000000000000000 0000000000000000 0001 000161 000131 00000001 000162")
-        check(DefaultsCall.Response(258), "0000000000000102")
+        check(TopicDefaultsCall.Response(258), "0000000000000102")
     }
 
     @Test("the call that asks which partitions unreachable servers lead keeps its wire format")
     func leaders() {
-        check(LeadersCall(servers: [1, 4]), "00000002 00000001 00000004")
-        let note = LeaderNote(group: group, term: Term(5), inSync: [1])
+        check(UnreachableLeadersCall(servers: [1, 4]), "00000002 00000001 00000004")
+        let note = LeaderAnnouncement(group: group, term: Term(5), inSync: [1])
         check(
-            LeadersCall.Response(connected: [1, 2], led: [1: [note]]),
+            UnreachableLeadersCall.Response(connected: [1, 2], led: [1: [note]]),
             """
             00000002 00000001 00000002
             00000001 00000001 00000001 00000020 \(narrowGroup) 0000000000000005 00000001
@@ -306,13 +306,13 @@ struct PeerBytesTests {
     @Test("the one-way notifications between servers keep their wire format")
     func notes() {
         let capacity = ServerCapacity(totalBytes: 1, freeBytes: 2, replicaBytes: 3, replicasMax: 4)
-        let notes: [(PeerNote, kind: UInt16, hex: String)] = [
+        let notes: [(PeerNotification, kind: UInt16, hex: String)] = [
             (
-                .leader(LeaderNote(group: group, term: Term(5), inSync: [1, 300])), 1,
+                .leader(LeaderAnnouncement(group: group, term: Term(5), inSync: [1, 300])), 1,
                 narrowGroup + "0000000000000005 00000001 0000012c"
             ),
             (
-                .leader(LeaderNote(group: group, term: Term(5), inSync: [])), 1,
+                .leader(LeaderAnnouncement(group: group, term: Term(5), inSync: [])), 1,
                 narrowGroup + "0000000000000005"
             ),
             (.room(isFull: true), 2, "00"), (.room(isFull: false), 2, "01"),
@@ -325,21 +325,21 @@ struct PeerBytesTests {
         for (note, kind, hex) in notes {
             let golden = GoldenPayload(hex)
             #expect(note.encoded == (kind, golden.bytes))
-            #expect(PeerNote(kind: kind, payload: golden.bytes) == note)
-            #expect(PeerNote(kind: 6, payload: golden.bytes) == nil)
+            #expect(PeerNotification(kind: kind, payload: golden.bytes) == note)
+            #expect(PeerNotification(kind: 6, payload: golden.bytes) == nil)
             // Only an explicit 0 means a full disk.
             for bytes in golden.truncations where kind != 2 {
                 #expect(
-                    PeerNote(kind: kind, payload: bytes).map { $0.encoded.payload == bytes } ?? true
+                    PeerNotification(kind: kind, payload: bytes).map { $0.encoded.payload == bytes } ?? true
                 )
             }
             for bytes in golden.corruptions {
-                guard let other = PeerNote(kind: kind, payload: bytes) else { continue }
-                #expect(PeerNote(kind: kind, payload: other.encoded.payload) == other)
+                guard let other = PeerNotification(kind: kind, payload: bytes) else { continue }
+                #expect(PeerNotification(kind: kind, payload: other.encoded.payload) == other)
             }
             // Later releases may append fields.
             if kind > 2 {
-                #expect(PeerNote(kind: kind, payload: golden.bytes + golden.bytes) == note)
+                #expect(PeerNotification(kind: kind, payload: golden.bytes + golden.bytes) == note)
             }
         }
     }

@@ -6,7 +6,7 @@ import Testing
 @testable import ControlCore
 
 @Suite("Delaying a server's shutdown until it is safe")
-struct StopGateTests {
+struct ShutdownGateTests {
     @Test("a server marks itself as about to shut down before it checks that shutting down is safe")
     func phases() throws {
         let server = try StoppingServer()

@@ -17,19 +17,19 @@ import SimulatedDisk
 /// All five servers vote on the metadata log, which server 5 leads.
 final class StoppingServer {
     /// The answers to calls for the phase; `serving` by default.
-    var phases: [UInt32: Result<StopPhase, Fault>] = [:]
+    var phases: [UInt32: Result<ShutdownPhase, Fault>] = [:]
     var controller: UInt32? = 5
     /// The partition's leader and present voters, and its replicas that lag or have failed.
     var leader: UInt32? = 2
     var voters: [UInt32]
     var lagging: Set<UInt32> = []
     var failed: Set<UInt32> = []
-    private(set) var outcome: StopGate.Outcome?
+    private(set) var outcome: ShutdownGate.Outcome?
     /// The reasons in the log.
     private(set) var reasons: [String] = []
 
     let context: ControlContext
-    let gate: StopGate
+    let gate: ShutdownGate
     private var handlers = PeerHandlers()
     private let topic = TopicID(high: 1, low: 1)
 
@@ -42,7 +42,7 @@ final class StoppingServer {
             ControlSettings(name: "s1", identity: identity, layout: .clustered),
             directory: try DataDirectory("/data", on: disk, newID: identity.store),
             now: NodeTime(wall: .none, milliseconds: 0), seed: 1)
-        gate = StopGate(context)
+        gate = ShutdownGate(context)
         gate.register(in: &handlers)
         var state = ClusterState()
         state.apply(.server(.found(store: identity.store, name: "s1")))
@@ -58,21 +58,21 @@ final class StoppingServer {
     }
 
     /// The phase that the server tells the others.
-    var phase: StopPhase? {
-        var told: StopPhase?
-        handlers.answer(StopPhaseCall.kind.rawValue, [], from: PeerCaller()) { result in
-            if case .success(let bytes) = result { told = StopPhase(decoding: bytes) }
+    var phase: ShutdownPhase? {
+        var told: ShutdownPhase?
+        handlers.answer(ShutdownPhaseCall.kind.rawValue, [], from: PeerCaller()) { result in
+            if case .success(let bytes) = result { told = ShutdownPhase(decoding: bytes) }
         }
         return told
     }
 
     /// Asks the server to stop within 100 s, and lets time pass.
-    func stop(seconds: Int = 5) -> StopGate.Outcome? {
+    func stop(seconds: Int = 5) -> ShutdownGate.Outcome? {
         gate.wait(atMost: 100_000) { [weak self] in self?.outcome = try? $0.get() }
         return pass(seconds: seconds)
     }
 
-    func pass(seconds: Int = 5) -> StopGate.Outcome? {
+    func pass(seconds: Int = 5) -> ShutdownGate.Outcome? {
         for _ in 0..<(100 * seconds) {
             context.now.milliseconds += 10
             let outputs = context.outputs

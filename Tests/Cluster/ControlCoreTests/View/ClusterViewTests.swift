@@ -24,8 +24,8 @@ struct ClusterViewTests {
         return state
     }
 
-    private func note(_ term: UInt64, inSync: [UInt32] = [1, 2, 3]) -> LeaderNote {
-        LeaderNote(group: group, term: Term(term), inSync: inSync)
+    private func note(_ term: UInt64, inSync: [UInt32] = [1, 2, 3]) -> LeaderAnnouncement {
+        LeaderAnnouncement(group: group, term: Term(term), inSync: inSync)
     }
 
     /// The view of server 1, in which server 2 leads the group and server 3 is connected too.

@@ -74,7 +74,7 @@ final class FakeServer: MirrorHost {
     }
 
     func leader(of group: RaftGroupID) -> ClusterView.Leader? { .init(server: 1, term: Term(1)) }
-    func log(_ notice: ControlNotice) {}
+    func log(_ notice: ControlLogLine) {}
 
     func coordinator(ofPart part: Int) -> Coordinator? {
         { [unowned self] request, completion in

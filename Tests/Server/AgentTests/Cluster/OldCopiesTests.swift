@@ -18,15 +18,15 @@ struct OldCopiesTests {
         var present = StartID.admission
         var lineage = StartLineage()
 
-        var identity: PeerJudge.Peer {
-            PeerJudge.Peer(server: 3, store: 30, start: present, lineage: lineage.starts)
+        var identity: PeerValidator.Peer {
+            PeerValidator.Peer(server: 3, store: 30, start: present, lineage: lineage.starts)
         }
     }
 
     /// Another server, whose state of the cluster ends with one of the recorded starts.
     private struct Judge {
         var known = 0
-        var judge = PeerJudge()
+        var judge = PeerValidator()
         /// The copies that it has accepted.
         var accepted: Set<Int> = []
 

@@ -7,12 +7,12 @@ import Testing
 @testable import Agent
 
 @Suite("The servers to connect to")
-struct PeerBookTests {
+struct PeerAddressResolverTests {
     private static let cluster = StoreID(rawValue: 7)
 
     private func member(
         _ number: UInt32 = 2, at host: String, _ status: ClusterMember.Status = .alive,
-        start: Int? = nil, of cluster: StoreID = PeerBookTests.cluster
+        start: Int? = nil, of cluster: StoreID = PeerAddressResolverTests.cluster
     ) -> ClusterMember {
         var tags = [
             "id": StoreID(rawValue: UInt128(number)).text, "peers": host,
@@ -28,7 +28,7 @@ struct PeerBookTests {
     private func address(_ members: [ClusterMember], stated: String?, told: String? = nil)
         -> String?
     {
-        var book = PeerBook()
+        var book = PeerAddressResolver()
         book.setMembers(members)
         if let stated {
             let start = StartID(incarnation: 5, mark: 5)
@@ -66,7 +66,7 @@ struct PeerBookTests {
 
     @Test("include servers that are newer than the state, but no removed or foreign ones")
     func newerServers() {
-        var book = PeerBook()
+        var book = PeerAddressResolver()
         book.setNamed([PeerServer(number: 2, store: 2, address: "two")], lastServer: 3)
         book.setMembers([
             member(5, at: "five"), member(1, at: "own"), member(3, at: "removed"),

@@ -8,19 +8,19 @@ import Testing
 @testable import Agent
 
 @Suite("Servers that may connect")
-struct PeerJudgeTests {
+struct PeerValidatorTests {
     private func server(
         _ number: UInt32?, store: UInt128, incarnation: UInt64 = 1, mark: UInt64 = 1,
         lineage: [UInt64] = []
-    ) -> PeerJudge.Peer {
-        PeerJudge.Peer(
+    ) -> PeerValidator.Peer {
+        PeerValidator.Peer(
             server: number, store: store, start: .init(incarnation: incarnation, mark: mark),
             lineage: lineage.map { .init(incarnation: $0, mark: $0) }, name: number.map { "s\($0)" } ?? "new",
             address: "host-\(mark)")
     }
 
-    private var judge: PeerJudge {
-        var judge = PeerJudge()
+    private var judge: PeerValidator {
+        var judge = PeerValidator()
         judge.setMembers(
             [
                 PeerServer(number: 1, store: 10, address: ""),
@@ -35,17 +35,17 @@ struct PeerJudgeTests {
         #expect(judge.judge(server(1, store: 10)) == nil)
         #expect(judge.judge(server(nil, store: 99)) == nil)
         #expect(judge.judge(server(4, store: 40)) == nil)
-        var ignorant = PeerJudge()
+        var ignorant = PeerValidator()
         #expect(ignorant.judge(server(2, store: 20)) == nil)
     }
 
     @Test("removed servers are told to stop, also those with the highest numbers")
     func removed() {
         var judge = judge
-        #expect(judge.judge(server(2, store: 20)) == PeerJudge.removal(of: 2))
+        #expect(judge.judge(server(2, store: 20)) == PeerValidator.removal(of: 2))
         judge.own = 1
         judge.setMembers([], lastServer: 4)
-        #expect(judge.judge(server(4, store: 40)) == PeerJudge.removal(of: 4))
+        #expect(judge.judge(server(4, store: 40)) == PeerValidator.removal(of: 4))
         #expect(judge.judge(server(5, store: 50)) == nil)
         #expect(judge.judge(server(1, store: 11))?.isFinal == false)
     }
@@ -67,8 +67,8 @@ struct PeerJudgeTests {
     }
 
     /// A judge whose state has start 5 of server 1, with the mark 5.
-    private var knowing: PeerJudge {
-        var judge = PeerJudge()
+    private var knowing: PeerValidator {
+        var judge = PeerValidator()
         let start = StartID(incarnation: 5, mark: 5)
         judge.setMembers(
             [PeerServer(number: 1, store: 10, address: "", start: start)], lastServer: 1)
@@ -113,10 +113,10 @@ struct PeerJudgeTests {
         #expect(judge.judge(original) == nil)
     }
 
-    private var recorded: PeerJudge.Peer {
+    private var recorded: PeerValidator.Peer {
         server(1, store: 10, incarnation: 5, mark: 5, lineage: [5])
     }
-    private var later: PeerJudge.Peer {
+    private var later: PeerValidator.Peer {
         server(1, store: 10, incarnation: 6, mark: 6, lineage: [5])
     }
 
@@ -138,10 +138,10 @@ struct PeerJudgeTests {
         #expect(judge.judge(later)?.isFinal == false)
         #expect(judge.introduced.map(\.address) == ["host-5"])
         judge.closed(to: recorded)
-        #expect(judge.judge(later, at: PeerJudge.overlapMax) == nil)
+        #expect(judge.judge(later, at: PeerValidator.overlapMax) == nil)
         judge.opened(to: later)
         #expect(judge.introduced.map(\.address) == ["host-6"])
-        #expect(judge.refusedCopies(at: PeerJudge.overlapMax).isEmpty)
+        #expect(judge.refusedCopies(at: PeerValidator.overlapMax).isEmpty)
         judge.closed(to: later)
         #expect(judge.introduced.isEmpty)
         // A backup from before that start lacks its votes.
@@ -153,14 +153,14 @@ struct PeerJudgeTests {
         var judge = knowing
         judge.opened(to: recorded)
         #expect(judge.judge(later, at: 1)?.isFinal == false)
-        #expect(judge.judge(later, at: PeerJudge.overlapMax)?.isFinal == false)
-        #expect(judge.judge(later, at: PeerJudge.overlapMax + 1)?.isFinal == true)
+        #expect(judge.judge(later, at: PeerValidator.overlapMax)?.isFinal == false)
+        #expect(judge.judge(later, at: PeerValidator.overlapMax + 1)?.isFinal == true)
         #expect(judge.judge(recorded) == nil)
         judge.closed(to: recorded)
         #expect(judge.dismissal(of: later) != nil)
-        let now = 2 * PeerJudge.overlapMax
+        let now = 2 * PeerValidator.overlapMax
         #expect(judge.refusedCopies(at: now).map(\.name) == ["a copy of server 1 at host-6"])
-        #expect(judge.refusedCopies(at: now + PeerJudge.reportAge).isEmpty)
+        #expect(judge.refusedCopies(at: now + PeerValidator.reportAge).isEmpty)
     }
 
     @Test("the recorded start takes its place back from a copy that connected first")
@@ -193,7 +193,7 @@ struct PeerJudgeTests {
     }
 }
 
-extension PeerJudge {
+extension PeerValidator {
     /// Judges a server where the time does not matter.
     mutating func judge(_ other: Peer) -> Refusal? { judge(other, at: 0) }
 }

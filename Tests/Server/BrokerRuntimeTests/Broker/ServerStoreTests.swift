@@ -25,7 +25,7 @@ struct ServerStoreTests {
         try store.beginStart()
         let membership = try #require(store.membership)
         if asks {
-            try PeerDirectory(context(of: store))
+            try PeerTracker(context(of: store))
                 .noteRecording(of: event(of: membership.start, server: membership.server))
         }
         return membership.start
@@ -41,7 +41,7 @@ struct ServerStoreTests {
         state.apply(event(of: start, server: 3))
         let context = context(of: store)
         context.publish(.state(state))
-        try PeerDirectory(context).connect()
+        try PeerTracker(context).connect()
     }
 
     private func context(of store: ServerStore) -> ControlContext {

@@ -89,7 +89,7 @@ struct RecoveryTests {
 
             let outages = Collector<Task<Void, any Error>>()
             cluster.afterCall { server, kind in
-                guard server == late, kind == RemainsCall.kind.rawValue else { return }
+                guard server == late, kind == ListReplicasCall.kind.rawValue else { return }
                 // A server that has just been admitted looks the same.
                 broker.disconnected(from: late)
                 outages.add(
@@ -127,7 +127,7 @@ struct RecoveryTests {
                 return try await broker.inspect(.metadata) { $0.raft.term.rawValue }
             }
             #expect(try await term(after: 1000) == 1000)
-            _ = try await broker.peers.call(1, RemainsCall(lost: [2], isFinal: true))
+            _ = try await broker.peers.call(1, ListReplicasCall(lost: [2], isFinal: true))
             // The group may have had an election meanwhile.
             #expect(try #require(try await term(after: 2000)) < 2000)
         }
