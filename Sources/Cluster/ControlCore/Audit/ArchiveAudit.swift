@@ -40,24 +40,26 @@ final class ArchiveAudit {
     }
 
     /// A replica's report that objects of its log are missing or damaged.
-    private struct Suspicion {
+    private struct LossReport {
         /// The offsets whose objects must be read to find the damage; `nil` if listing the bucket
         /// is enough.
         var offsets: Range<Offset>?
     }
 
     /// The first and the longest delay between two checks of the recorded losses, in milliseconds.
-    private static let pauses: ClosedRange<Int64> = 1000...15_000
+    private static let recheckDelays: ClosedRange<Int64> = 1000...15_000
 
     private let context: ControlContext
     private let metadata: MetadataLog
     private let monitor: BucketMonitor
     private let checks: ArchiveChecks
-    /// The cluster state's `AuditTriggers` at the last call of `follow()`, for detecting changes.
+    /// The cluster state's `AuditTriggers` at the last call of `handleStateChange()`, for detecting
+    /// changes.
     private var lastTriggers: AuditTriggers?
     /// The lost objects that this server's replicas were last told about.
     private var reportedLosses = KnownArchiveLosses()
-    /// A copy of the cluster state's list of lost objects, by which `follow()` detects changes.
+    /// A copy of the cluster state's list of lost objects, by which `handleStateChange()` detects
+    /// changes.
     private var recordedLosses: [ArchiveLoss] = []
     /// The description of each loss that was found but cannot be committed, because the cluster's
     /// feature level is too low.
@@ -65,16 +67,16 @@ final class ArchiveAudit {
     /// The logs to check by listing their objects; the next log is the last element.
     private var queue: [LogID] = []
     /// The logs that had no leader, or whose check has failed; they are checked again at
-    /// `nextRepetition`.
+    /// `nextRecheck`.
     private var postponed: Set<LogID> = []
     /// The logs in which a replica has reported a lost object; they are checked before the queue.
-    private var suspects: [LogID: Suspicion] = [:]
+    private var suspects: [LogID: LossReport] = [:]
     /// Whether a check is in progress.
     private var isRunning = false
     /// When all logs are checked next, in milliseconds of the monotonic clock.
     private var nextAudit: Int64
     /// When the logs with a recorded loss and the postponed logs are checked again.
-    private var nextRepetition: Int64
+    private var nextRecheck: Int64
     /// The growing delay before logs with a recorded loss and postponed logs are checked again.
     private var backoff: Backoff<Int64>
 
@@ -86,17 +88,17 @@ final class ArchiveAudit {
         self.metadata = metadata
         self.monitor = monitor
         self.checks = checks
-        let interval = context.settings.remote?.interval ?? 0
+        let interval = context.settings.bucket?.interval ?? 0
         nextAudit = context.now.milliseconds + interval
-        nextRepetition = context.now.milliseconds
+        nextRecheck = context.now.milliseconds
         backoff = Backoff(
-            first: Self.pauses.lowerBound,
-            limit: min(max(interval, Self.pauses.lowerBound), Self.pauses.upperBound))
+            first: Self.recheckDelays.lowerBound,
+            limit: min(max(interval, Self.recheckDelays.lowerBound), Self.recheckDelays.upperBound))
     }
 
     /// Reacts to a change of the cluster state: schedules checks, and tells the replicas about lost
     /// objects.
-    func follow() {
+    func handleStateChange() {
         let remote = context.state.remote
         let now = context.now.milliseconds
         let present = AuditTriggers(remote)
@@ -114,33 +116,33 @@ final class ArchiveAudit {
         }
         recordedLosses = remote.losses
         backoff.reset()
-        nextRepetition = now + backoff.pause
-        tellReplicas()
+        nextRecheck = now + backoff.pause
+        sendKnownLosses()
     }
 
     /// Schedules a priority check of the logs in which replicas have found a lost object.
-    func submit(_ archives: [SuspectArchive]) {
+    func checkSuspectArchives(_ archives: [SuspectArchive]) {
         for archive in archives {
             let log = LogID(archive.group)
-            suspects[log] = Suspicion(offsets: archive.offsets ?? suspects[log]?.offsets)
+            suspects[log] = LossReport(offsets: archive.offsets ?? suspects[log]?.offsets)
         }
         checkNext()
     }
 
     /// Queues the logs that are due to be checked for lost objects.
     func tick() {
-        follow()
-        guard let settings = context.settings.remote, !isRunning, queue.isEmpty else {
+        handleStateChange()
+        guard let settings = context.settings.bucket, !isRunning, queue.isEmpty else {
             return checkNext()
         }
         let now = context.now.milliseconds
-        let recorded = metadata.isControlling ? context.state.remote.losses.map(\.log) : []
-        if metadata.isControlling, now >= nextAudit {
-            nextAudit = now + settings.interval * Int64(settings.sweepCount)
+        let recorded = metadata.isActiveController ? context.state.remote.losses.map(\.log) : []
+        if metadata.isActiveController, now >= nextAudit {
+            nextAudit = now + settings.interval * Int64(settings.pointsPerSweep)
             // Include deleted logs with a recorded loss: only a check clears the loss.
             queue = Set(checks.allLogs + recorded).sorted(by: >)
             postponed = []
-        } else if now >= nextRepetition {
+        } else if now >= nextRecheck {
             queue = postponed.union(recorded).sorted(by: >)
             postponed = []
             if !queue.isEmpty { backoff.increase() }
@@ -163,8 +165,8 @@ final class ArchiveAudit {
         guard !isRunning, monitor.isVerified, context.state.remote.restoration == nil else {
             return
         }
-        if let log = suspects.keys.min(), let suspicion = suspects.removeValue(forKey: log) {
-            check([log], reading: suspicion.offsets.flatMap { $0.isEmpty ? nil : .init($0) })
+        if let log = suspects.keys.min(), let report = suspects.removeValue(forKey: log) {
+            check([log], reading: report.offsets.flatMap { $0.isEmpty ? nil : .init($0) })
         } else if !queue.isEmpty {
             let logs = queue.suffix(ArchiveChecks.logsMax)
             queue.removeLast(logs.count)
@@ -179,21 +181,21 @@ final class ArchiveAudit {
         isRunning = true
         checks.check(logs, reading: reading) { [self] result in
             isRunning = false
-            nextRepetition = context.now.milliseconds + backoff.pause
+            nextRecheck = context.now.milliseconds + backoff.pause
             guard case .success(let verdicts) = result else {
                 monitor.recordOutcome(result, of: .audit)
                 postponed.formUnion(logs + queue)
                 queue = []
                 return
             }
-            apply(verdicts)
+            handleVerdicts(verdicts)
             checkNext()
         }
     }
 
     /// Handles the results of a check, and postpones the logs that could not be checked or
     /// recorded.
-    private func apply(_ verdicts: [ArchiveChecks.Verdict]) {
+    private func handleVerdicts(_ verdicts: [ArchiveChecks.Verdict]) {
         for verdict in verdicts {
             switch verdict.finding {
             case .noLeader: postponed.insert(verdict.log)
@@ -206,15 +208,15 @@ final class ArchiveAudit {
             }
         }
         monitor.recordOutcome(nil, of: .audit)
-        tellReplicas()
+        sendKnownLosses()
     }
 
     /// Sends the known lost objects to this server's replicas, if they have changed.
-    private func tellReplicas() {
+    private func sendKnownLosses() {
         var known = KnownArchiveLosses(context.state.remote)
         known.unrecorded = unrecorded.sorted { $0.key < $1.key }.map { log, reason in
             ServerReport.Failure(topic: log.topic, partition: log.partition, reason: reason)
         }
-        if exchange(&reportedLosses, with: known) != known { context.command(.setArchiveLosses(known)) }
+        if exchange(&reportedLosses, with: known) != known { context.tellReplicas(.setArchiveLosses(known)) }
     }
 }

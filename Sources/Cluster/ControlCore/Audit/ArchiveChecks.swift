@@ -40,9 +40,9 @@ final class ArchiveChecks {
     /// The maximum number of logs in one check.
     static let logsMax = 32
     /// Milliseconds to wait for the servers' archive states.
-    private static let surveyTimeout: Int64 = 2000
+    private static let responseTimeout: Int64 = 2000
     /// The maximum number of times that one check inspects a log whose manifest keeps changing.
-    private static let passesMax = 3
+    private static let inspectionsMax = 3
 
     private let context: ControlContext
     private let proposals: Proposals
@@ -59,7 +59,7 @@ final class ArchiveChecks {
     /// in the bucket.
     func register(in handlers: inout PeerHandlers) {
         handlers.add(ArchiveStatesCall.self) { [context] call, _, completion in
-            context.ask(.listArchives(call.logs.map(\.group))) {
+            context.askReplicas(.listArchives(call.logs.map(\.group))) {
                 completion($0.map { ArchiveStatesCall.Response(holdings: $0.archiveStatuses) })
             }
         }
@@ -88,7 +88,7 @@ final class ArchiveChecks {
     ) {
         let before = context.state.remote
         var verdicts: [Verdict] = []
-        Steps { [self] next in survey(logs) { copies in next(.success(copies)) } }
+        Steps { [self] next in askForArchiveStates(logs) { copies in next(.success(copies)) } }
             .then { [self] (copies: [LogReplicas], next) in
                 forEach(zip(logs, copies), then: next) { [self] pair, done in
                     let (log, copies) = pair
@@ -99,16 +99,16 @@ final class ArchiveChecks {
                     }
                 }
             }
-            .then { [self] _, next throws(Fault) in try record(verdicts, since: before, then: next)
+            .then { [self] _, next throws(Fault) in try commitFindings(verdicts, since: before, then: next)
             }
             .run(then: completion)
     }
 
     /// Asks the servers for the local offsets and archive states of their replicas of `logs`.
-    private func survey(_ logs: [LogID], then resume: @escaping ([LogReplicas]) -> Void) {
+    private func askForArchiveStates(_ logs: [LogID], then resume: @escaping ([LogReplicas]) -> Void) {
         let servers = logs.map(servers(of:))
         let asked = Set(servers.joined()).sorted()
-        context.gather(ArchiveStatesCall(logs: logs), from: asked, atMost: Self.surveyTimeout) {
+        context.gather(ArchiveStatesCall(logs: logs), from: asked, atMost: Self.responseTimeout) {
             responses in
             resume(
                 zip(logs, servers).map { log, servers in
@@ -124,7 +124,7 @@ final class ArchiveChecks {
     private func servers(of log: LogID) -> [UInt32] {
         let placement = context.state.placement(of: log.group)
         guard context.settings.layout.hasPeers else {
-            return placement != nil || log == .standaloneGroups ? [context.own] : []
+            return placement != nil || log == .standaloneGroups ? [context.localServer] : []
         }
         return placement?.replicas.map(\.server).sorted() ?? []
     }
@@ -143,13 +143,13 @@ final class ArchiveChecks {
             now: context.now.wall)
         inspection.verification = reading
         inspection.damaged = damaged
-        context.inBucket { [inspection] bucket throws(BucketError) in try inspection.run(bucket) }
+        context.withBucket { [inspection] bucket throws(BucketError) in try inspection.run(bucket) }
             .then { [self] inventory, next in
                 verdict.objectCount = inventory.objectCount
                 verdict.readSize += inventory.readSize
                 verdict.unverifiedStart = verdict.unverifiedStart ?? inventory.unverifiedStart
                 guard inventory.firstProblem != nil else { return next(.success(verdict)) }
-                confirmFlaw(inventory, for: verdict, pass: pass, then: next)
+                confirmLoss(inventory, for: verdict, pass: pass, then: next)
             }
             .run(then: completion)
     }
@@ -158,13 +158,13 @@ final class ArchiveChecks {
     ///
     /// It asks the log's leader for its archive state again. If that state has changed since the
     /// inspection, the log is inspected again.
-    private func confirmFlaw(
+    private func confirmLoss(
         _ inventory: ArchiveInventory, for earlier: Verdict, pass: Int,
         then completion: @escaping Completion<Verdict>
     ) {
-        survey([inventory.log]) { [self] copies in
+        askForArchiveStates([inventory.log]) { [self] copies in
             let state = copies[0].leader?.holding.state
-            let isCurrent = state == inventory.state || state != nil && pass == Self.passesMax
+            let isCurrent = state == inventory.state || state != nil && pass == Self.inspectionsMax
             guard isCurrent, let loss = copies[0].loss(in: inventory) else {
                 return inspect(
                     earlier, copies[0], reading: nil, damaged: inventory.damaged, pass: pass + 1,
@@ -178,14 +178,14 @@ final class ArchiveChecks {
 
     /// Commits the results of a check to the metadata log, unless the cluster state already agrees
     /// with them.
-    private func record(
+    private func commitFindings(
         _ verdicts: [Verdict], since before: RemoteState,
         then completion: @escaping Completion<[Verdict]>
     ) throws(Fault) {
         guard canRecord, Self.event(for: verdicts, since: before, in: context.state) != nil else {
             return completion(.success(verdicts))
         }
-        try gate.mark(ClusterState.lastCopyLevel)
+        try gate.recordLevel(ClusterState.lastCopyLevel)
         proposals.submit(
             { state in Self.event(for: verdicts, since: before, in: state).map { [$0] } ?? [] },
             then: { completion($0.map { _ in verdicts }) })

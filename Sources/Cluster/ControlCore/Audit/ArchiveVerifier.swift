@@ -85,7 +85,7 @@ package final class ArchiveVerifier {
             var report = self.report(of: verdicts)
             report.next = report.next ?? nextLog.map { Cursor(log: $0, offset: 0) }
             guard report.next == nil, topics.isEmpty else { return next(.success(report)) }
-            checkPoints(isDeep: isDeep, for: report, then: next)
+            checkRestorePoints(isDeep: isDeep, for: report, then: next)
         }
         .run(then: completion)
     }
@@ -115,12 +115,12 @@ package final class ArchiveVerifier {
     ///
     /// A deep verification reads all of them. Otherwise it reads only the newest, and any that the
     /// bucket's listing lacks.
-    private func checkPoints(
+    private func checkRestorePoints(
         isDeep: Bool, for earlier: Report, then completion: @escaping Completion<Report>
     ) {
         let cluster = context.clusterID
         let names = context.state.remote.points.map(\.name)
-        context.inBucket { bucket throws(BucketError) in
+        context.withBucket { bucket throws(BucketError) in
             let listed = Set(try ClusterFolder(of: cluster, in: bucket).points())
             var flaws: [(point: PointName, reason: String)] = []
             for name in names where isDeep || name == names.last || !listed.contains(name) {

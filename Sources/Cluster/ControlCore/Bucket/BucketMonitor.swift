@@ -18,7 +18,7 @@ final class BucketMonitor {
     ///
     /// `point` is the creation of restore points, and `upkeep` is the work of
     /// `BucketFolderMaintenance`.
-    enum Work: CaseIterable {
+    enum OperationKind: CaseIterable {
         case identity, point, sweep, audit, restore, upkeep
     }
 
@@ -37,19 +37,19 @@ final class BucketMonitor {
     /// The longest time between two checks of the bucket, in milliseconds.
     private static let checkInterval: Int64 = 60_000
     /// The longest time from a failed check of the bucket to the next check, in milliseconds.
-    private static let retryPause: Int64 = 3000
+    private static let retryDelay: Int64 = 3000
 
     let identity: BucketIdentity
     private let context: ControlContext
     private let metadata: MetadataLog
     /// Tells which features all servers of the cluster support.
     private let gate: FeatureGate
-    private let inspector: FolderDisputeDetector
+    private let disputeDetector: FolderDisputeDetector
     private let maintenance: BucketFolderMaintenance
     /// The token (random id) of the bucket in which this server last found that no other cluster
     /// uses this cluster's folder.
-    private var inspectedToken: UInt64?
-    /// The folder's status at the last call of `follow()`, for detecting changes.
+    private var checkedToken: UInt64?
+    /// The folder's status at the last call of `updateUploadPermit()`, for detecting changes.
     private var lastStatus: FolderStatus?
     /// Whether a periodic check of the bucket is in progress.
     private var isChecking = false
@@ -58,7 +58,7 @@ final class BucketMonitor {
     /// Whether a new restore point is due ahead of schedule.
     private var isPointRequested = false
     /// The current error message of each kind of operation that is failing.
-    private var failures: [Work: String] = [:]
+    private var failures: [OperationKind: String] = [:]
     /// The last decision sent to this server's replicas on whether they may upload.
     private var permit = ArchivePermit()
 
@@ -69,10 +69,10 @@ final class BucketMonitor {
         self.context = context
         self.metadata = metadata
         self.gate = gate
-        let log = OwnershipProposals(proposals: proposals, gate: gate)
-        identity = BucketIdentity(context, log)
-        inspector = FolderDisputeDetector(context: context, log: log)
-        maintenance = BucketFolderMaintenance(context, log)
+        let ownership = OwnershipProposals(proposals: proposals, gate: gate)
+        identity = BucketIdentity(context, ownership)
+        disputeDetector = FolderDisputeDetector(context: context, ownership: ownership)
+        maintenance = BucketFolderMaintenance(context, ownership)
         nextCheck = context.now.milliseconds
     }
 
@@ -85,11 +85,11 @@ final class BucketMonitor {
     var isInUse: Bool { isVerified && failures[.identity] == nil }
 
     /// Whether this server has found that no other cluster uses its folder in the current bucket.
-    private var isInspected: Bool { inspectedToken != nil && inspectedToken == remote.token }
+    private var isFolderChecked: Bool { checkedToken != nil && checkedToken == remote.token }
 
     /// Throws unless the configured bucket has the cluster's identity object.
     func requireVerified() throws(Fault) {
-        guard context.settings.remote != nil else { throw .noBucket }
+        guard context.settings.bucket != nil else { throw .noBucket }
         try gate.require(
             ClusterState.objectStorageLevel, for: "object storage", else: .invalidArgument)
         guard !isVerified else { return }
@@ -100,19 +100,19 @@ final class BucketMonitor {
     /// Returns whether a restore point was requested ahead of schedule, and clears the request.
     ///
     /// The request is made when the retained restore points may have become unusable.
-    func takePointRequest() -> Bool { exchange(&isPointRequested, with: false) }
+    func takeRestorePointRequest() -> Bool { exchange(&isPointRequested, with: false) }
 
     /// Asserts that replicas may upload only if no other cluster uses this cluster's bucket folder.
     func checkInvariants() {
         guard permit.cluster != nil else { return }
         precondition(!remote.isDisputed, "uploads are permitted although the folder is disputed")
-        precondition(isInspected, "uploads are permitted although the folder was not inspected")
+        precondition(isFolderChecked, "uploads are permitted although the folder was not inspected")
     }
 
     // MARK: Failures
 
     /// Records the outcome of an operation; `failure` is `nil` for a success.
-    func recordOutcome(_ failure: String?, of work: Work) {
+    func recordOutcome(_ failure: String?, of work: OperationKind) {
         guard failure != failures[work] else { return }
         if let failure {
             context.log(.error, "cannot use the bucket", ["work": "\(work)", "reason": failure])
@@ -120,12 +120,12 @@ final class BucketMonitor {
             context.log(.notice, "the bucket is in use again", ["work": "\(work)"])
         }
         failures[work] = failure
-        follow()
+        updateUploadPermit()
     }
 
     /// Records the result of an operation, but ignores errors that the bucket did not cause, such
     /// as the loss of the controller.
-    func recordOutcome<Value>(_ result: Result<Value, Fault>, of work: Work) {
+    func recordOutcome<Value>(_ result: Result<Value, Fault>, of work: OperationKind) {
         guard case .failure(let fault) = result else { return recordOutcome(nil, of: work) }
         let isOwn = [.storageFailed, .dataLoss, .diskFull, .unsupportedFormat].contains(fault.code)
         if isOwn { recordOutcome(fault.message, of: work) }
@@ -134,7 +134,7 @@ final class BucketMonitor {
     /// Decides again whether this server's replicas may upload.
     ///
     /// The replicas are told if the decision or the list of bucket failures has changed.
-    func follow() {
+    func updateUploadPermit() {
         let present = FolderStatus(
             token: remote.token, isDisputed: remote.isDisputed, origin: remote.ownership.origin)
         if let last = exchange(&lastStatus, with: present), last != present {
@@ -143,14 +143,14 @@ final class BucketMonitor {
             if present.token == nil { failures = [:] }
         }
         var next = ArchivePermit()
-        if isVerified, isInspected, !remote.isDisputed { next.cluster = context.clusterID }
-        for failure in Work.allCases.compactMap({ failures[$0] })
+        if isVerified, isFolderChecked, !remote.isDisputed { next.cluster = context.clusterID }
+        for failure in OperationKind.allCases.compactMap({ failures[$0] })
         where !next.failures.contains(failure) {
             next.failures.append(failure)
         }
         next.supportsArchiveDeletion = gate.level >= ClusterState.lastCopyLevel
         next.isAbandoned = next.supportsArchiveDeletion && remote.token == nil
-        if context.settings.remote == nil, remote.token != nil {
+        if context.settings.bucket == nil, remote.token != nil {
             next.failures = [
                 "the cluster has a bucket, but remote.bucket is not set on this server; set it, or "
                     + "give the bucket up with cordwood remote abandon"
@@ -158,34 +158,34 @@ final class BucketMonitor {
         }
         guard next != permit else { return }
         permit = next
-        context.command(.permitArchiving(next))
+        context.tellReplicas(.permitArchiving(next))
     }
 
     // MARK: Checking the bucket
 
     /// Updates the replicas' permission to upload, and begins a check of the bucket if one is due.
     func tick() {
-        if !metadata.isControlling {
-            for work in [Work.point, .sweep, .upkeep] { failures[work] = nil }
+        if !metadata.isActiveController {
+            for work in [OperationKind.point, .sweep, .upkeep] { failures[work] = nil }
         }
-        follow()
-        identity.record()
+        updateUploadPermit()
+        identity.saveLocalFile()
         let now = context.now.milliseconds
-        guard let settings = context.settings.remote, !isChecking, now >= nextCheck else { return }
-        let mayFound = metadata.isControlling && gate.level >= ClusterState.objectStorageLevel
+        guard let settings = context.settings.bucket, !isChecking, now >= nextCheck else { return }
+        let mayFound = metadata.isActiveController && gate.level >= ClusterState.objectStorageLevel
         guard remote.token != nil || mayFound else { return }
         isChecking = true
         // Ticks are not exactly a second apart, so schedule the check a little early.
         nextCheck = now + min(Self.checkInterval, settings.interval) * 9 / 10
-        Steps(identity.establish)
-            .then { [self] _, next in inspectIfDue(then: next) }
+        Steps(identity.verifyOrCreate)
+            .then { [self] _, next in checkForDisputeIfDue(then: next) }
             .run { [self] result in
                 isChecking = false
                 if case .failure(let fault) = result, fault != .disputed {
-                    nextCheck = min(nextCheck, context.now.milliseconds + Self.retryPause)
+                    nextCheck = min(nextCheck, context.now.milliseconds + Self.retryDelay)
                 }
                 recordOutcome(result, of: .identity)
-                follow()
+                updateUploadPermit()
             }
     }
 
@@ -194,11 +194,11 @@ final class BucketMonitor {
     /// Normally the controller checks before each restore point. This method covers the other
     /// cases: a server checks before its first upload, and the controller keeps checking while it
     /// makes no restore points because of a restore or a dispute over the folder.
-    private func inspectIfDue(then completion: @escaping Completion<Void>) {
+    private func checkForDisputeIfDue(then completion: @escaping Completion<Void>) {
         recordOutcome(nil, of: .identity)
-        let lacksRounds = remote.isDisputed || remote.restoration != nil
-        let isDue = lacksRounds && metadata.isControlling || !isInspected && !remote.isDisputed
-        isDue ? inspect(then: completion) : completion(.success(()))
+        let arePointsSuspended = remote.isDisputed || remote.restoration != nil
+        let isDue = arePointsSuspended && metadata.isActiveController || !isFolderChecked && !remote.isDisputed
+        isDue ? checkForDispute(then: completion) : completion(.success(()))
     }
 
     /// Checks that the cluster may write to its folder in the bucket.
@@ -207,9 +207,9 @@ final class BucketMonitor {
     /// written to the folder or has claimed it.
     func checkFolder(then completion: @escaping Completion<Void>) {
         identity.verify { [self] result in
-            guard case .failure = result else { return inspect(then: completion) }
+            guard case .failure = result else { return checkForDispute(then: completion) }
             if !isVerified { nextCheck = context.now.milliseconds }
-            follow()
+            updateUploadPermit()
             completion(result)
         }
     }
@@ -217,13 +217,13 @@ final class BucketMonitor {
     /// Allows uploads, or fails if another cluster uses this cluster's folder in the bucket.
     ///
     /// After a success, the controller also starts `BucketFolderMaintenance`.
-    private func inspect(then completion: @escaping Completion<Void>) {
+    private func checkForDispute(then completion: @escaping Completion<Void>) {
         let token = remote.token
-        Steps(inspector.inspect)
+        Steps(disputeDetector.listRestorePoints)
             .map { [self] points in
-                inspectedToken = token
-                follow()
-                if metadata.isControlling {
+                checkedToken = token
+                updateUploadPermit()
+                if metadata.isActiveController {
                     maintenance.run(after: points) { self.recordOutcome($0, of: .upkeep) }
                 }
             }

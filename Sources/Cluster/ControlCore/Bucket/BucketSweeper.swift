@@ -26,7 +26,7 @@ final class BucketSweeper {
     /// The result of listing the cluster's folder in the bucket.
     private enum Listing {
         /// These clusters use objects in the folder, so nothing may be deleted.
-        case inherited(by: [StoreID])
+        case usedByOthers([StoreID])
         /// The logs that have objects in the folder, and the `BucketSweep` with the retained
         /// restore points loaded.
         case logs([LogID], BucketSweep)
@@ -39,14 +39,14 @@ final class BucketSweeper {
     /// Whether the last sweep was blocked because other clusters need this cluster's objects.
     ///
     /// A blocked sweep is retried after the next restore point.
-    private(set) var isHeldByHeirs = false
+    private(set) var isBlockedByOtherClusters = false
     /// For each log, its oldest retained archive state when its unreferenced objects were last
     /// deleted.
     ///
     /// A log is skipped while that state is unchanged, so an idle log causes no bucket requests.
-    private var cleaned: [LogID: ArchiveState] = [:]
-    /// The clusters whose bucket folders the last sweep covered; a change resets `cleaned`.
-    private var cleanedClusters: [StoreID] = []
+    private var lastSweptStates: [LogID: ArchiveState] = [:]
+    /// The clusters whose bucket folders the last sweep covered; a change resets `lastSweptStates`.
+    private var lastSweptClusters: [StoreID] = []
     /// The logs that had objects in the bucket during the last sweep, but belonged to no known
     /// topic.
     ///
@@ -55,7 +55,7 @@ final class BucketSweeper {
     private var orphans: Set<LogID> = []
     /// For each log that has recently lost objects, the number of the last restore point that may
     /// still refer to the lost objects.
-    private var pointNumberOfLoss: [LogID: UInt64] = [:]
+    private var lastPointWithLoss: [LogID: UInt64] = [:]
 
     init(_ context: ControlContext, _ proposals: Proposals, _ monitor: BucketMonitor) {
         self.context = context
@@ -67,26 +67,26 @@ final class BucketSweeper {
     /// running.
     ///
     /// - Parameter decided: Called once the controller may begin the next restore point.
-    func begin(decided: @escaping () -> Void) {
+    func beginSweep(decided: @escaping () -> Void) {
         guard phase == .idle else { return decided() }
         let remote = context.state.remote
         guard !remote.isHolding else {
-            end(.success(()))
+            endSweep(.success(()))
             return decided()
         }
         phase = .deciding
         let sweep = BucketSweep(of: context.clusterID, remote)
-        context.inBucket { bucket throws(BucketError) in try Self.list(for: sweep, in: bucket) }
+        context.withBucket { bucket throws(BucketError) in try Self.expirePointsAndListLogs(for: sweep, in: bucket) }
             .then { [self] listing, next throws(Fault) in
-                try confirm(listing, madeIn: remote, then: next)
+                try checkMayDelete(listing, madeIn: remote, then: next)
             }
             .run { [self] result in
                 if case .success(.logs(let logs, let sweep)) = result {
-                    delete(logs, by: sweep)
+                    sweepLogs(logs, by: sweep)
                     decided()
                 } else {
                     decided()
-                    end(result.map { _ in })
+                    endSweep(result.map { _ in })
                 }
             }
     }
@@ -95,17 +95,17 @@ final class BucketSweeper {
     func checkInvariants() {
         for loss in context.state.remote.losses {
             precondition(
-                pointNumberOfLoss[loss.log] != nil,
+                lastPointWithLoss[loss.log] != nil,
                 "the sweeper has missed the loss in \(loss.log.text)")
         }
     }
 
     /// Deletes the expired restore points, then lists the logs in the bucket; blocks on the bucket.
-    private static func list(for sweep: BucketSweep, in bucket: any Bucket) throws(BucketError) -> Listing
+    private static func expirePointsAndListLogs(for sweep: BucketSweep, in bucket: any Bucket) throws(BucketError) -> Listing
     {
         var sweep = sweep
         let heirs = try sweep.expirePoints(in: bucket)
-        guard heirs.isEmpty else { return .inherited(by: heirs) }
+        guard heirs.isEmpty else { return .usedByOthers(heirs) }
         try sweep.readPoints(in: bucket)
         return .logs(try sweep.logs(in: bucket), sweep)
     }
@@ -115,16 +115,16 @@ final class BucketSweeper {
     /// Fails if another cluster needs the objects, unless the operator has declared that cluster
     /// gone. Also fails if a restore point, a restore or a dispute over the folder has begun since
     /// the sweep began.
-    private func confirm(
+    private func checkMayDelete(
         _ listing: Listing, madeIn remote: RemoteState,
         then completion: @escaping Completion<Listing>
     ) throws(Fault) {
-        if case .inherited(let heirs) = listing {
-            isHeldByHeirs = true
+        if case .usedByOthers(let heirs) = listing {
+            isBlockedByOtherClusters = true
             try requireReleased(heirs, in: remote)
             return completion(.success(listing))
         }
-        isHeldByHeirs = false
+        isBlockedByOtherClusters = false
         // Catch up with the metadata log, so that this server knows every topic in the listing. A
         // topic that is created after that cannot have objects in the listing.
         Steps(proposals.catchUp)
@@ -157,24 +157,24 @@ final class BucketSweeper {
     }
 
     /// Deletes the unreferenced objects of each log that needs it, and then ends the sweep.
-    private func delete(_ logs: [LogID], by sweep: BucketSweep) {
+    private func sweepLogs(_ logs: [LogID], by sweep: BucketSweep) {
         phase = .deleting
         var topics = sweep.topics.union(context.state.topics.map(\.id))
         if !context.settings.layout.hasPeers { topics.insert(RaftGroupID.consumerGroups.topic) }
-        cleaned =
-            sweep.clusters == cleanedClusters
-            ? cleaned.filter { topics.contains($0.key.topic) } : [:]
-        cleanedClusters = sweep.clusters
+        lastSweptStates =
+            sweep.clusters == lastSweptClusters
+            ? lastSweptStates.filter { topics.contains($0.key.topic) } : [:]
+        lastSweptClusters = sweep.clusters
         let due = logs.filter {
             topics.contains($0.topic)
-                ? sweep.retainedStates[$0]?.oldest != cleaned[$0] : orphans.contains($0)
+                ? sweep.retainedStates[$0]?.oldest != lastSweptStates[$0] : orphans.contains($0)
         }
         orphans = Set(logs.filter { !topics.contains($0.topic) })
         var deletedCount = 0
         var loss: Fault?
         Steps { [self] next in
             forEach(due, then: next) { [self] log, done in
-                deleteGarbage(of: log, isOrphan: !topics.contains(log.topic), by: sweep) { result in
+                deleteUnreferencedObjects(of: log, isOrphan: !topics.contains(log.topic), by: sweep) { result in
                     guard let fault = result.failure, fault.code == .dataLoss else {
                         return done(result.map { deletedCount += $0 })
                     }
@@ -188,7 +188,7 @@ final class BucketSweeper {
             if deletedCount > 0 {
                 context.log(.notice, "deleted objects in the bucket", ["count": "\(deletedCount)"])
             }
-            end(loss.map { .failure($0) } ?? result)
+            endSweep(loss.map { .failure($0) } ?? result)
         }
     }
 
@@ -196,19 +196,19 @@ final class BucketSweeper {
     ///
     /// - Parameter isOrphan: Whether the log's topic no longer exists, so that all its objects are
     ///   deleted.
-    private func deleteGarbage(
+    private func deleteUnreferencedObjects(
         of log: LogID, isOrphan: Bool, by sweep: BucketSweep, then completion: @escaping Completion<Int>
     ) {
         guard sweep.mayContinue(in: context.state.remote) else {
             return completion(.failure(.disputed))
         }
-        guard isOrphan || !isHeld(log, from: sweep) else { return completion(.success(0)) }
-        context.inBucket { bucket throws(BucketError) -> Int? in
+        guard isOrphan || !isSuspendedAfterLoss(log, from: sweep) else { return completion(.success(0)) }
+        context.withBucket { bucket throws(BucketError) -> Int? in
             isOrphan ? try sweep.deleteAllObjects(of: log, in: bucket) : try sweep.deleteUnreferencedObjects(of: log, in: bucket)
         }
         .map { [self] count in
             guard let count else { return 0 }
-            cleaned[log] = sweep.retainedStates[log]?.oldest
+            lastSweptStates[log] = sweep.retainedStates[log]?.oldest
             return count
         }
         .run(then: completion)
@@ -217,24 +217,24 @@ final class BucketSweeper {
     /// Whether deletions are suspended for a log because it has recently lost objects.
     ///
     /// They resume once a restore point is new enough to refer to the replacement objects.
-    private func isHeld(_ log: LogID, from sweep: BucketSweep) -> Bool {
-        pointNumberOfLoss[log].map { !sweep.knowsPoint(after: $0) } ?? false
+    private func isSuspendedAfterLoss(_ log: LogID, from sweep: BucketSweep) -> Bool {
+        lastPointWithLoss[log].map { !sweep.knowsPoint(after: $0) } ?? false
     }
 
     /// Tracks which logs have lost objects; every server calls this after each change of the
     /// cluster state.
-    func follow() {
+    func trackLostObjects() {
         let remote = context.state.remote
-        for loss in remote.losses { pointNumberOfLoss[loss.log] = remote.lastNumber + 1 }
+        for loss in remote.losses { lastPointWithLoss[loss.log] = remote.lastNumber + 1 }
         if phase == .idle {
-            pointNumberOfLoss = pointNumberOfLoss.filter {
+            lastPointWithLoss = lastPointWithLoss.filter {
                 $0.value >= remote.points.last?.name.number ?? 0
             }
         }
     }
 
     /// Ends the sweep, and reports its result to the bucket monitor.
-    private func end(_ result: Result<Void, Fault>) {
+    private func endSweep(_ result: Result<Void, Fault>) {
         phase = .idle
         monitor.recordOutcome(result, of: .sweep)
     }

@@ -14,7 +14,7 @@ internal import Replication
 /// restore.
 package final class RestoreChanges {
     /// Milliseconds to wait for the servers to report whether they have records.
-    private static let surveyTimeout: Int64 = 5000
+    private static let responseTimeout: Int64 = 5000
 
     private let context: ControlContext
     private let proposals: Proposals
@@ -52,12 +52,12 @@ package final class RestoreChanges {
                 ClusterState.lastCopyLevel, for: "skipping missing objects", else: .invalidArgument)
         }
         Steps(proposals.catchUp)
-            .then { [self] _, next throws(Fault) in try checkIsNew(then: next) }
-            .then { [self] _, next in plan(request, then: next) }
+            .then { [self] _, next throws(Fault) in try checkClusterIsEmpty(then: next) }
+            .then { [self] _, next in buildPreview(request, then: next) }
             .then { [self] planned, next in
                 guard request.isConfirmed else { return next(.success(planned.plan)) }
                 proposals.submit { [self] state throws(Fault) in
-                    try begin(planned.source, request, in: state)
+                    try startEvents(planned.source, request, in: state)
                 } then: { result in
                     next(result.map { _ in planned.plan })
                 }
@@ -97,7 +97,7 @@ package final class RestoreChanges {
         guard monitor.isVerified else { return completion(.success(())) }
         let heir = context.clusterID
         let needed = context.state.remote.ancestors + [heir]
-        context.inBucket { bucket throws(BucketError) in
+        context.withBucket { bucket throws(BucketError) in
             for cluster in try ClusterFolder.clusters(in: bucket)
             where !needed.contains(cluster) {
                 let folder = ClusterFolder(of: cluster, in: bucket)
@@ -112,7 +112,7 @@ package final class RestoreChanges {
     /// One request checks only a limited number of logs for lost objects; the restore checks each
     /// log again when it builds that log. A confirmed request also protects the restore point's
     /// objects from deletion.
-    private func plan(
+    private func buildPreview(
         _ request: RestoreRequest,
         then completion: @escaping Completion<(source: RestoreSource, plan: RestorePlan)>
     ) {
@@ -123,16 +123,16 @@ package final class RestoreChanges {
             $0.source == request.cluster ? $0.point : nil
         }
         context.inBackground { bucket throws(Fault) in
-            let source = try Self.read(
+            let source = try Self.readRestorePoint(
                 request.point ?? pending?.number, of: request.cluster, in: bucket)
             var plan = RestorePlan(source, replacing: state)
-            try onBucket { () throws(BucketError) in
-                try plan.check(source, from: request.checkStart, in: bucket, now: now)
+            try convertingBucketError { () throws(BucketError) in
+                try plan.findLostRecords(source, from: request.checkStart, in: bucket, now: now)
             }
             guard request.isConfirmed else { return (source, plan) }
             if !request.skipsMissing { try plan.requireNoLoss() }
-            try onBucket { () throws(BucketError) in
-                try Self.mark(source, for: heir, in: bucket)
+            try convertingBucketError { () throws(BucketError) in
+                try Self.protectObjects(source, for: heir, in: bucket)
             }
             return (source, plan)
         }
@@ -140,12 +140,12 @@ package final class RestoreChanges {
     }
 
     /// Fails if any user topic has ever had a record.
-    private func checkIsNew(then completion: @escaping Completion<Void>) throws(Fault) {
+    private func checkClusterIsEmpty(then completion: @escaping Completion<Void>) throws(Fault) {
         try context.state.checkIsRestorable()
         let servers = context.state.servers.map(\.number)
         let state = context.state
         context.gather(
-            ListReplicasCall(lost: [], isFinal: false), from: servers, atMost: Self.surveyTimeout
+            ListReplicasCall(lost: [], fencesLostServers: false), from: servers, atMost: Self.responseTimeout
         ) { responses in
             let used = responses.values.flatMap(\.replicas).filter { $0.end > .zero }
                 .compactMap { state.topic(id: $0.group.topic)?.name }.filter {
@@ -165,18 +165,18 @@ package final class RestoreChanges {
     }
 
     /// Reads a cluster's restore point with the given number, or its newest if `number` is `nil`.
-    private static func read(_ number: UInt64?, of cluster: StoreID, in bucket: any Bucket)
+    private static func readRestorePoint(_ number: UInt64?, of cluster: StoreID, in bucket: any Bucket)
         throws(Fault) -> RestoreSource
     {
         let folder = ClusterFolder(of: cluster, in: bucket)
-        let names = try onBucket { () throws(BucketError) in try folder.points() }
+        let names = try convertingBucketError { () throws(BucketError) in try folder.points() }
         guard let name = names.last(where: { $0.number == number ?? $0.number }) else {
             throw Fault(
                 .invalidArgument,
                 "the bucket has no restore point \(number.map { "\($0) " } ?? "")of cluster \(cluster.text)",
                 hint: "cordwood remote points lists them.")
         }
-        return try onBucket { () throws(BucketError) in
+        return try convertingBucketError { () throws(BucketError) in
             RestoreSource(try RestorePoint(name, of: cluster, in: bucket))
         }
     }
@@ -187,7 +187,7 @@ package final class RestoreChanges {
     /// restore point still exists. Garbage collection (a sweep) works in the opposite order: it
     /// deletes expired restore points, and then looks for markers. So every sweep either sees the
     /// markers or keeps the restore point's objects.
-    private static func mark(_ source: RestoreSource, for heir: StoreID, in bucket: any Bucket)
+    private static func protectObjects(_ source: RestoreSource, for heir: StoreID, in bucket: any Bucket)
         throws(BucketError)
     {
         for cluster in source.clusters.reversed() {
@@ -200,7 +200,7 @@ package final class RestoreChanges {
     /// servers.
     ///
     /// Returns no events if the same restore is already running and can continue.
-    private func begin(_ source: RestoreSource, _ request: RestoreRequest, in state: ClusterState)
+    private func startEvents(_ source: RestoreSource, _ request: RestoreRequest, in state: ClusterState)
         throws(Fault)
         -> [ClusterEvent]
     {

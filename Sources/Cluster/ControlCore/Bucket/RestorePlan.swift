@@ -40,7 +40,7 @@ package struct RestorePlan: Sendable, Equatable {
     }
 
     /// The maximum number of logs that one restore request checks for lost objects.
-    private static let checksMax = 64
+    private static let logsPerRequestMax = 64
 
     /// The cluster that wrote the restore point.
     package var cluster: StoreID
@@ -73,16 +73,16 @@ package struct RestorePlan: Sendable, Equatable {
         }
     }
 
-    /// Looks for missing or damaged objects in up to `checksMax` logs, beginning with the log at
-    /// index `start`; blocks on the bucket.
-    mutating func check(
+    /// Looks for missing or damaged objects in up to `logsPerRequestMax` logs, beginning with the
+    /// log at index `start`; blocks on the bucket.
+    mutating func findLostRecords(
         _ source: RestoreSource, from start: Int, in bucket: any Bucket, now: Timestamp
     )
         throws(BucketError)
     {
         let rows = source.archivedRows.dropFirst(max(0, start))
-        nextCheck = rows.count > Self.checksMax ? rows.startIndex + Self.checksMax : nil
-        for row in rows.prefix(Self.checksMax) {
+        nextCheck = rows.count > Self.logsPerRequestMax ? rows.startIndex + Self.logsPerRequestMax : nil
+        for row in rows.prefix(Self.logsPerRequestMax) {
             guard let inventory = try source.inspection(of: row, now: now)?.run(bucket),
                 let loss = source.loss(in: inventory), !losses.contains(loss)
             else { continue }

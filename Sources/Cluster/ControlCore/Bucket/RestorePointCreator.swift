@@ -40,9 +40,9 @@ final class RestorePointCreator {
     /// Milliseconds for which one poll waits for the leaders' responses.
     private static let responseTimeout: Int64 = 1000
     /// Milliseconds for which the controller waits for the leaders of logs that are not tiered.
-    private static let localLogTimeout: Int64 = 1000
+    private static let untieredLogTimeout: Int64 = 1000
     /// The longest delay before a failed restore point is retried, in milliseconds.
-    private static let retryPause: Int64 = 10_000
+    private static let retryDelay: Int64 = 10_000
 
     /// The number of restore points that a server makes after startup without deleting any
     /// unreferenced objects.
@@ -61,7 +61,7 @@ final class RestorePointCreator {
     private let sweeper: BucketSweeper
     /// When the next restore point is due; `nil` until this server, as the controller, has
     /// scheduled its first restore point.
-    private var nextRoundTime: Int64?
+    private var nextPointTime: Int64?
     private var phase = Phase.idle
     /// The number of restore points that this server has made since startup.
     private var pointCount = 0
@@ -85,35 +85,35 @@ final class RestorePointCreator {
     /// Registers the handler that tells the controller what this server's replicas have uploaded.
     func register(in handlers: inout PeerHandlers) {
         handlers.add(RestorePointRowsCall.self) { [context] call, _, completion in
-            context.ask(.archive(call.logs.map(\.group), round: call.round)) {
+            context.askReplicas(.archive(call.logs.map(\.group), round: call.round)) {
                 completion($0.map { RestorePointRowsCall.Response(rows: $0.restorePointRows) })
             }
         }
     }
 
     /// Updates the sweeper after a change of the cluster state.
-    func follow() { sweeper.follow() }
+    func handleStateChange() { sweeper.trackLostObjects() }
 
     /// Begins making a restore point if this server is the controller and a restore point is due.
     func tick() {
-        follow()
-        guard let settings = context.settings.remote, metadata.isControlling,
+        handleStateChange()
+        guard let settings = context.settings.bucket, metadata.isActiveController,
             let term = metadata.leadership?.term
         else {
-            nextRoundTime = nil
+            nextPointTime = nil
             lastPoint = nil
             return
         }
         let remote = context.state.remote
         let now = context.now.milliseconds
-        let start = monitor.takePointRequest() ? now : nextRoundTime ?? now + firstDelay(settings)
-        nextRoundTime = start
+        let start = monitor.takeRestorePointRequest() ? now : nextPointTime ?? now + delayOfFirstPoint(settings)
+        nextPointTime = start
         guard phase == .idle, now >= start, monitor.isVerified, !remote.isDisputed,
             remote.restoration == nil
         else { return }
         phase = .running
-        nextRoundTime = now + settings.interval
-        run(in: term, settings) { [self] result in endRound(with: result, settings) }
+        nextPointTime = now + settings.interval
+        createRestorePoint(in: term, settings) { [self] result in finishAttempt(with: result, settings) }
     }
 
     /// Asserts that no restore point is being made while the sweeper chooses objects to delete.
@@ -129,7 +129,7 @@ final class RestorePointCreator {
     /// The milliseconds until a new controller makes its first restore point.
     ///
     /// That restore point is due one interval after the newest existing restore point.
-    private func firstDelay(_ settings: RestorePointSettings) -> Int64 {
+    private func delayOfFirstPoint(_ settings: RestorePointSettings) -> Int64 {
         guard let newest = context.state.remote.points.last else { return 0 }
         let age = context.now.wall.milliseconds(since: Timestamp(rawValue: newest.time))
         return settings.interval - min(max(0, age), settings.interval)
@@ -139,47 +139,47 @@ final class RestorePointCreator {
     ///
     /// A failure schedules a retry. A success starts the deletion of unreferenced objects, if that
     /// is due.
-    private func endRound(with result: Result<PointName, Fault>, _ settings: RestorePointSettings) {
+    private func finishAttempt(with result: Result<PointName, Fault>, _ settings: RestorePointSettings) {
         monitor.recordOutcome(result, of: .point)
         phase = .idle
         guard case .success(let name) = result else {
-            nextRoundTime = nextRoundTime.map {
-                min($0, context.now.milliseconds + Self.retryPause)
+            nextPointTime = nextPointTime.map {
+                min($0, context.now.milliseconds + Self.retryDelay)
             }
             return
         }
         pointCount += 1
-        let isSweepDue = name.number % settings.sweepCount == 0 || sweeper.isHeldByHeirs
+        let isSweepDue = name.number % settings.pointsPerSweep == 0 || sweeper.isBlockedByOtherClusters
         guard isSweepDue, pointCount > Self.pointsBeforeSweep else { return }
         phase = .awaitingSweep
-        sweeper.begin { self.phase = .idle }
+        sweeper.beginSweep { self.phase = .idle }
     }
 
     /// Makes one restore point: collects the states of all logs, and stores them in the bucket.
-    private func run(
+    private func createRestorePoint(
         in term: Term, _ settings: RestorePointSettings, then completion: @escaping Completion<PointName>
     ) {
         var draft = Draft(
             cluster: context.clusterID, random: context.random.next(), time: context.now.wall)
-        let round = Round(
+        let attempt = Attempt(
             term: term, time: draft.time, began: context.now.milliseconds,
             timeout: max(settings.interval, settings.timeoutMin))
         let attemptCount = context.state.remote.attemptCount
         Steps(monitor.checkFolder)
             .then { [self] _, next in loadLastPoint(then: next) }
             .then { [self] _, next throws(Fault) in
-                let pass = beginPass(of: round, endingAfterQuarters: 1)
-                poll(pass, for: try groupLogs(), after: lastPoint?.groupLogs ?? [], then: next)
+                let pass = beginPass(of: attempt, endingAfterQuarters: 1)
+                pollLeaders(pass, for: try groupLogs(), after: lastPoint?.groupLogs ?? [], then: next)
             }
             .map { rows in draft.groupLogs = rows }
             .then { [self] _, next throws(Fault) in
-                let pass = beginPass(of: round, endingAfterQuarters: 2)
-                poll(pass, for: try groupLogs(), after: lastPoint?.laterGroupLogs ?? [], then: next)
+                let pass = beginPass(of: attempt, endingAfterQuarters: 2)
+                pollLeaders(pass, for: try groupLogs(), after: lastPoint?.laterGroupLogs ?? [], then: next)
             }
             .map { rows in draft.laterGroupLogs = rows }
             .then { [self] _, next in
-                let pass = beginPass(of: round, endingAfterQuarters: 4)
-                poll(pass, for: partitions(), after: lastPoint?.partitions ?? [], then: next)
+                let pass = beginPass(of: attempt, endingAfterQuarters: 4)
+                pollLeaders(pass, for: userPartitions(), after: lastPoint?.partitions ?? [], then: next)
             }
             .map { rows in draft.partitions = rows }
             .then { [proposals] _, next in proposals.catchUp(then: next) }
@@ -187,7 +187,7 @@ final class RestorePointCreator {
                 guard context.state.remote.attemptCount == attemptCount else {
                     throw Fault(.overloaded, "a restore has replaced logs that the round has asked")
                 }
-                store(draft, in: term, keeping: settings.count, then: next)
+                store(draft, in: term, keeping: settings.retainedCount, then: next)
             }
             .run(then: completion)
     }
@@ -199,7 +199,7 @@ final class RestorePointCreator {
         guard name != lastPoint?.name else { return completion(.success(())) }
         lastPoint = nil
         guard let name else { return completion(.success(())) }
-        context.inBucket { bucket throws(BucketError) -> RestorePoint? in
+        context.withBucket { bucket throws(BucketError) -> RestorePoint? in
             do throws(BucketError) {
                 return try RestorePoint(name, of: cluster, in: bucket)
             } catch  where error.isLoss {
@@ -235,7 +235,7 @@ final class RestorePointCreator {
     }
 
     /// The values that stay the same while one restore point is made.
-    private struct Round {
+    private struct Attempt {
         /// The controller's term; a change of term fails the restore point.
         let term: Term
         /// The time of the restore point.
@@ -253,7 +253,7 @@ final class RestorePointCreator {
         /// A random number by which the leaders recognize repeated requests of this pass.
         let id: UInt64
         /// The values that all three passes of the restore point share.
-        let round: Round
+        let attempt: Attempt
         /// When this pass began, in milliseconds of the monotonic clock.
         let began: Int64
         /// When this pass stops waiting for leaders, in milliseconds of the monotonic clock.
@@ -267,22 +267,22 @@ final class RestorePointCreator {
 
     /// A log to include in the restore point.
     ///
-    /// If `isUploaded` is true, the controller waits until the log's records are in the bucket.
-    private typealias WantedLog = (log: LogID, isUploaded: Bool)
+    /// If `isTiered` is true, the controller waits until the log's records are in the bucket.
+    private typealias IncludedLog = (log: LogID, isTiered: Bool)
 
     /// Begins one pass of collecting log states for a restore point.
     ///
     /// The pass must end when the fraction `quarters`/4 of the restore point's timeout has elapsed.
-    private func beginPass(of round: Round, endingAfterQuarters quarters: Int64) -> Pass {
+    private func beginPass(of attempt: Attempt, endingAfterQuarters quarters: Int64) -> Pass {
         Pass(
-            id: context.random.next(), round: round, began: context.now.milliseconds,
-            deadline: round.began + round.timeout * quarters / 4)
+            id: context.random.next(), attempt: attempt, began: context.now.milliseconds,
+            deadline: attempt.began + attempt.timeout * quarters / 4)
     }
 
     /// Returns the logs that store consumer groups, to include in the restore point.
     ///
     /// Throws while a standalone server's groups are being moved to the groups topic.
-    private func groupLogs() throws(Fault) -> [WantedLog] {
+    private func groupLogs() throws(Fault) -> [IncludedLog] {
         let hasFolder = try ConsumerGroupsFolder(in: context.directory).exists()
         guard context.settings.layout.hasPeers else {
             return hasFolder ? [(LogID(.consumerGroups), true)] : []
@@ -293,30 +293,30 @@ final class RestorePointCreator {
     }
 
     /// Returns the partitions of all user topics, to include in the restore point.
-    private func partitions() -> [WantedLog] {
+    private func userPartitions() -> [IncludedLog] {
         let defaults = context.topicDefaults
         return context.state.topics.filter { !TopicName.isInternal($0.name) }.flatMap { topic in
-            let isUploaded = defaults.settings(of: topic).values.isUploading
+            let isTiered = defaults.settings(of: topic).values.isUploading
             return (0..<UInt32(topic.partitionCount)).map {
-                (LogID(topic: topic.id, partition: $0), isUploaded)
+                (LogID(topic: topic.id, partition: $0), isTiered)
             }
         }
     }
 
     /// Polls the leaders until each has reported what its logs have in the bucket, or the deadline
     /// has passed.
-    private func poll(
-        _ pass: Pass, for logs: [WantedLog], after earlier: [RestorePointRow],
+    private func pollLeaders(
+        _ pass: Pass, for logs: [IncludedLog], after earlier: [RestorePointRow],
         then completion: @escaping Completion<[RestorePointRow]>
     ) {
-        guard metadata.leadership?.term == pass.round.term else {
+        guard metadata.leadership?.term == pass.attempt.term else {
             return completion(.failure(Proposals.noController))
         }
         let now = context.now.milliseconds
         let missing = logs.filter { pass.rows[$0.log] == nil }
         let deadline =
-            missing.contains(where: \.isUploaded)
-            ? pass.deadline : pass.began + Self.localLogTimeout
+            missing.contains(where: \.isTiered)
+            ? pass.deadline : pass.began + Self.untieredLogTimeout
         guard !missing.isEmpty, now < deadline || !pass.hasPolled else {
             // Fail if the consumer groups have moved to the groups topic since the previous restore
             // point. That restore point has no state to reuse for a silent leader of the new topic.
@@ -328,7 +328,7 @@ final class RestorePointCreator {
         }
         requestRows(of: missing, for: pass, totalCount: logs.count) { [self] updated in
             let remaining = logs.filter { updated.rows[$0.log] != nil || !isDeleted($0.log) }
-            poll(updated, for: remaining, after: earlier, then: completion)
+            pollLeaders(updated, for: remaining, after: earlier, then: completion)
         }
     }
 
@@ -336,16 +336,16 @@ final class RestorePointCreator {
     ///
     /// It then waits for the backoff delay, unless all `totalCount` states have arrived.
     private func requestRows(
-        of missing: [WantedLog], for pass: Pass, totalCount: Int,
+        of missing: [IncludedLog], for pass: Pass, totalCount: Int,
         then resume: @escaping (Pass) -> Void
     ) {
         var pass = pass
         pass.hasPolled = true
         let logsByLeader = Dictionary(grouping: missing.map(\.log)) {
-            leader(of: $0) ?? context.own
+            leader(of: $0) ?? context.localServer
         }
         var openCount = logsByLeader.count
-        let uploaded = Set(missing.filter(\.isUploaded).map(\.log))
+        let uploaded = Set(missing.filter(\.isTiered).map(\.log))
         for (server, logs) in logsByLeader.sorted(by: { $0.key < $1.key }) {
             context.call(server, RestorePointRowsCall(round: pass.id, logs: logs)) { result in
                 openCount -= 1
@@ -380,14 +380,14 @@ final class RestorePointCreator {
     ///
     /// If a log's leader has not responded, the state and its time are copied from the previous
     /// restore point.
-    private func rows(of logs: [WantedLog], _ pass: Pass, after earlier: [RestorePointRow]) -> [RestorePointRow] {
+    private func rows(of logs: [IncludedLog], _ pass: Pass, after earlier: [RestorePointRow]) -> [RestorePointRow] {
         let earlier = Dictionary(earlier.map { ($0.log, $0) }) { first, _ in first }
-        return logs.map { log, isUploaded in
+        return logs.map { log, isTiered in
             let known = context.view.leader(of: log.group)?.term ?? .zero
             var row = pass.rows[log] ?? earlier[log] ?? RestorePointRow(log: log, state: nil, term: known)
             row.term = max(row.term, known)
-            if !isUploaded || pass.rows[log] != nil {
-                row.coverage = isUploaded ? .complete(upTo: pass.round.time) : .notTiered
+            if !isTiered || pass.rows[log] != nil {
+                row.coverage = isTiered ? .complete(upTo: pass.attempt.time) : .notTiered
             } else if !row.isTiered {
                 // A log that is absent from the previous restore point had no records at the time
                 // of that restore point.
@@ -405,9 +405,9 @@ final class RestorePointCreator {
         _ draft: Draft, in term: Term, keeping count: Int,
         then completion: @escaping Completion<PointName>
     ) {
-        Steps { [self] next in announce(draft, in: term, then: next) }
+        Steps { [self] next in reserveNumber(draft, in: term, then: next) }
             .then { [self] point, next in upload(point, then: next) }
-            .then { [self] point, next in keep(point, in: term, countMax: count, then: next) }
+            .then { [self] point, next in commitAsRetained(point, in: term, countMax: count, then: next) }
             .run(then: completion)
     }
 
@@ -415,7 +415,7 @@ final class RestorePointCreator {
     ///
     /// `completion` receives the restore point with that number and the current cluster state
     /// added.
-    private func announce(
+    private func reserveNumber(
         _ draft: Draft, in term: Term,
         then completion: @escaping Completion<RestorePoint>
     ) {
@@ -438,14 +438,14 @@ final class RestorePointCreator {
 
     private func upload(_ point: RestorePoint, then completion: @escaping Completion<RestorePoint>)
     {
-        context.inBucket { bucket throws(BucketError) in try point.write(to: bucket) }
+        context.withBucket { bucket throws(BucketError) in try point.write(to: bucket) }
             .map { _ in point }
             .run(then: completion)
     }
 
     /// Records an uploaded restore point in the metadata log, which retains the newest `countMax`
     /// restore points.
-    private func keep(
+    private func commitAsRetained(
         _ point: RestorePoint, in term: Term, countMax: Int,
         then completion: @escaping Completion<PointName>
     ) {
@@ -467,9 +467,9 @@ final class RestorePointCreator {
         then completion: @escaping Completion<Void>
     ) {
         Steps { [metadata, proposals] next in
-            proposals.offer(
+            proposals.submitOnce(
                 { state throws(Fault) in
-                    guard metadata.isControlling, metadata.leadership?.term == term,
+                    guard metadata.isActiveController, metadata.leadership?.term == term,
                         state.remote.restoration == nil
                     else { throw Proposals.noController }
                     return [ClusterEvent(decide(state))]

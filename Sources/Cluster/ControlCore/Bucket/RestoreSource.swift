@@ -81,7 +81,7 @@ struct RestoreSource: Sendable {
         // Verify the tail objects (the entries after the last uploaded segment) now. Once their
         // replay has begun, a damaged object can no longer be skipped.
         if skipsMissing { inspection.verification = .init(from: state.end.offset) }
-        let inventory = try onBucket { () throws(BucketError) in try inspection.run(bucket) }
+        let inventory = try convertingBucketError { () throws(BucketError) in try inspection.run(bucket) }
         if !skipsMissing, let loss = loss(in: inventory) { throw Fault(.dataLoss, loss.text) }
         return inventory
     }
@@ -91,7 +91,7 @@ struct RestoreSource: Sendable {
     ///
     /// Deletion spares the objects of a log's oldest manifest among the retained restore points. It
     /// also spares the objects of all later manifests.
-    func mayHaveSwept(_ replica: SurvivingReplica) -> Bool {
+    func mayHaveDeletedObjects(of replica: SurvivingReplica) -> Bool {
         let log = LogID(replica.group)
         guard let upload = replica.latestUpload, let newest = rows[log]?.state?.manifest.serial else {
             return false

@@ -35,18 +35,18 @@ struct RestoredGroupRecords {
     func forEachBatch(at now: Timestamp, _ body: (BatchBuffer) throws(Fault) -> Void) throws(Fault)
     {
         var entries: [KeyValue] = []
-        for (key, value) in try replay(source.point.groupLogs, at: now) {
-            if let record = try restored(key, value) { entries.append((record.key, record.value)) }
+        for (key, value) in try latestValues(source.point.groupLogs, at: now) {
+            if let record = try convertedRecord(key, value) { entries.append((record.key, record.value)) }
         }
-        for (key, value) in try replay(source.point.laterGroupLogs, at: now)
-        where try isEnding(key, value) {
+        for (key, value) in try latestValues(source.point.laterGroupLogs, at: now)
+        where try isEndingTransaction(key, value) {
             entries.append((key, value))
         }
         var builder = BatchBuilder()
         var size = 0
-        for (number, fact) in entries.enumerated() {
-            builder.append(key: fact.key, value: fact.value, timestamp: now)
-            size += fact.key.count + (fact.value?.count ?? 0)
+        for (number, entry) in entries.enumerated() {
+            builder.append(key: entry.key, value: entry.value, timestamp: now)
+            size += entry.key.count + (entry.value?.count ?? 0)
             guard size >= Self.batchSize || number == entries.count - 1 else { continue }
             try body(builder.finish())
             size = 0
@@ -56,7 +56,7 @@ struct RestoredGroupRecords {
     /// Reads an archived consumer group log, and returns the latest value of each key.
     ///
     /// The log is this partition of the groups topic, or the single log of a standalone server.
-    private func replay(_ rows: [RestorePointRow], at now: Timestamp) throws(Fault) -> [(
+    private func latestValues(_ rows: [RestorePointRow], at now: Timestamp) throws(Fault) -> [(
         key: [UInt8], value: [UInt8]
     )] {
         var latest: [[UInt8]: [UInt8]] = [:]
@@ -66,7 +66,7 @@ struct RestoredGroupRecords {
                     of: row, skipsMissing: skipsMissing, in: bucket, now: now)
             else { continue }
             var tail = TailReader(inventory, in: bucket)
-            while case let entries = try onBucket({ () throws(BucketError) in try tail.next() }),
+            while case let entries = try convertingBucketError({ () throws(BucketError) in try tail.next() }),
                 !entries.isEmpty
             {
                 for entry in entries where entry.kind == .batch {
@@ -93,7 +93,7 @@ struct RestoredGroupRecords {
         "the restore point has a record of consumer groups in an unsupported format")
 
     /// Converts a group record for the new cluster; returns `nil` if the record is not restored.
-    private func restored(_ key: [UInt8], _ value: [UInt8]) throws(Fault) -> GroupRecord? {
+    private func convertedRecord(_ key: [UInt8], _ value: [UInt8]) throws(Fault) -> GroupRecord? {
         // Skip transaction records. A malformed key fails below, when it is decoded as a group
         // record.
         guard (try? TransactionState.id(inKey: key)) == nil else { return nil }
@@ -101,13 +101,13 @@ struct RestoredGroupRecords {
             throw Self.unsupportedRecord
         }
         // Whether this partition of the groups topic stores the group.
-        func isHere(_ group: String) -> Bool { GroupsTopic.partition(of: group) == partition }
+        func storesGroup(_ group: String) -> Bool { GroupsTopic.partition(of: group) == partition }
         switch record {
-        case .offset(let group, let partition, var committed?) where isHere(group):
+        case .offset(let group, let partition, var committed?) where storesGroup(group):
             guard let topic = source.point.state.topic(partition.topic),
                 [0, topic.id.number].contains(committed.topicID)
             else { return nil }
-            let end = end(of: topic.id, partition.partition)
+            let end = endOffset(of: topic.id, partition.partition)
             // Lower `importRound`, so that later offset imports can overwrite this offset. The
             // value derives from the controller's term, and terms restart in the new cluster.
             committed.importRound = min(committed.importRound, 1)
@@ -116,18 +116,18 @@ struct RestoredGroupRecords {
                 committed.leaderEpoch = -1
             }
             return .offset(group: group, partition, committed)
-        case .shareState(let group, let partition, let state?) where isHere(group):
-            let end = end(of: TopicID(number: partition.topicID), partition.partition)
+        case .shareState(let group, let partition, let state?) where storesGroup(group):
+            let end = endOffset(of: TopicID(number: partition.topicID), partition.partition)
             return .shareState(
                 group: group, partition, ShareState(start: min(state.start, end.rawValue)))
-        case .consumerGroup(let group, let metadata) where metadata.isShare && isHere(group):
+        case .consumerGroup(let group, let metadata) where metadata.isShare && storesGroup(group):
             return record
         default: return nil
         }
     }
 
     /// The end offset of a partition after the restore.
-    private func end(of topic: TopicID, _ partition: Int32) -> Offset {
+    private func endOffset(of topic: TopicID, _ partition: Int32) -> Offset {
         source.rows[LogID(topic: topic, partition: UInt32(truncatingIfNeeded: partition))]?.end
             ?? .zero
     }
@@ -135,7 +135,7 @@ struct RestoredGroupRecords {
     /// Whether a record describes a transaction that is being committed or aborted.
     ///
     /// Only transactions that belong to this partition of the groups topic count.
-    private func isEnding(_ key: [UInt8], _ value: [UInt8]) throws(Fault) -> Bool {
+    private func isEndingTransaction(_ key: [UInt8], _ value: [UInt8]) throws(Fault) -> Bool {
         do throws(ByteReader.Malformed) {
             guard let id = try TransactionState.id(inKey: key) else { return false }
             var reader = ByteReader(value)

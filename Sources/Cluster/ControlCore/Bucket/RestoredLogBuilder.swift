@@ -48,7 +48,7 @@ struct RestoredLogBuilder: Sendable {
     }
 
     /// The encoded Raft configuration in which this server's replica is the only voter.
-    private var members: [UInt8] {
+    private var raftConfiguration: [UInt8] {
         Configuration(voters: [
             ReplicaID(identity.server, of: identity.store, assignment: seed.assignment)
         ])
@@ -56,32 +56,32 @@ struct RestoredLogBuilder: Sendable {
     }
 
     /// Builds the log; blocks on the bucket and on the disk.
-    func run(_ bucket: any Bucket) throws(Fault) {
+    func build(from bucket: any Bucket) throws(Fault) {
         try directory.build(folder) { path throws(Fault) in
-            let log = try onLog { () throws(LogError) in
+            let log = try convertingLogError { () throws(LogError) in
                 try Log(
                     directory: path, group: folder.topic.groupHash(partition: folder.partition),
                     on: directory.fileSystem, settings: settings, now: now, seed: random)
             }
             if filtersGroups, seed.log.topic == GroupsTopic.id {
-                let facts = RestoredGroupRecords(
+                let records = RestoredGroupRecords(
                     partition: Int(seed.log.partition), source: source, skipsMissing: skipsMissing,
                     bucket: bucket)
                 try beginTerm(of: log)
-                try facts.forEachBatch(at: now) { batch throws(Fault) in
+                try records.forEachBatch(at: now) { batch throws(Fault) in
                     if let error = log.append([batch], now: now).failure { throw fault(error) }
                 }
             } else if let row = source.rows[seed.log],
                 let inventory = try source.inventory(
                     of: row, skipsMissing: skipsMissing, in: bucket, now: now)
             {
-                try replay(inventory, from: bucket, into: log)
-                try continueArchive(inventory, in: bucket, of: log)
+                try copyTail(inventory, from: bucket, into: log)
+                try appendArchiveState(inventory, in: bucket, of: log)
             } else {
                 try beginTerm(of: log)
             }
             log.commit(upTo: log.lastIndex)
-            try onLog { () throws(LogError) in try log.close() }
+            try convertingLogError { () throws(LogError) in try log.close() }
         }
     }
 
@@ -99,20 +99,20 @@ struct RestoredLogBuilder: Sendable {
 
     /// Copies the archived entries after the last uploaded segment into the new log, and then
     /// begins a new term.
-    private func replay(_ inventory: ArchiveInventory, from bucket: any Bucket, into log: Log)
+    private func copyTail(_ inventory: ArchiveInventory, from bucket: any Bucket, into log: Log)
         throws(Fault)
     {
         var tail = TailReader(inventory, in: bucket)
-        var entries = try onBucket { () throws(BucketError) in try tail.next() }
+        var entries = try convertingBucketError { () throws(BucketError) in try tail.next() }
         let state = inventory.state
         let end = inventory.state.end
         if end.index > LogIndex(1) {
             // The term before the first entry is arbitrary, because no replica compares it with the
             // lost cluster's log.
-            try onLog { () throws(LogError) in
+            try convertingLogError { () throws(LogError) in
                 try log.reset(
                     after: end.index.previous, term: entries.first?.term ?? Term(seed.term - 1),
-                    offset: end.offset, configuration: members, now: now)
+                    offset: end.offset, configuration: raftConfiguration, now: now)
             }
         }
         while let first = entries.first {
@@ -122,12 +122,12 @@ struct RestoredLogBuilder: Sendable {
                 throw Fault(
                     .dataLoss, "the tail of \(seed.log.text) does not fit its restore point")
             }
-            try onLog { () throws(LogError) in
-                try log.append(replicated: entries.map(Self.neutralized)[...], now: now)
+            try convertingLogError { () throws(LogError) in
+                try log.append(replicated: entries.map(Self.withoutOldClusterState)[...], now: now)
                 log.commit(upTo: log.lastIndex)
                 if log.needsBackgroundSync { try log.sync() }
             }
-            entries = try onBucket { () throws(BucketError) in try tail.next() }
+            entries = try convertingBucketError { () throws(BucketError) in try tail.next() }
         }
         try beginTerm(of: log)
         let isWhole = inventory.tailGaps.isEmpty
@@ -135,7 +135,7 @@ struct RestoredLogBuilder: Sendable {
         // reused.
         while !isWhole, log.nextOffset < state.tailEnd.offset {
             let gap = log.gap(before: state.tailEnd.offset)
-            try onLog { () throws(LogError) in try log.append(replicated: [gap], now: now) }
+            try convertingLogError { () throws(LogError) in try log.append(replicated: [gap], now: now) }
             log.commit(upTo: log.lastIndex)
         }
         guard log.nextOffset == state.tailEnd.offset,
@@ -148,12 +148,12 @@ struct RestoredLogBuilder: Sendable {
 
     /// Appends the control entries that tell the new log where its archive is, and where the log
     /// starts.
-    private func continueArchive(_ inventory: ArchiveInventory, in bucket: any Bucket, of log: Log)
+    private func appendArchiveState(_ inventory: ArchiveInventory, in bucket: any Bucket, of log: Log)
         throws(Fault)
     {
-        var state = inventory.firstProblem == nil ? inventory.state : try rewrite(inventory, in: bucket)
+        var state = inventory.firstProblem == nil ? inventory.state : try writeManifestWithoutLostObjects(inventory, in: bucket)
         state.start = min(max(state.start, log.agreedStart), log.nextOffset)
-        try onLog { () throws(LogError) in
+        try convertingLogError { () throws(LogError) in
             _ = try log.appendControl(.state, payload: state.payload, now: now)
             if state.start > log.statedStart { _ = try log.appendStart(state.start, now: now) }
         }
@@ -163,7 +163,7 @@ struct RestoredLogBuilder: Sendable {
     ///
     /// Tail objects hold the entries after the last uploaded segment. If one is lost, the manifest
     /// lists none of them, and the replica's first upload writes those entries again.
-    private func rewrite(_ inventory: ArchiveInventory, in bucket: any Bucket) throws(Fault)
+    private func writeManifestWithoutLostObjects(_ inventory: ArchiveInventory, in bucket: any Bucket) throws(Fault)
         -> ArchiveState
     {
         var kept = inventory.state
@@ -186,7 +186,7 @@ struct RestoredLogBuilder: Sendable {
 
     /// Replaces an entry with a no-op if it holds the lost cluster's Raft configuration or archive
     /// state.
-    private static func neutralized(_ entry: LogEntry) -> LogEntry {
+    private static func withoutOldClusterState(_ entry: LogEntry) -> LogEntry {
         guard entry.kind == .configuration || entry.kind == .state && !entry.isMirrorMark else {
             return entry
         }
@@ -196,8 +196,8 @@ struct RestoredLogBuilder: Sendable {
     /// Begins the restored replica's term, with that replica as the only voter.
     private func beginTerm(of log: Log) throws(Fault) {
         log.beginTerm(Term(seed.term))
-        _ = try onLog { () throws(LogError) in
-            try log.appendControl(.configuration, payload: members, now: now)
+        _ = try convertingLogError { () throws(LogError) in
+            try log.appendControl(.configuration, payload: raftConfiguration, now: now)
         }
         log.commit(upTo: log.lastIndex)
     }
@@ -205,7 +205,7 @@ struct RestoredLogBuilder: Sendable {
     private func fault(_ error: LogError) -> Fault { Fault(error, of: seed.log.text) }
 
     /// Runs an operation on the log, and converts its error to a `Fault`.
-    private func onLog<Value>(_ body: () throws(LogError) -> Value) throws(Fault) -> Value {
+    private func convertingLogError<Value>(_ body: () throws(LogError) -> Value) throws(Fault) -> Value {
         try Result(catching: body).mapError(fault).get()
     }
 }

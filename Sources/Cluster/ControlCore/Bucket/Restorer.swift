@@ -27,9 +27,9 @@ final class Restorer {
     }
 
     /// Milliseconds for which a server builds restored logs before it commits its progress.
-    private static let reportInterval: Int64 = 1000
+    private static let progressInterval: Int64 = 1000
     /// Milliseconds after a failure before the next attempt.
-    private static let retryPause: Int64 = 3000
+    private static let retryDelay: Int64 = 3000
 
     private let context: ControlContext
     private let proposals: Proposals
@@ -61,24 +61,24 @@ final class Restorer {
             source = nil
             return monitor.recordOutcome(nil, of: .restore)
         }
-        let ownSeeds = restoration.seeds.indices.filter {
-            restoration.seeds[$0].server == context.own && !restoration.seeds[$0].isBuilt
+        let localSeeds = restoration.seeds.indices.filter {
+            restoration.seeds[$0].server == context.localServer && !restoration.seeds[$0].isBuilt
         }
-        let finishes = metadata.isControlling && restoration.builtCount == restoration.seeds.count
-        guard isReady, monitor.isVerified, !ownSeeds.isEmpty || finishes else { return }
+        let finishes = metadata.isActiveController && restoration.builtCount == restoration.seeds.count
+        guard isReady, monitor.isVerified, !localSeeds.isEmpty || finishes else { return }
         phase = .working
         Steps { [self] next in loadSource(of: restoration, then: next) }
             .then { [self] source, next in
                 if finishes {
-                    finish(restoration, attempt, from: source, then: next)
+                    commitCompletion(restoration, attempt, from: source, then: next)
                 } else {
-                    let deadline = context.now.milliseconds + Self.reportInterval
-                    build(
-                        ownSeeds[...], of: restoration, attempt, from: source, until: deadline,
+                    let deadline = context.now.milliseconds + Self.progressInterval
+                    buildLogs(
+                        localSeeds[...], of: restoration, attempt, from: source, until: deadline,
                         then: next)
                 }
             }
-            .run { [self] result in endStep(attempt, result) }
+            .run { [self] result in handleStepResult(attempt, result) }
     }
 
     /// Checks that a restore builds each log on one server only.
@@ -107,7 +107,7 @@ final class Restorer {
         if let source, source.point.cluster == cluster, source.point.name == name {
             return completion(.success(source))
         }
-        context.inBucket { bucket throws(BucketError) in
+        context.withBucket { bucket throws(BucketError) in
             RestoreSource(try RestorePoint(name, of: cluster, in: bucket))
         }
         .map { [self] loaded in
@@ -118,7 +118,7 @@ final class Restorer {
     }
 
     /// As the controller, commits the event that turns all restored logs into replicas.
-    private func finish(
+    private func commitCompletion(
         _ restoration: Restoration, _ attempt: UInt32, from source: RestoreSource,
         then completion: @escaping Completion<Void>
     ) {
@@ -132,13 +132,13 @@ final class Restorer {
     ///
     /// A success starts the next step. A transient failure is retried after a delay, and a
     /// permanent failure halts the restore.
-    private func endStep(_ attempt: UInt32, _ result: Result<Void, Fault>) {
+    private func handleStepResult(_ attempt: UInt32, _ result: Result<Void, Fault>) {
         guard case .failure(let fault) = result else {
             monitor.recordOutcome(nil, of: .restore)
             phase = .ready
             return tick()
         }
-        phase = .backingOff(until: context.now.milliseconds + Self.retryPause)
+        phase = .backingOff(until: context.now.milliseconds + Self.retryDelay)
         guard [.dataLoss, .unsupportedFormat].contains(fault.code),
             gate.level >= ClusterState.lastCopyLevel
         else { return monitor.recordOutcome(result, of: .restore) }
@@ -151,7 +151,7 @@ final class Restorer {
     /// Builds restored logs until the deadline, then commits which logs are built.
     ///
     /// - Parameter indexes: The positions in `restoration.seeds` of the logs to build.
-    private func build(
+    private func buildLogs(
         _ indexes: ArraySlice<Int>, of restoration: Restoration, _ attempt: UInt32,
         from source: RestoreSource, until deadline: Int64, after built: [UInt32] = [],
         then completion: @escaping Completion<Void>
@@ -167,10 +167,10 @@ final class Restorer {
             identity: context.settings.identity, directory: context.directory,
             now: context.now.wall,
             random: context.random.next())
-        context.inBackground { bucket throws(Fault) in try builder.run(bucket) }
+        context.inBackground { bucket throws(Fault) in try builder.build(from: bucket) }
             .then { [self] _, next in
-                reconciler.noteBuilt(builder.folder)
-                build(
+                reconciler.trackRestoredFolder(builder.folder)
+                buildLogs(
                     indexes.dropFirst(), of: restoration, attempt, from: source, until: deadline,
                     after: built + [UInt32(index)], then: next)
             }

@@ -25,7 +25,7 @@ package final class AccessChanges {
             Fault(.internalError, "the request produced no result"))
         proposals.submit { [self] state throws(Fault) in
             let (changes, value) = try decide(state.access)
-            for change in changes { try enable(change) }
+            for change in changes { try recordFeatureLevel(change) }
             decided = .success(value)
             return changes.map { .access($0) }
         } then: { result in
@@ -39,11 +39,11 @@ package final class AccessChanges {
     ///
     /// Without this check, servers on older releases would refuse the change while newer servers
     /// apply it.
-    private func enable(_ change: AccessChange) throws(Fault) {
+    private func recordFeatureLevel(_ change: AccessChange) throws(Fault) {
         if case .addRules(let rules) = change, rules.contains(where: \.isForGroup) {
             try gate.require(
                 ClusterState.groupRulesLevel, for: "a rule for a group", else: .invalidArgument)
-            try gate.mark(ClusterState.groupRulesLevel)
+            try gate.recordLevel(ClusterState.groupRulesLevel)
         }
         guard case .setCredentials(_, let credentials, _) = change else { return }
         for size in credentials.map(\.salt.count)
@@ -51,7 +51,7 @@ package final class AccessChanges {
             try gate.require(
                 ClusterState.topicRulesLevel, for: "a salt of \(size) bytes", else: .invalidArgument
             )
-            try gate.mark(ClusterState.topicRulesLevel)
+            try gate.recordLevel(ClusterState.topicRulesLevel)
         }
     }
 }

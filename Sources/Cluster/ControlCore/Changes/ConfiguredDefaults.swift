@@ -39,7 +39,7 @@ final class ConfiguredDefaults {
 
     /// Whether the topic defaults come from the server's configuration, as on a standalone server
     /// or the founder of a new cluster.
-    private var followsConfiguration: Bool {
+    private var usesConfiguredDefaults: Bool {
         context.state.topicDefaults.isEmpty && context.state.servers.count < 2
     }
 
@@ -47,27 +47,27 @@ final class ConfiguredDefaults {
     ///
     /// This runs before any replica is opened.
     func start() throws(Fault) {
-        guard followsConfiguration else { return }
+        guard usesConfiguredDefaults else { return }
         let configured = context.settings.topicDefaults
         if let last = try TopicDefaultsFile(in: context.directory).defaults {
             guard last.entries != configured.entries else { return }
-            try change(from: last, to: configured)
+            try beginChange(from: last, to: configured)
         } else if context.settings.layout.hasPeers {
             return
         }
         isFileOutdated = true
-        updateFile()
+        writeFileIfOutdated()
         beginCommittingOverrides()
     }
 
     /// Delays each new topic default that must not apply to existing topics.
     ///
     /// Also logs a warning if the new defaults shorten the retention of existing topics.
-    private func change(from last: TopicDefaults, to configured: TopicDefaults) throws(Fault) {
+    private func beginChange(from last: TopicDefaults, to configured: TopicDefaults) throws(Fault) {
         let verdict = try SettingsVerdict(
             from: last.settings, to: configured.settings, by: .defaults)
         if !verdict.kept.isEmpty {
-            context.heldDefaults = TopicDefaults(
+            context.previousDefaults = TopicDefaults(
                 verdict.settings, partitionCount: configured.partitionCount)
         }
         let shortened = try SettingsPlan(of: context.state.topics, from: last, to: configured)
@@ -81,24 +81,24 @@ final class ConfiguredDefaults {
     /// Retries writing the defaults file and committing the overrides, which can fail on a full
     /// disk.
     func tick() {
-        updateFile()
-        if metadata.isControlling { beginCommittingOverrides() }
+        writeFileIfOutdated()
+        if metadata.isActiveController { beginCommittingOverrides() }
     }
 
     /// Finishes a pending change of the topic defaults, and calls `completion` once the configured
     /// defaults are in effect.
-    func complete(then completion: @escaping Completion<Void>) {
-        guard context.heldDefaults != nil else { return completion(.success(())) }
+    func finishChange(then completion: @escaping Completion<Void>) {
+        guard context.previousDefaults != nil else { return completion(.success(())) }
         Steps(commitKeptSettings)
             .then { [self] plan, next throws(Fault) in
-                if let plan { log(plan.kept) }
-                guard plan?.keepingEvents.count ?? 0 <= DefaultsChanges.keepingMax else {
-                    return complete(then: next)
+                if let plan { logKeptSettings(plan.kept) }
+                guard plan?.keepingEvents.count ?? 0 <= DefaultsChanges.overridesPerProposalMax else {
+                    return finishChange(then: next)
                 }
-                if context.heldDefaults != nil {
+                if context.previousDefaults != nil {
                     try TopicDefaultsFile(context.settings.topicDefaults).write(in: context.directory)
                 }
-                context.heldDefaults = nil
+                context.previousDefaults = nil
                 isFileOutdated = false
                 next(.success(()))
             }
@@ -113,41 +113,41 @@ final class ConfiguredDefaults {
     private func commitKeptSettings(then completion: @escaping Completion<SettingsPlan?>) {
         var decided: SettingsPlan?
         proposals.submit(isExclusive: true) { [self] state throws(Fault) in
-            guard followsConfiguration else { return [] }
-            guard metadata.isControlling else { throw Proposals.noController }
+            guard usesConfiguredDefaults else { return [] }
+            guard metadata.isActiveController else { throw Proposals.noController }
             let plan = try SettingsPlan(
                 of: state.topics, from: context.topicDefaults, to: context.settings.topicDefaults)
-            try gate.mark(for: plan.kept.map(\.setting))
+            try gate.recordLevel(for: plan.kept.map(\.setting))
             decided = plan
-            return Array(plan.keepingEvents.prefix(DefaultsChanges.keepingMax))
+            return Array(plan.keepingEvents.prefix(DefaultsChanges.overridesPerProposalMax))
         } then: { result in
             completion(result.map { _ in decided })
         }
     }
 
     private func beginCommittingOverrides() {
-        guard context.heldDefaults != nil, !isCommittingOverrides else { return }
+        guard context.previousDefaults != nil, !isCommittingOverrides else { return }
         isCommittingOverrides = true
-        complete { [self] result in
+        finishChange { [self] result in
             isCommittingOverrides = false
-            if case .failure(let fault) = result { report(fault) }
+            if case .failure(let fault) = result { logFirstFailure(fault) }
         }
     }
 
     /// Writes the topic defaults in effect to the defaults file, if the file is out of date.
-    private func updateFile() {
+    private func writeFileIfOutdated() {
         guard isFileOutdated, context.failure == nil else { return }
         do throws(Fault) {
-            try TopicDefaultsFile(context.heldDefaults ?? context.settings.topicDefaults)
+            try TopicDefaultsFile(context.previousDefaults ?? context.settings.topicDefaults)
                 .write(in: context.directory)
             isFileOutdated = false
         } catch {
-            report(error)
+            logFirstFailure(error)
         }
     }
 
     /// Logs a warning for each old default that existing topics keep.
-    private func log(_ kept: [KeptSetting]) {
+    private func logKeptSettings(_ kept: [KeptSetting]) {
         for (setting, topics) in Dictionary(grouping: kept, by: { [$0.setting].text })
             .sorted(by: { $0.key < $1.key })
         {
@@ -158,7 +158,7 @@ final class ConfiguredDefaults {
     }
 
     /// Logs the first failure to store the changed topic defaults.
-    private func report(_ fault: Fault) {
+    private func logFirstFailure(_ fault: Fault) {
         guard !hasReportedFailure else { return }
         hasReportedFailure = true
         context.log(

@@ -18,7 +18,7 @@ package final class DefaultsChanges {
     /// The maximum number of topics per proposal that get an override to keep an old default.
     ///
     /// The events of a proposal must fit into one batch.
-    static let keepingMax = 500
+    static let overridesPerProposalMax = 500
 
     private let context: ControlContext
     private let proposals: Proposals
@@ -47,10 +47,10 @@ package final class DefaultsChanges {
     ) throws(Fault) {
         let call = try checkedCall(set: changes, reset: reset)
         guard !changes.isEmpty || !reset.isEmpty else { return completion(.success([])) }
-        Steps(review)
+        Steps(compareServerSettings)
             .map { review throws(Fault) in try review.checkChange() }
             .then { [proposals] _, next in proposals.awaitLatestState(then: next) }
-            .then { [self] _, next throws(Fault) in try send(call, then: next) }
+            .then { [self] _, next throws(Fault) in try sendToController(call, then: next) }
             .run(then: completion)
     }
 
@@ -78,11 +78,11 @@ package final class DefaultsChanges {
         try checkLevel(of: changes)
         try gate.check(changes)
         let call = TopicDefaultsCall(set: changes, reset: Set(reset).sorted())
-        try TopicChecks(context).checkLimits(of: changes)
+        try TopicChecks(context).checkMessageSizeLimit(of: changes)
         try TopicChecks(context).checkBucket(for: changes)
         // Computing the new defaults validates the names and values, which also bounds the call's
         // size.
-        _ = try entries(after: call)
+        _ = try resultingDefaults(after: call)
         return call
     }
 
@@ -91,7 +91,7 @@ package final class DefaultsChanges {
     /// Throws if topics must keep an old default, but the controller's release may be too old to
     /// give them overrides.
     private func checkedPlan(of call: TopicDefaultsCall) throws(Fault) -> SettingsPlan {
-        let plan = try plan(for: entries(after: call))
+        let plan = try plan(for: resultingDefaults(after: call))
         guard let first = plan.kept.first, context.state.servers.count > 1,
             gate.level < ClusterState.lastCopyLevel
         else { return plan }
@@ -106,13 +106,13 @@ package final class DefaultsChanges {
     }
 
     /// Sends a change to the controller, and waits until this server has applied it.
-    private func send(_ call: TopicDefaultsCall, then completion: @escaping Completion<[KeptSetting]>)
+    private func sendToController(_ call: TopicDefaultsCall, then completion: @escaping Completion<[KeptSetting]>)
         throws(Fault)
     {
         _ = try checkedPlan(of: call)
         let before = context.state
         Steps { [context] next in
-            context.call(context.view.controller ?? context.own, call, then: next)
+            context.call(context.view.controller ?? context.localServer, call, then: next)
         }
         .then { [metadata] end, next in
             metadata.awaitApplied(end, within: Proposals.timeout, then: next)
@@ -126,10 +126,10 @@ package final class DefaultsChanges {
 
     /// Stores the configured topic defaults in the metadata log of an upgraded cluster, if all
     /// servers are configured with the same defaults.
-    func adoptIfAgreed() {
-        review { [self] result in
+    func storeIfServersAgree() {
+        compareServerSettings { [self] result in
             guard let agreed = result.value?.agreedDefaults else { return }
-            record { [context] in
+            commitDefaults { [context] in
                 context.state.topicDefaults.isEmpty ? agreed : nil
             } then: { [context] result in
                 guard case .failure(let fault) = result else { return }
@@ -140,17 +140,17 @@ package final class DefaultsChanges {
 
     func register(in handlers: inout PeerHandlers) {
         handlers.add(TopicDefaultsCall.self) { [self] call, _, completion in
-            record({ () throws(Fault) in try self.entries(after: call) }, then: completion)
+            commitDefaults({ () throws(Fault) in try self.resultingDefaults(after: call) }, then: completion)
         }
     }
 
     /// Asks the connected servers for their topic settings, and compares the responses that arrive
     /// in time.
-    private func review(then completion: @escaping Completion<TopicSettingsReview>) {
-        let connected = context.view.reachable + [context.own]
+    private func compareServerSettings(then completion: @escaping Completion<TopicSettingsReview>) {
+        let connected = context.view.reachableServers + [context.localServer]
         context.gather(StatusReportCall(), from: connected, atMost: 900) { [context] responses in
             let survey = ClusterSurvey(
-                asker: context.own, cluster: context.state, connected: Set(connected),
+                asker: context.localServer, cluster: context.state, connected: Set(connected),
                 answers: responses.mapValues { ClusterSurvey.Answer($0.report) })
             completion(.success(TopicSettingsReview(of: survey)))
         }
@@ -166,7 +166,7 @@ package final class DefaultsChanges {
     }
 
     /// The topic defaults that result from applying a change to the current defaults.
-    private func entries(after call: TopicDefaultsCall) throws(Fault) -> [TopicOverride] {
+    private func resultingDefaults(after call: TopicDefaultsCall) throws(Fault) -> [TopicOverride] {
         try TopicDefaults.entries(
             of: context.state, configured: context.settings.topicDefaults, set: call.set,
             reset: call.reset)
@@ -184,30 +184,30 @@ package final class DefaultsChanges {
     /// If `decide` returns `nil`, nothing changes.
     ///
     /// If many topics must keep old values, separate proposals commit their overrides first.
-    private func record(
+    private func commitDefaults(
         _ decide: @escaping () throws(Fault) -> [TopicOverride]?,
         then completion: @escaping Completion<Offset>
     ) {
         var isLast = true
         // Make only one attempt, in the term in which the defaults were computed, so that no other
         // controller can commit a change in between.
-        proposals.offer(isExclusive: true) { [self] _ throws(Fault) in
-            guard metadata.isControlling else { throw Proposals.noController }
+        proposals.submitOnce(isExclusive: true) { [self] _ throws(Fault) in
+            guard metadata.isActiveController else { throw Proposals.noController }
             guard let entries = try decide() else { return [] }
             try checkLevel(of: entries)
             let keeping = try plan(for: entries).keepingEvents
-            isLast = keeping.count <= Self.keepingMax
+            isLast = keeping.count <= Self.overridesPerProposalMax
             return isLast
                 ? keeping + [.topic(.setDefaults(entries))]
-                : Array(keeping.prefix(Self.keepingMax))
+                : Array(keeping.prefix(Self.overridesPerProposalMax))
         } then: { [self] result in
             do throws(Fault) {
                 _ = try Proposals.requireAccepted(result.get())
             } catch {
                 return completion(.failure(error))
             }
-            guard isLast else { return record(decide, then: completion) }
-            completion(.success(metadata.next))
+            guard isLast else { return commitDefaults(decide, then: completion) }
+            completion(.success(metadata.nextOffset))
         }
     }
 }

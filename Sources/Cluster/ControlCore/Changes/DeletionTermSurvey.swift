@@ -29,7 +29,7 @@ struct DeletionTermSurvey {
     ///
     /// This server knows no term for such a partition if it has restarted since the partition's
     /// last election.
-    func ask(about topics: [ClusterState.Topic], then resume: @escaping (TermsByGroup) -> Void) {
+    func collectTerms(of topics: [ClusterState.Topic], then resume: @escaping (TermsByGroup) -> Void) {
         let view = context.view
         guard view.state.featureLevel >= ClusterState.epochLevel, !topics.isEmpty else {
             return resume([:])
@@ -41,16 +41,16 @@ struct DeletionTermSurvey {
                 .flatMap { $0.1.replicas.map(\.server) }
         }
         context.gather(
-            ListReplicasCall(lost: [], isFinal: false),
+            ListReplicasCall(lost: [], fencesLostServers: false),
             from: Set(servers).filter(view.isConnected).sorted(), atMost: Self.timeout
         ) { responses in
-            var stored: TermsByGroup = [:]
+            var reportedTerms: TermsByGroup = [:]
             for (server, response) in responses {
                 for replica in response.replicas where ids.contains(replica.group.topic) {
-                    stored[replica.group, default: [:]][server] = replica.survivor.term
+                    reportedTerms[replica.group, default: [:]][server] = replica.survivor.term
                 }
             }
-            resume(stored)
+            resume(reportedTerms)
         }
     }
 
@@ -60,8 +60,9 @@ struct DeletionTermSurvey {
     ///
     /// In that case, a standalone server records the terms in a file of its data directory.
     ///
-    /// - Parameter stored: The terms that replicas have reported to ``ask(about:then:)``.
-    func prepareDeletion(of topics: [ClusterState.Topic], _ stored: TermsByGroup) throws(Fault)
+    /// - Parameter reportedTerms: The terms that replicas have reported to
+    ///   ``collectTerms(of:then:)``.
+    func prepareDeletion(of topics: [ClusterState.Topic], _ reportedTerms: TermsByGroup) throws(Fault)
         -> UInt64?
     {
         let terms = topics.flatMap { topic in
@@ -73,8 +74,8 @@ struct DeletionTermSurvey {
             if !context.settings.layout.hasPeers { countDeletion(of: terms) }
             return nil
         }
-        try gate.mark(ClusterState.epochLevel)
-        let bounds = topics.map { max($0.initialTerm, highestTerm(of: $0, stored).rawValue) }
+        try gate.recordLevel(ClusterState.epochLevel)
+        let bounds = topics.map { max($0.initialTerm, highestTerm(of: $0, reportedTerms).rawValue) }
         // `cluster recover` may raise a term before the event is committed.
         return (bounds + terms.map(\.rawValue)).reduce(0, max) + Survivors.termGap
     }
@@ -86,16 +87,16 @@ struct DeletionTermSurvey {
     /// A majority of the voters knows each leader's term. If fewer voters have reported, a majority
     /// recovery may have raised the term unnoticed. The bound then leaves room for one such
     /// recovery.
-    private func highestTerm(of topic: ClusterState.Topic, _ stored: TermsByGroup) -> Term {
+    private func highestTerm(of topic: ClusterState.Topic, _ reportedTerms: TermsByGroup) -> Term {
         topic.placements.enumerated().flatMap { number, placement -> [Term] in
             let group = RaftGroupID(topic: topic.id, partition: number)
-            let reported = stored[group] ?? [:]
+            let reported = reportedTerms[group] ?? [:]
             let voters = placement.wanted.voters
             let isKnown =
                 hasConnectedLeader(group)
                 || placement.replicas.allSatisfy { reported[$0.server] != nil }
                 || placement.isSettled && voters.count { reported[$0] != nil } > voters.count / 2
-            return reported.values + (isKnown ? [] : [TermBound.after(placement, of: topic)])
+            return reported.values + (isKnown ? [] : [TermBound.aboveNextRecovery(of: placement, in: topic)])
         }.max() ?? .zero
     }
 
@@ -114,7 +115,7 @@ struct DeletionTermSurvey {
         // After a storage failure the deletion is refused anyway, and the data directory's path may
         // now lead to a different directory.
         guard context.failure == nil else { return }
-        for term in terms { context.deletedTerms.noteDeletion(inTerm: term) }
+        for term in terms { context.deletedTerms.recordDeletion(inTerm: term) }
         do throws(Fault) {
             let term = context.metadataTerm
             try context.deletedTerms.countDeletion(metadataTerm: term)

@@ -19,9 +19,9 @@ package final class GroupChanges {
     /// `store.id`.
     ///
     /// A local group coordinator calls this before it stores records of that protocol.
-    package func enable(_ name: String, level: UInt16) throws(Fault) {
+    package func enableProtocol(_ name: String, level: UInt16) throws(Fault) {
         try gate.require(level, for: name, else: .invalidArgument)
-        try gate.mark(level)
+        try gate.recordLevel(level)
     }
 
     /// Sets and resets settings of a consumer group or share group.
@@ -38,7 +38,7 @@ package final class GroupChanges {
                 try DeadLetterTopic.find(name, in: state, prefix: deadLetterPrefix)
             }
             guard !validateOnly else { return [] }
-            try gate.mark(change.featureLevel)
+            try gate.recordLevel(change.featureLevel)
             return [.group(change)]
         }
     }

@@ -12,14 +12,14 @@ package final class LeaderChanges {
     private static let transferTimeout: Int64 = 5000
 
     private let context: ControlContext
-    private let stopping: ShutdownGate
+    private let shutdown: ShutdownGate
     /// The Raft groups whose leadership transfer has ended since ``handOver(within:then:)`` was
     /// last called.
     private var transferred: Set<RaftGroupID> = []
 
-    init(_ context: ControlContext, _ stopping: ShutdownGate) {
+    init(_ context: ControlContext, _ shutdown: ShutdownGate) {
         self.context = context
-        self.stopping = stopping
+        self.shutdown = shutdown
     }
 
     /// Transfers a partition's leadership to its preferred replica, and tells `completion` whether
@@ -37,7 +37,7 @@ package final class LeaderChanges {
         let group = RaftGroupID(topic: topic.id, partition: number)
         let replicas = topic.placements[number].wanted.servers
         // A sole replica counts as the leader, even before its election.
-        guard let preferred = replicas.first, replicas != [view.own] else {
+        guard let preferred = replicas.first, replicas != [view.localServer] else {
             return completion(.success(false))
         }
         guard let leader = view.leader(of: group)?.server else {
@@ -49,7 +49,7 @@ package final class LeaderChanges {
         }
         let late = Fault(.overloaded, "server \(preferred) cannot lead \(name)-\(number) yet")
         Steps { [context] next in
-            context.call(leader, TransferLeadershipCall(group: group, heir: preferred), then: next)
+            context.call(leader, TransferLeadershipCall(group: group, newLeader: preferred), then: next)
         }
         .then { [context] _, next in
             context.wait(
@@ -65,12 +65,12 @@ package final class LeaderChanges {
     ///
     /// Calls `completion` once the transfers have ended, or after a timeout.
     package func handOver(within milliseconds: Int64, then completion: @escaping Completion<Void>) {
-        stopping.leave()
+        shutdown.interruptWait()
         // Other servers refuse transfers from a server that has failed.
         guard context.failure == nil else { return completion(.success(())) }
         var groups: [RaftGroupID]?
         transferred = []
-        context.ask(.handOver) { result in
+        context.askReplicas(.handOver) { result in
             if case .success(let response) = result {
                 groups = response.transfers
             } else {
@@ -81,17 +81,17 @@ package final class LeaderChanges {
             groups.map { $0.count <= transferred.count && transferred.isSuperset(of: $0) } ?? false
         } then: { [context] _ in
             // Raft groups that this server still leads hold elections once it has stopped.
-            context.outputs.append(.tell(context.view.connections, .stopping))
+            context.outputs.append(.notify(context.view.connectedServers, .stopping))
             completion(.success(()))
         }
     }
 
     /// Records that the leadership transfer of a Raft group has succeeded or failed.
-    func noteEnd(ofTransferOf group: RaftGroupID) { transferred.insert(group) }
+    func recordTransferEnd(of group: RaftGroupID) { transferred.insert(group) }
 
     func register(in handlers: inout PeerHandlers) {
         handlers.add(TransferLeadershipCall.self) { [context] call, _, completion in
-            context.ask(.transfer(call.group, to: call.heir)) {
+            context.askReplicas(.transfer(call.group, to: call.newLeader)) {
                 completion($0.map { _ in NoContent() })
             }
         }

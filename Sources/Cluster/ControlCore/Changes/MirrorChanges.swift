@@ -35,7 +35,7 @@ package final class MirrorChanges {
     package func add(_ mirror: Mirror, then completion: @escaping Completion<Void>) throws(Fault) {
         try checkLevel()
         try context.state.check(adding: mirror)
-        try gate.mark(ClusterState.mirrorsLevel)
+        try gate.recordLevel(ClusterState.mirrorsLevel)
         let gap = Int64.random(in: Self.producerIDGaps, using: &context.random)
         try commit([.add(mirror, producerIDGap: gap)], then: completion)
     }
@@ -65,11 +65,11 @@ package final class MirrorChanges {
                 hint: "Upgrade all servers; or pause the mirror, delete its topics and remove it.")
         }
         let terms = DeletionTermSurvey(context, gate)
-        terms.ask(about: try context.state.topics(abandoning: name)) { [gate, proposals] stored in
+        terms.collectTerms(of: try context.state.topics(abandoning: name)) { [gate, proposals] reportedTerms in
             proposals.propose(then: completion) { state throws(Fault) in
                 let topics = try state.topics(abandoning: name, permitted: ids)
-                try gate.mark(ClusterState.lastCopyLevel)
-                let lastTerm = try terms.prepareDeletion(of: topics, stored) ?? 0
+                try gate.recordLevel(ClusterState.lastCopyLevel)
+                let lastTerm = try terms.prepareDeletion(of: topics, reportedTerms) ?? 0
                 return [ClusterEvent(mirror: .abandon(name, topics: ids, lastTerm: lastTerm))]
             }
         }

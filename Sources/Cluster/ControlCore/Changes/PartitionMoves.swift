@@ -26,7 +26,7 @@ package final class PartitionMoves {
         then completion: @escaping Completion<Void>
     ) throws(Fault) {
         // On a standalone server, a reassignment to the server itself is a no-op.
-        if !context.settings.layout.hasPeers, targets == [context.own] {
+        if !context.settings.layout.hasPeers, targets == [context.localServer] {
             _ = try topic(name, having: number)
             return completion(.success(()))
         }
@@ -40,12 +40,12 @@ package final class PartitionMoves {
                         + "\(targets.count) servers were specified")
             }
             for server in targets where !present.servers.contains(server) {
-                try TopicChecks(context).checkTakesReplicas(server, mayBeSilent: false)
+                try TopicChecks(context).checkAcceptsReplicas(server, mayBeUnreachable: false)
             }
             let wanted = present.moved(to: targets)
             guard wanted != present else { return [] }
             try RackSpread(context.view.loads).checkMove(from: present, to: wanted)
-            return [.topic(try change(topic, number, to: wanted))]
+            return [.topic(try reassignment(topic, number, to: wanted))]
         }
     }
 
@@ -56,7 +56,7 @@ package final class PartitionMoves {
             let topic = try topic(name, having: number)
             let placement = topic.placements[number]
             let wanted = placement.wanted.moved(to: placement.settledServers)
-            return wanted == placement.wanted ? [] : [.topic(try change(topic, number, to: wanted))]
+            return wanted == placement.wanted ? [] : [.topic(try reassignment(topic, number, to: wanted))]
         }
     }
 
@@ -73,7 +73,7 @@ package final class PartitionMoves {
 
     /// Returns the change that moves a partition to the `wanted` replicas, after validating any
     /// change of the replication factor.
-    private func change(
+    private func reassignment(
         _ topic: ClusterState.Topic, _ number: Int, to wanted: ReplicaSet
     ) throws(Fault) -> TopicChange {
         let placement = topic.placements[number]
@@ -91,8 +91,8 @@ package final class PartitionMoves {
         try gate.require(
             ClusterState.settingsLevel, for: "changing the replication factor of one partition",
             else: .invalidArgument)
-        try TopicChecks.check(topic.overrides, voterCount: wanted.voters.count)
-        try gate.mark(ClusterState.settingsLevel)
+        try TopicChecks.checkMinInSyncReplicas(topic.overrides, voterCount: wanted.voters.count)
+        try gate.recordLevel(ClusterState.settingsLevel)
         return .reassign(
             id: topic.id, partition: UInt32(number), assignment: placement.assignment, wanted)
     }

@@ -32,7 +32,7 @@ package final class ProducerIDs {
     /// First records in `store.id` the feature level that transactions need.
     package func allocateTransactional(then completion: @escaping Completion<Int64>) throws(Fault) {
         try gate.require(ClusterState.transactionsLevel, for: "a transaction", else: .unreachable)
-        try gate.mark(ClusterState.transactionsLevel)
+        try gate.recordLevel(ClusterState.transactionsLevel)
         allocate(then: completion)
     }
 
@@ -43,7 +43,7 @@ package final class ProducerIDs {
         waiting.append(completion)
         guard waiting.count == 1 else { return }
         proposals.submit { [context] _ in
-            [.server(.takeProducerIDs(context.own, count: Self.blockSize))]
+            [.server(.takeProducerIDs(context.localServer, count: Self.blockSize))]
         } then: { [self] result in
             let callers = waiting
             waiting = []

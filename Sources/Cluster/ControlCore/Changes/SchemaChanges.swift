@@ -11,7 +11,7 @@ internal import Replication
 package final class SchemaChanges {
     /// Milliseconds between two attempts to catch up with the controller, for example during an
     /// election.
-    private static let pause: Int64 = 100
+    private static let retryDelay: Int64 = 100
 
     private let context: ControlContext
     private let proposals: Proposals
@@ -39,7 +39,7 @@ package final class SchemaChanges {
             try gate.require(
                 ClusterState.schemasLevel, for: "the schema registry", else: .invalidArgument)
             try state.registry.checkRevisions(of: change)
-            try gate.mark(ClusterState.schemasLevel)
+            try gate.recordLevel(ClusterState.schemasLevel)
             guard !context.settings.layout.hasPeers else { return [.schema(change)] }
             return [.schema(change.settled(in: state.registry, idsUpTo: metadata.schemaIDsLost))]
         } then: { [context] result in
@@ -63,10 +63,10 @@ package final class SchemaChanges {
             outcome != nil
         } then: { [self] _ in
             if case .success = outcome { return completion(.success(true)) }
-            guard context.now.milliseconds + Self.pause < deadline else {
+            guard context.now.milliseconds + Self.retryDelay < deadline else {
                 return completion(.success(false))
             }
-            context.after(milliseconds: Self.pause) {
+            context.after(milliseconds: Self.retryDelay) {
                 self.catchUp(until: deadline, then: completion)
             }
         }

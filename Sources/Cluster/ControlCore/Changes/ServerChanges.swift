@@ -21,7 +21,7 @@ package final class ServerChanges {
     }
 
     /// Throws unless this server is in a cluster whose feature level supports reassignment.
-    package func checkCluster() throws(Fault) {
+    package func checkSupportsReassignment() throws(Fault) {
         try context.settings.layout.requireCluster()
         guard context.state.featureLevel >= ClusterState.movingLevel else {
             throw Fault(
@@ -36,7 +36,7 @@ package final class ServerChanges {
         then completion: @escaping Completion<Void>, _ decide: @escaping Proposals.Decision
     ) {
         proposals.propose(then: completion) { state throws(Fault) in
-            try self.checkCluster()
+            try self.checkSupportsReassignment()
             return try decide(state)
         }
     }
@@ -45,7 +45,7 @@ package final class ServerChanges {
     package func setMode(
         _ mode: ServerMode, of number: UInt32, then completion: @escaping Completion<Void>
     ) {
-        let finish = mode == .draining ? acceptingRemoval(of: number, completion) : completion
+        let finish = mode == .draining ? succeedingIfRemoved(of: number, completion) : completion
         propose(then: finish) { [self] state throws(Fault) in
             // Propose even an apparent no-op: this server may not have applied another server's
             // change yet.
@@ -62,7 +62,7 @@ package final class ServerChanges {
 
     /// Permanently removes a drained server from the cluster.
     package func remove(_ number: UInt32, then completion: @escaping Completion<Void>) {
-        propose(then: acceptingRemoval(of: number, completion)) { [context] _ throws(Fault) in
+        propose(then: succeedingIfRemoved(of: number, completion)) { [context] _ throws(Fault) in
             // Removing the only voter would make all further changes impossible.
             guard !context.view.controllers.contains(number) else {
                 throw Fault(
@@ -77,7 +77,7 @@ package final class ServerChanges {
     ///
     /// The controller removes replaced servers by itself, and may do so before an operator's
     /// request arrives.
-    private func acceptingRemoval(
+    private func succeedingIfRemoved(
         of number: UInt32, _ completion: @escaping Completion<Void>
     ) -> Completion<Void> {
         { [context] result in
@@ -87,11 +87,12 @@ package final class ServerChanges {
 
     /// Drains a stopped server, and calls `completion` once the server can be removed.
     ///
-    /// Fails with ``Faults/ErrorCode/deadlineExceeded`` while its replicas are still being replaced.
+    /// Fails with ``Faults/ErrorCode/deadlineExceeded`` while its replicas are still being
+    /// replaced.
     package func drainStopped(
         _ number: UInt32, then completion: @escaping Completion<Void>
     ) throws(Fault) {
-        guard context.settings.layout.hasPeers || number == context.own,
+        guard context.settings.layout.hasPeers || number == context.localServer,
             !context.state.hasRemoved(number)
         else {
             throw ClusterState.noServer(number)
@@ -99,7 +100,7 @@ package final class ServerChanges {
         let view = context.view
         guard
             view.state.server(number)?.mode == .draining
-                || !view.isConnected(number) && !view.isRelayed(number)
+                || !view.isConnected(number) && !view.isReachableIndirectly(number)
         else {
             throw Fault(
                 .invalidArgument, "server \(number) is running",
@@ -127,18 +128,18 @@ package final class ServerChanges {
     /// reassignments.
     ///
     /// - Parameter completion: Receives the number of moves that were proposed.
-    package func begin(_ moves: [BalancePlan.Move], then completion: @escaping Completion<Int>) {
+    package func startRebalancing(_ moves: [BalancePlan.Move], then completion: @escaping Completion<Int>) {
         Steps { [proposals] next in proposals.awaitController(then: next) }
-            .then { [self] _, next in offer(moves, then: next) }
+            .then { [self] _, next in proposeMoves(moves, then: next) }
             .run(then: completion)
     }
 
     /// Proposes partition moves, up to the limit on concurrent reassignments.
     ///
     /// If one move is refused, the other moves still start.
-    private func offer(_ moves: [BalancePlan.Move], then completion: @escaping Completion<Int>) {
+    private func proposeMoves(_ moves: [BalancePlan.Move], then completion: @escaping Completion<Int>) {
         var count = 0
-        proposals.offer { state throws(Fault) in
+        proposals.submitOnce { state throws(Fault) in
             let room = PlacementPlan.movesMax - state.movingCount
             guard room > 0 else {
                 throw Fault(
@@ -158,7 +159,7 @@ package final class ServerChanges {
 
     /// Throws if a partition or the metadata log would lose its majority while the server is away.
     private func checkMaintenance(of number: UInt32, in state: ClusterState) throws(Fault) {
-        let silent = context.view.silent
+        let silent = context.view.unreachableServers
         let away = silent.union(
             state.servers.filter { $0.mode == .maintenance }.map(\.number) + [number])
         try state.checkMajorities(without: away, of: number)

@@ -11,7 +11,7 @@ package final class ThrottleChanges {
     /// The range to which a throttle is clamped, in bytes a second.
     ///
     /// A lower rate would stall repairs and lagging followers.
-    private static let rates: ClosedRange<UInt64> = (64 << 10)...(1 << 40)
+    private static let rateLimits: ClosedRange<UInt64> = (64 << 10)...(1 << 40)
 
     private let context: ControlContext
     private let proposals: Proposals
@@ -47,7 +47,7 @@ package final class ThrottleChanges {
             guard !changes.isEmpty, !isVoid || mayLag else { return [] }
             try gate.require(level, for: "a throttle", else: .invalidSetting)
             guard !validateOnly else { return [] }
-            try gate.mark(level)
+            try gate.recordLevel(level)
             return [.server(.setThrottles(changes))]
         }
     }
@@ -55,21 +55,21 @@ package final class ThrottleChanges {
     /// Updates the configured limit on the copy rate, which applies unless a throttle is set.
     package func configure(bytesPerSecond: Int) {
         configuredRate = bytesPerSecond
-        follow()
+        updateCopyRate()
     }
 
     /// Sends the effective copy rate to the local replicas, if it has changed.
-    func follow() {
+    func updateCopyRate() {
         let state = context.state
         let throttle =
-            state.throttle(.leader, of: context.own)
+            state.throttle(.leader, of: context.localServer)
             ?? state.throttle(.leader, of: Throttle.allServers)
         let rate =
-            throttle.map { Int(min(max($0, Self.rates.lowerBound), Self.rates.upperBound)) }
+            throttle.map { Int(min(max($0, Self.rateLimits.lowerBound), Self.rateLimits.upperBound)) }
             ?? configuredRate
         guard rate != effectiveRate else { return }
         effectiveRate = rate
-        context.command(.setCopyRate(bytesPerSecond: rate))
+        context.tellReplicas(.setCopyRate(bytesPerSecond: rate))
         context.log(
             .notice, "replication throttle changed",
             ["bytes_per_second": "\(rate)", "source": throttle == nil ? "settings" : "throttle"])

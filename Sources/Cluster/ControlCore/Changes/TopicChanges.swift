@@ -15,7 +15,7 @@ internal import Replication
 package final class TopicChanges {
     /// The topic settings that a request to replace all settings leaves unchanged, because Kafka
     /// does not have them.
-    private static let keptSettings = [ClusterState.Topic.replicasSetting, "durability"]
+    private static let nonKafkaSettings = [ClusterState.Topic.replicasSetting, "durability"]
 
     private let context: ControlContext
     private let proposals: Proposals
@@ -46,8 +46,8 @@ package final class TopicChanges {
         let count = assignment?.count ?? partitionCount ?? context.topicDefaults.partitionCount
         try ClusterState.Topic.check(partitionCount: count)
         let overrides = try [TopicOverride]().changed(set: settings, reset: [])
-        try checks.checkLimits(of: overrides)
-        try TopicChecks.checkLags(in: overrides)
+        try checks.checkMessageSizeLimit(of: overrides)
+        try TopicChecks.checkCompactionLags(in: overrides)
         try gate.check(overrides)
         try checks.checkBucket(for: overrides)
         propose(validateOnly: validateOnly, then: completion) { [self] state throws(Fault) in
@@ -55,7 +55,7 @@ package final class TopicChanges {
             let id = TopicID(high: context.random.next(), low: context.random.next())
             var topic = ClusterState.Topic(
                 id: id, name: name, partitionCount: count, overrides: overrides)
-            let partitions = try place(
+            let partitions = try placeNewTopic(
                 &topic, asked: assignment.map { .fixed($0[0].count) } ?? replicas,
                 assigned: assignment?.map { ReplicaSet(voters: $0) })
             topic.place(partitions, from: 0)
@@ -72,7 +72,7 @@ package final class TopicChanges {
 
     /// Chooses the servers of a new topic's partitions, and records a fixed replication factor in
     /// the topic's settings.
-    private func place(
+    private func placeNewTopic(
         _ topic: inout ClusterState.Topic, asked: ReplicaCount, assigned: [ReplicaSet]?
     ) throws(Fault) -> [ReplicaSet] {
         // Kafka's clients always send a replication factor, which a standalone server ignores.
@@ -81,10 +81,10 @@ package final class TopicChanges {
         let partitions: [ReplicaSet]
         if let assigned {
             let count = if case .fixed(let count) = replicas { count } else { 1 }
-            try checks.checkAssigned(assigned, of: topic.name, count: count)
+            try checks.checkManualAssignment(assigned, of: topic.name, count: count)
             partitions = assigned
         } else {
-            partitions = try choose(replicas, count: topic.partitionCount, for: topic.name)
+            partitions = try chooseServers(replicas, count: topic.partitionCount, for: topic.name)
         }
         // In a cluster of one server, do not record the replication factor. The client could only
         // ask for one replica, and that should not limit the topic once the cluster grows.
@@ -96,19 +96,19 @@ package final class TopicChanges {
                 name: ClusterState.Topic.replicasSetting, value: replicas.text)
             topic.overrides = try topic.overrides.changed(set: [setting], reset: [])
         }
-        try TopicChecks.check(topic.overrides, voterCount: partitions[0].voters.count)
+        try TopicChecks.checkMinInSyncReplicas(topic.overrides, voterCount: partitions[0].voters.count)
         return partitions
     }
 
     /// Chooses servers for `count` new partitions, according to the servers' load.
     ///
     /// Throws if the new replicas would exceed a server's open file limit.
-    private func choose(
+    private func chooseServers(
         _ replicas: ReplicaCount, count: Int, for name: String
     ) throws(Fault) -> [ReplicaSet] {
         let loads = context.view.loads
         let partitions = try Placement.choose(partitionCount: count, replicas: replicas, on: loads)
-        try checks.checkFit(partitions, of: name, on: loads)
+        try checks.checkOpenFileLimits(partitions, of: name, on: loads)
         return partitions
     }
 
@@ -125,7 +125,7 @@ package final class TopicChanges {
     ) throws(Fault) {
         try ClusterState.Topic.check(partitionCount: count)
         propose(validateOnly: validateOnly, then: completion) { [self] _ throws(Fault) in
-            var topic = try changeable(name)
+            var topic = try modifiableTopic(name)
             guard mirrored == (topic.isMirror ? topic.id : nil) else {
                 throw Fault(
                     .invalidArgument, "\(name) is a mirror, which has the partitions of its source",
@@ -137,7 +137,7 @@ package final class TopicChanges {
                     .invalidPartitionCount,
                     "\(name) has \(before) partitions; the new count must be higher, not \(count)")
             }
-            let partitions = try place(count - before, after: topic, assignment: assignment)
+            let partitions = try placeNewPartitions(count - before, after: topic, assignment: assignment)
             topic.place(partitions, from: before)
             return (
                 topic, .addPartitions(id: topic.id, first: UInt32(before), partitions: partitions)
@@ -146,12 +146,12 @@ package final class TopicChanges {
     }
 
     /// The servers of new partitions, which get as many replicas as the topic's first partition.
-    private func place(
+    private func placeNewPartitions(
         _ count: Int, after topic: ClusterState.Topic, assignment: [[UInt32]]?
     ) throws(Fault) -> [ReplicaSet] {
         let first = topic.placements[0]
         guard let assignment else {
-            return try choose(topic.replicaCount(of: first), count: count, for: topic.name)
+            return try chooseServers(topic.replicaCount(of: first), count: count, for: topic.name)
         }
         guard assignment.count == count else {
             throw Fault(
@@ -160,7 +160,7 @@ package final class TopicChanges {
                     + "partitions")
         }
         let partitions = assignment.map(first.wanted.moved)
-        try checks.checkAssigned(partitions, of: topic.name, count: first.wanted.servers.count)
+        try checks.checkManualAssignment(partitions, of: topic.name, count: first.wanted.servers.count)
         return partitions
     }
 
@@ -172,7 +172,7 @@ package final class TopicChanges {
         _ name: String, set changes: [TopicOverride], reset: [String], replacesAll: Bool = false,
         validateOnly: Bool = false, then completion: @escaping Completion<AppliedTopic>
     ) throws(Fault) {
-        let changes = try checked(changes)
+        let changes = try validatedSettings(changes)
         let isExclusive =
             context.settings.layout.hasPeers
             && (replacesAll
@@ -192,7 +192,7 @@ package final class TopicChanges {
         _ name: String, set changes: [TopicOverride], reset: [String],
         then completion: @escaping Completion<SettingsPlan>
     ) throws(Fault) {
-        let changes = try checked(changes)
+        let changes = try validatedSettings(changes)
         Steps(proposals.awaitLatestState)
             .map { [self] _ throws(Fault) in
                 try validate(name, changes, reset, replacesAll: false).plan
@@ -203,9 +203,9 @@ package final class TopicChanges {
     /// Checks topic settings against this server's limits.
     ///
     /// - Returns: The settings in the normalized form that every release can parse.
-    private func checked(_ changes: [TopicOverride]) throws(Fault) -> [TopicOverride] {
+    private func validatedSettings(_ changes: [TopicOverride]) throws(Fault) -> [TopicOverride] {
         let changes = TopicSettingDefinition.normalized(changes)
-        try checks.checkLimits(of: changes)
+        try checks.checkMessageSizeLimit(of: changes)
         try gate.check(changes)
         try checks.checkBucket(for: changes)
         return changes
@@ -224,18 +224,18 @@ package final class TopicChanges {
         let isThrottle =
             !replacesAll && !named.isEmpty
             && named.allSatisfy { $0.hasSuffix(".replication.throttled.replicas") }
-        let before = try changeable(name, mayBeInternal: isThrottle)
+        let before = try modifiableTopic(name, mayBeInternal: isThrottle)
         var topic = before
         if named.contains(ClusterState.Topic.replicasSetting) { topic.forgetVoterCounts() }
         let others = (TopicSettings.names + (TopicSettings.facts + topic.overrides).map(\.name))
-            .filter { replacesAll && !Self.keptSettings.contains($0) }
+            .filter { replacesAll && !Self.nonKafkaSettings.contains($0) }
         let reset = Set(reset + others).sorted()
         topic.overrides = try topic.overrides.changed(set: changes, reset: reset)
         let plan = try SettingsPlan(
             of: before, setting: changes, resetting: reset, under: context.topicDefaults)
-        try checks.checkReplicas(of: topic, changes)
+        try checks.checkReplicationFactor(of: topic, changes)
         if changes.contains(where: { $0.name.hasSuffix(".compaction.lag.ms") }) {
-            try TopicChecks.checkLags(in: topic.overrides)
+            try TopicChecks.checkCompactionLags(in: topic.overrides)
         }
         return (topic, reset, plan)
     }
@@ -247,13 +247,13 @@ package final class TopicChanges {
         _ name: String, id: TopicID? = nil, then completion: @escaping Completion<Void>
     ) {
         let terms = DeletionTermSurvey(context, gate)
-        terms.ask(about: context.state.topic(name).map { [$0] } ?? []) { [self] stored in
+        terms.collectTerms(of: context.state.topic(name).map { [$0] } ?? []) { [self] reportedTerms in
             proposals.propose(then: completion) { [self] _ throws(Fault) in
-                let topic = try changeable(name)
+                let topic = try modifiableTopic(name)
                 if let id, topic.id != id {
                     throw Fault(.topicNotFound, "topic \(name) with id \(id.text) does not exist")
                 }
-                guard let lastTerm = try terms.prepareDeletion(of: [topic], stored) else {
+                guard let lastTerm = try terms.prepareDeletion(of: [topic], reportedTerms) else {
                     return [.topicDeleted(id: topic.id)]
                 }
                 return [.topic(.delete(id: topic.id, lastTerm: lastTerm))]
@@ -272,7 +272,7 @@ package final class TopicChanges {
         var expected: ClusterState.Topic?
         proposals.submit(isExclusive: isExclusive) { [gate] state throws(Fault) in
             let (topic, change) = try decide(state)
-            if !validateOnly { try gate.mark(for: topic.overrides) }
+            if !validateOnly { try gate.recordLevel(for: topic.overrides) }
             expected = topic
             guard !validateOnly, let change else { return [] }
             guard case .create = change, let mirrored = topic.mirror else {
@@ -294,7 +294,7 @@ package final class TopicChanges {
 
     /// Returns the named topic; throws if it is missing, or is internal and `mayBeInternal` is not
     /// set.
-    private func changeable(_ name: String, mayBeInternal: Bool = false) throws(Fault)
+    private func modifiableTopic(_ name: String, mayBeInternal: Bool = false) throws(Fault)
         -> ClusterState.Topic
     {
         let topic = try context.view.topic(name, hasPeers: context.settings.layout.hasPeers)

@@ -11,12 +11,12 @@ struct TopicChecks {
     init(_ context: ControlContext) { self.context = context }
 
     /// Throws if the new partitions would exceed a server's open file limit.
-    func checkFit(_ partitions: [ReplicaSet], of name: String, on loads: [ServerLoad]) throws(Fault)
+    func checkOpenFileLimits(_ partitions: [ReplicaSet], of name: String, on loads: [ServerLoad]) throws(Fault)
     {
         for load in loads {
             let added = partitions.count { $0.servers.contains(load.number) }
             let most =
-                load.number == context.own
+                load.number == context.localServer
                 ? context.directory.fileSystem.replicasMax
                 : context.view.capacities[load.number]?.replicasMax ?? .max
             guard added > 0, added > most - load.replicaCount else { continue }
@@ -33,12 +33,12 @@ struct TopicChecks {
 
     /// Throws unless a server may get a new replica.
     ///
-    /// - Parameter mayBeSilent: Whether an unreachable server is acceptable.
-    func checkTakesReplicas(_ number: UInt32, mayBeSilent: Bool) throws(Fault) {
+    /// - Parameter mayBeUnreachable: Whether an unreachable server is acceptable.
+    func checkAcceptsReplicas(_ number: UInt32, mayBeUnreachable: Bool) throws(Fault) {
         guard let load = context.view.loads.first(where: { $0.number == number }) else {
             throw ClusterState.noServer(number)
         }
-        guard load.mode == .open, mayBeSilent || !load.isSilent else {
+        guard load.mode == .open, mayBeUnreachable || !load.isSilent else {
             throw Fault(
                 .invalidArgument,
                 "server \(number) does not accept new replicas: it is "
@@ -51,9 +51,9 @@ struct TopicChecks {
     /// Also throws if the controller's automatic placement would move the replicas afterwards.
     ///
     /// - Parameter count: The number of replicas that each partition must have.
-    func checkAssigned(_ partitions: [ReplicaSet], of name: String, count: Int) throws(Fault) {
+    func checkManualAssignment(_ partitions: [ReplicaSet], of name: String, count: Int) throws(Fault) {
         for server in Set(partitions.flatMap(\.servers)).sorted() {
-            try checkTakesReplicas(server, mayBeSilent: true)
+            try checkAcceptsReplicas(server, mayBeUnreachable: true)
         }
         let loads = context.view.loads
         for wanted in partitions {
@@ -66,11 +66,11 @@ struct TopicChecks {
             }
             try RackSpread(loads).checkMove(from: ReplicaSet(voters: []), to: wanted)
         }
-        try checkFit(partitions, of: name, on: loads)
+        try checkOpenFileLimits(partitions, of: name, on: loads)
     }
 
     /// Throws if a topic's `max.message.bytes` exceeds this server's limit.
-    func checkLimits(of overrides: [TopicOverride]) throws(Fault) {
+    func checkMessageSizeLimit(of overrides: [TopicOverride]) throws(Fault) {
         let limit = context.settings.messageBytesLimit
         for override in overrides where override.name == "max.message.bytes" {
             guard let bytes = Int(override.value), bytes > limit else { continue }
@@ -86,7 +86,7 @@ struct TopicChecks {
     /// Throws if topic settings enable tiered storage but this server has no bucket.
     func checkBucket(for overrides: [TopicOverride]) throws(Fault) {
         let enabling = TopicOverride(name: RemoteTopicSettings.enableName, value: "true")
-        guard context.settings.remote == nil, overrides.contains(enabling) else { return }
+        guard context.settings.bucket == nil, overrides.contains(enabling) else { return }
         throw Fault(
             .invalidSetting, "\(enabling.name) cannot be true: this server has no bucket",
             hint: Fault.noBucket.hint)
@@ -96,15 +96,15 @@ struct TopicChecks {
     /// number of servers.
     ///
     /// - Parameter changes: The settings that are being set.
-    func checkReplicas(of topic: ClusterState.Topic, _ changes: [TopicOverride]) throws(Fault) {
+    func checkReplicationFactor(of topic: ClusterState.Topic, _ changes: [TopicOverride]) throws(Fault) {
         // A partition may have its own number of replicas.
         for placement in topic.placements
         where topic.replicaCount(of: placement) != topic.replicaCount {
-            try Self.check(changes, voterCount: placement.wanted.voters.count)
+            try Self.checkMinInSyncReplicas(changes, voterCount: placement.wanted.voters.count)
         }
         let present = topic.placements[0].wanted.voters.count
         guard case .fixed(let count) = topic.replicaCount, count != present else {
-            return try Self.check(changes, voterCount: present)
+            return try Self.checkMinInSyncReplicas(changes, voterCount: present)
         }
         let servers = max(1, context.state.servers.count)
         guard count <= servers else {
@@ -112,20 +112,20 @@ struct TopicChecks {
                 .invalidSetting,
                 "replication factor \(count) exceeds the number of servers (\(servers))")
         }
-        try Self.check(topic.overrides, voterCount: count)
+        try Self.checkMinInSyncReplicas(topic.overrides, voterCount: count)
     }
 
     /// Whether the controller must validate a change of topic settings again before committing it.
     ///
     /// The validity of some settings depends on the topic's other settings. The proposing server
     /// may have missed a change of those.
-    static func needsReview(_ event: ClusterEvent) -> Bool {
+    static func needsRevalidation(_ event: ClusterEvent) -> Bool {
         guard case .topic(.configure(_, let set, let reset)) = event else { return false }
         return (set.map(\.name) + reset).contains(where: SettingsVerdict.dependsOnOthers)
     }
 
     /// Throws if an event changes topic settings in a way that the current state does not permit.
-    func review(_ event: ClusterEvent) throws(Fault) {
+    func revalidate(_ event: ClusterEvent) throws(Fault) {
         guard case .topic(.configure(let id, let set, let reset)) = event,
             let topic = context.state.topic(id: id)
         else { return }
@@ -134,7 +134,7 @@ struct TopicChecks {
     }
 
     /// Throws if `max.compaction.lag.ms` is less than `min.compaction.lag.ms`.
-    static func checkLags(in overrides: [TopicOverride]) throws(Fault) {
+    static func checkCompactionLags(in overrides: [TopicOverride]) throws(Fault) {
         func value(of name: String) -> Int64? {
             overrides.first { $0.name == name }.flatMap { Int64($0.value) }
         }
@@ -150,7 +150,7 @@ struct TopicChecks {
     ///
     /// A record is acknowledged as soon as a majority has it, so a higher value could not be
     /// honored.
-    static func check(_ overrides: [TopicOverride], voterCount: Int) throws(Fault) {
+    static func checkMinInSyncReplicas(_ overrides: [TopicOverride], voterCount: Int) throws(Fault) {
         let majority = voterCount / 2 + 1
         for override in overrides where override.name == "min.insync.replicas" {
             guard let count = Int(override.value), count > majority else { continue }
@@ -166,7 +166,8 @@ struct TopicChecks {
 extension ClusterState {
     /// Throws if a topic with this name exists.
     ///
-    /// Tools that create a topic if it is missing rely on this error taking precedence over any other.
+    /// Tools that create a topic if it is missing rely on this error taking precedence over any
+    /// other.
     package func checkIsNew(_ name: String) throws(Fault) {
         guard topic(name)?.name.utf8.elementsEqual(name.utf8) == true else { return }
         throw Fault(.topicExists, "topic \(name) already exists")
@@ -181,13 +182,13 @@ extension ClusterView {
         // equal to the letter `K`.
         try TopicName.check(name)
         guard let topic = state.topic(name) else {
-            throw absence(ofTopic: name, hasPeers: hasPeers)
+            throw error(forUnknownTopic: name, hasPeers: hasPeers)
         }
         return topic
     }
 
     /// The error for a topic that this server does not know.
-    package func absence(ofTopic name: String, hasPeers: Bool) -> Fault {
+    package func error(forUnknownTopic name: String, hasPeers: Bool) -> Fault {
         do throws(Fault) {
             try TopicName.check(name)
         } catch {

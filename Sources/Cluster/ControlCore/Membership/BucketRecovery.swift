@@ -29,12 +29,12 @@ struct BucketRecovery {
     ///
     /// - Parameter completion: Receives `nil` if this server has no bucket, or the bucket has no
     ///   restore point.
-    func newestPoint(then completion: @escaping Completion<RestoreSource?>) {
-        guard context.settings.remote != nil, let token = context.state.remote.token else {
+    func readNewestPoint(then completion: @escaping Completion<RestoreSource?>) {
+        guard context.settings.bucket != nil, let token = context.state.remote.token else {
             return completion(.success(nil))
         }
         let cluster = context.clusterID
-        context.inBucket { bucket throws(BucketError) -> RestoreSource? in
+        context.withBucket { bucket throws(BucketError) -> RestoreSource? in
             let folder = ClusterFolder(of: cluster, in: bucket)
             try folder.checkIdentity(token: token)
             let names = try folder.points()
@@ -60,15 +60,15 @@ struct BucketRecovery {
     /// Checks the bucket objects of the partitions that would be restored from a restore point.
     ///
     /// - Parameter completion: Receives `source` with the lost records added to its `losses`.
-    func check(
+    func findLostRecords(
         _ source: RestoreSource?, for groups: [RaftGroupID],
-        _ remains: MajorityRecovery.ReplicasByGroup,
+        _ openReplicas: MajorityRecovery.ReplicasByGroup,
         then completion: @escaping Completion<RestoreSource?>
     ) {
-        let rows = groups.compactMap { row(of: $0, in: source, besides: remains[$0] ?? []) }
+        let rows = groups.compactMap { rowToRestore(of: $0, in: source, besides: openReplicas[$0] ?? []) }
         guard let source, !rows.isEmpty else { return completion(.success(source)) }
         let now = context.now.wall
-        context.inBucket { bucket throws(BucketError) -> RestoreSource? in
+        context.withBucket { bucket throws(BucketError) -> RestoreSource? in
             var checked = source
             for row in rows {
                 let inventory = try source.inspection(of: row, now: now)?.run(bucket)
@@ -95,7 +95,7 @@ struct BucketRecovery {
     /// should be restored from the bucket.
     ///
     /// Returns `nil` if a remaining replica is at least as complete as the restore point.
-    func row(of group: RaftGroupID, in source: RestoreSource?, besides replicas: [SurvivingReplica])
+    func rowToRestore(of group: RaftGroupID, in source: RestoreSource?, besides replicas: [SurvivingReplica])
         -> RestorePointRow?
     {
         guard let source, let row = source.rows[LogID(group)], let end = row.state?.tailEnd else {
@@ -111,7 +111,7 @@ struct BucketRecovery {
         switch Survivors.outlook(of: survivors) {
         case .election, .damage: return nil
         case .restoration(let id)
-        where replicas.contains { $0.survivor.id == id && source.mayHaveSwept($0) }:
+        where replicas.contains { $0.survivor.id == id && source.mayHaveDeletedObjects(of: $0) }:
             // If tiered storage was turned off, the bucket has no records of the partition. The
             // replica may have downloaded them all, so recover from the replica.
             return !row.isTiered && row.start == row.end ? nil : row
@@ -132,15 +132,15 @@ struct BucketRecovery {
     /// - Parameter completion: Receives the Raft groups of the partitions that were not restored.
     func restore(
         _ groups: [RaftGroupID], from source: RestoreSource?,
-        _ remains: MajorityRecovery.ReplicasByGroup,
+        _ openReplicas: MajorityRecovery.ReplicasByGroup,
         then completion: @escaping Completion<[RaftGroupID]>
     ) {
         let pending = Set(context.state.remote.restoration?.seeds.map(\.log.group) ?? [])
-        let taken = groups.filter { row(of: $0, in: source, besides: remains[$0] ?? []) != nil }
+        let taken = groups.filter { rowToRestore(of: $0, in: source, besides: openReplicas[$0] ?? []) != nil }
         guard let source, !taken.isEmpty else { return completion(.success(groups)) }
-        Steps { next in begin(restoring: taken, from: source, remains, pending: pending, then: next)
+        Steps { next in commitRestoreStart(restoring: taken, from: source, openReplicas, pending: pending, then: next)
         }
-        .then { _, next in awaitSeeds(count: taken.count, then: next) }
+        .then { _, next in awaitRestoredLogs(count: taken.count, then: next) }
         .map { _ in groups.filter { !taken.contains($0) } }
         .run(then: completion)
     }
@@ -151,9 +151,9 @@ struct BucketRecovery {
     /// finish: it has not halted, and its servers are still members.
     ///
     /// - Parameter pending: The partitions of the restore that is in progress, if any.
-    private func begin(
+    private func commitRestoreStart(
         restoring taken: [RaftGroupID], from source: RestoreSource,
-        _ remains: MajorityRecovery.ReplicasByGroup,
+        _ openReplicas: MajorityRecovery.ReplicasByGroup,
         pending: Set<RaftGroupID>, then completion: @escaping Completion<Void>
     ) {
         proposals.propose(then: completion) { state in
@@ -167,7 +167,7 @@ struct BucketRecovery {
             let seeds = taken.compactMap { group -> Restoration.Seed? in
                 guard let placement = state.placement(of: group) else { return nil }
                 let terms =
-                    (remains[group] ?? []).map(\.survivor.term) + [
+                    (openReplicas[group] ?? []).map(\.survivor.term) + [
                         context.view.leader(of: group)?.term ?? .zero
                     ]
                 return source.seed(
@@ -192,7 +192,7 @@ struct BucketRecovery {
     /// Calls `completion` once the restored replicas have been built from the bucket.
     ///
     /// Fails if the restore halts or takes too long.
-    private func awaitSeeds(count: Int, then completion: @escaping Completion<Void>) {
+    private func awaitRestoredLogs(count: Int, then completion: @escaping Completion<Void>) {
         context.wait(atMost: Self.timeout) {
             context.state.remote.restoration.map { $0.obstacle != nil } ?? true
         } then: { isDone in

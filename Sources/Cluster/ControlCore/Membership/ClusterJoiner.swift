@@ -9,7 +9,7 @@ internal import HostCore
 /// Joins this server to its cluster each time the server starts.
 package final class ClusterJoiner {
     /// Milliseconds for which a removed server stays connected, so that it learns of its removal.
-    package static let partingPause = PeerTracker.partingPause
+    package static let removalGracePeriod = PeerTracker.removalGracePeriod
 
     private let context: ControlContext
     private let proposals: Proposals
@@ -20,7 +20,7 @@ package final class ClusterJoiner {
     /// It is `nil` until the metadata log has the `start` event of this process.
     private var joinedStart: ServerStart?
     /// Whether a proposal that registers the named listeners is in progress.
-    private var isRegistering = false
+    private var isRegisteringListeners = false
 
     init(
         _ context: ControlContext, _ proposals: Proposals, _ gate: FeatureGate,
@@ -39,10 +39,10 @@ package final class ClusterJoiner {
     /// The call may be repeated after a failure.
     package func join(_ start: ServerStart, then completion: @escaping Completion<Void>) {
         Steps { [self] next in foundCluster(with: start, then: next) }
-            .then { [self] _, next in record(start, then: next) }
-            .then { [self] _, next in rename(then: next) }
-            .then { [self] _, next in completeDefaults(then: next) }
-            .then { [self] _, next in initialize(then: next) }
+            .then { [self] _, next in commitStart(start, then: next) }
+            .then { [self] _, next in commitNameChange(then: next) }
+            .then { [self] _, next in finishDefaultsChange(then: next) }
+            .then { [self] _, next in initializeSingleServerCluster(then: next) }
             .then { [self] _, next in registerListeners(then: next) }
             // Wait until the other servers know that this server has started. A client may ask any
             // of those servers to put replicas on this one.
@@ -53,10 +53,10 @@ package final class ClusterJoiner {
 
     /// Registers this server's named listeners once the cluster's feature level supports them.
     func tick() {
-        guard !isRegistering, !registration(context.state).isEmpty else { return }
-        isRegistering = true
+        guard !isRegisteringListeners, !listenerRegistrationEvents(context.state).isEmpty else { return }
+        isRegisteringListeners = true
         // The next tick repeats a failed attempt.
-        proposals.offer(registration) { _ in self.isRegistering = false }
+        proposals.submitOnce(listenerRegistrationEvents) { _ in self.isRegisteringListeners = false }
     }
 
     /// Turns on the enforcement of access rules in a new data directory, if the settings ask for
@@ -65,13 +65,13 @@ package final class ClusterJoiner {
     /// This must be the first change in the metadata log. Otherwise a crash could leave a data
     /// directory that is no longer new, and that enforces no rules.
     package func enforceAccessIfNew(then completion: @escaping Completion<Void>) {
-        proposals.propose(then: completion, initialAccess)
+        proposals.propose(then: completion, initialAccessEvents)
     }
 
     /// The event that turns on the enforcement of access rules.
     ///
     /// The result is empty unless the cluster state is new and the settings ask for enforcement.
-    private func initialAccess(_ state: ClusterState) -> [ClusterEvent] {
+    private func initialAccessEvents(_ state: ClusterState) -> [ClusterEvent] {
         state.revision == 0 && context.settings.enforcesAccessIfNew
             ? [.access(.setMode(.enforce))] : []
     }
@@ -79,12 +79,12 @@ package final class ClusterJoiner {
     private func foundCluster(with start: ServerStart, then completion: @escaping Completion<Void>)
     {
         let settings = context.settings
-        guard context.own == ClusterState.founder else { return completion(.success(())) }
+        guard context.localServer == ClusterState.founder else { return completion(.success(())) }
         proposals.propose(then: completion) { state in
             guard state.clusterID == nil else { return [] }
-            return self.initialAccess(state)
+            return self.initialAccessEvents(state)
                 + [.server(.found(store: settings.identity.store, name: settings.name))]
-                + self.initialLevel(with: start)
+                + self.initialLevelEvents(with: start)
         }
     }
 
@@ -94,19 +94,19 @@ package final class ClusterJoiner {
     /// These events are committed together with the event that founds the cluster. Otherwise a
     /// server that is limited to a lower feature level could join in between, and copy data in
     /// newer formats.
-    private func initialLevel(with start: ServerStart) -> [ClusterEvent] {
-        guard gate.markedLevel > ClusterState.accessLevel else { return [] }
+    private func initialLevelEvents(with start: ServerStart) -> [ClusterEvent] {
+        guard gate.recordedLevel > ClusterState.accessLevel else { return [] }
         var start = start
-        start.featureLevel = min(start.featureLevel, gate.markedLevel)
+        start.featureLevel = min(start.featureLevel, gate.recordedLevel)
         start.namedListeners = []
         return [
-            .server(.start(context.own, start)),
+            .server(.start(context.localServer, start)),
             .server(.raiseFeatureLevel(to: start.featureLevel)),
         ]
     }
 
     /// Commits this server's `start` event, which has its addresses and feature level.
-    private func record(
+    private func commitStart(
         _ start: ServerStart, mayRetry: Bool = true, then completion: @escaping Completion<Void>
     ) {
         proposals.submit { [context] state in
@@ -117,16 +117,16 @@ package final class ClusterJoiner {
             let limit = max(context.settings.featureLevelMax, state.featureLevel)
             start.featureLevel = min(start.featureLevel, limit)
             if state.featureLevel < ClusterState.listenersLevel { start.namedListeners = [] }
-            return [.server(.start(context.own, start))]
+            return [.server(.start(context.localServer, start))]
         } then: { [self] result in
             switch result {
             case .success:
                 joinedStart = start
-                context.publish(.joined)
+                context.publishViewChange(.joined)
                 completion(.success(()))
             // Retry once: by now the server knows the cluster's feature level.
             case .failure(let fault) where fault.code == .unsupportedFormat && mayRetry:
-                record(start, mayRetry: false, then: completion)
+                commitStart(start, mayRetry: false, then: completion)
             case .failure(let fault): completion(.failure(fault))
             }
         }
@@ -136,27 +136,27 @@ package final class ClusterJoiner {
     ///
     /// The event leaves them out if the server did not know the cluster's feature level yet.
     private func registerListeners(then completion: @escaping Completion<Void>) {
-        guard !registration(context.state).isEmpty else { return completion(.success(())) }
-        proposals.propose(then: completion, registration)
+        guard !listenerRegistrationEvents(context.state).isEmpty else { return completion(.success(())) }
+        proposals.propose(then: completion, listenerRegistrationEvents)
     }
 
     /// A repeat of this server's `start` event, with the named listeners added.
     ///
     /// The result is empty if the listeners are already registered, or the feature level is too
     /// low.
-    private func registration(_ state: ClusterState) -> [ClusterEvent] {
+    private func listenerRegistrationEvents(_ state: ClusterState) -> [ClusterEvent] {
         guard state.featureLevel >= ClusterState.listenersLevel, let joinedStart,
-            var start = state.server(context.own)?.start, start.id == joinedStart.id,
+            var start = state.server(context.localServer)?.start, start.id == joinedStart.id,
             start.namedListeners != joinedStart.namedListeners
         else { return [] }
         start.namedListeners = joinedStart.namedListeners
-        return [.server(.start(context.own, start))]
+        return [.server(.start(context.localServer, start))]
     }
 
     /// Records a new `node.id` of this server, unless another server has that name.
-    private func rename(then completion: @escaping Completion<Void>) {
+    private func commitNameChange(then completion: @escaping Completion<Void>) {
         let settings = context.settings
-        guard let known = context.state.server(context.own), known.name != settings.name else {
+        guard let known = context.state.server(context.localServer), known.name != settings.name else {
             return completion(.success(()))
         }
         proposals.submit { _ in
@@ -175,28 +175,28 @@ package final class ClusterJoiner {
     /// On a cluster's only server, finishes a pending change of the configured topic defaults.
     ///
     /// Existing topics that must keep an old value get that value as an override.
-    private func completeDefaults(then completion: @escaping Completion<Void>) {
+    private func finishDefaultsChange(then completion: @escaping Completion<Void>) {
         guard context.state.servers.count == 1 else { return completion(.success(())) }
-        defaults.complete(then: completion)
+        defaults.finishChange(then: completion)
     }
 
     /// Gives a cluster of one server its feature level and topic defaults.
     ///
     /// Raising the level at once may exclude servers on older releases. They could not join anyway,
     /// since a former standalone server's metadata log may begin with a snapshot.
-    private func initialize(then completion: @escaping Completion<Void>) {
+    private func initializeSingleServerCluster(then completion: @escaping Completion<Void>) {
         guard context.state.servers.count == 1 else { return completion(.success(())) }
         let defaults = context.settings.topicDefaults.entries
         proposals.propose(then: completion) { state in
             guard state.servers.count == 1 else { return [] }
-            return state.levelRaise
+            return state.featureLevelUpgrade
                 + (state.topicDefaults.isEmpty ? [.topic(.setDefaults(defaults))] : [])
         }
     }
 
     /// On the founding server, creates the internal log of the consumer groups if it is missing.
     private func createGroupLog(then completion: @escaping Completion<Void>) {
-        guard context.own == ClusterState.founder, context.state.topic(GroupsTopic.name) == nil
+        guard context.localServer == ClusterState.founder, context.state.topic(GroupsTopic.name) == nil
         else {
             return completion(.success(()))
         }
@@ -205,9 +205,9 @@ package final class ClusterJoiner {
             // Keep the log on this server until the former standalone server has copied its
             // consumer groups into it.
             let partitions =
-                context.settings.holdsGroupLog
+                context.settings.postponesGroupLogMoves
                 ? Array(
-                    repeating: ReplicaSet(voters: [context.own]), count: GroupsTopic.partitionCount)
+                    repeating: ReplicaSet(voters: [context.localServer]), count: GroupsTopic.partitionCount)
                 : try Placement.choose(
                     partitionCount: GroupsTopic.partitionCount, replicas: .auto,
                     on: context.view.loads)

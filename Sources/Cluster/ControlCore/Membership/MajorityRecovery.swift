@@ -28,11 +28,11 @@ package final class MajorityRecovery {
 
     /// The data that a recovery can use: the open replicas and unopened files of the remaining
     /// servers, and the newest restore point.
-    private struct Survey {
+    private struct SurvivingData {
         /// The open replicas on the remaining servers, by Raft group.
-        var remains: ReplicasByGroup
+        var openReplicas: ReplicasByGroup
         /// The unopened logs that may be newer than the open replicas.
-        var findings: [UnopenedLogSearch.Finding]
+        var unopenedLogs: [UnopenedLogSearch.FoundLog]
         /// The newest restore point, if there is one.
         var point: RestoreSource?
 
@@ -41,8 +41,8 @@ package final class MajorityRecovery {
         ///
         /// An unconfirmed finding about a partition is left out. The server may lack an open
         /// replica only because it has not heard of the partition yet.
-        var obstacles: [UnopenedLogSearch.Finding] {
-            findings.filter { $0.isCertain || $0.log.group == .metadata }
+        var blockingLogs: [UnopenedLogSearch.FoundLog] {
+            unopenedLogs.filter { $0.isConfirmed || $0.log.group == .metadata }
         }
     }
 
@@ -86,8 +86,8 @@ package final class MajorityRecovery {
         without named: Set<UInt32>, then completion: @escaping Completion<ClusterLosses>
     ) throws(Fault) {
         try context.settings.layout.requireCluster()
-        let lost = named.union(context.view.silent)
-        survey(without: lost, isFinal: false) {
+        let lost = named.union(context.view.unreachableServers)
+        findSurvivingData(without: lost, fencesLostServers: false) {
             completion($0.map { self.losses(without: lost, $0) })
         }
     }
@@ -98,13 +98,13 @@ package final class MajorityRecovery {
     ) throws(Fault) {
         try context.settings.layout.requireCluster()
         // After a restart, the state may still list servers that an earlier recovery declared lost.
-        let lost = named.union(peers.lost.intersection(context.view.others))
-        Steps { [self] next in survey(without: lost, isFinal: false, then: next) }
+        let lost = named.union(peers.lostServers.intersection(context.view.otherServers))
+        Steps { [self] next in findSurvivingData(without: lost, fencesLostServers: false, then: next) }
             .then { [self] preview, next throws(Fault) in
-                try unopened.refuse(preview.obstacles)
+                try unopened.requireNone(preview.blockingLogs)
                 context.log(
                     .warning, "removing permanently lost servers", ["servers": "\(lost.sorted())"])
-                giveUpAndRestore(without: lost) { next($0.mapError(Self.addingResumeHint)) }
+                fenceAndRestore(without: lost) { next($0.mapError(Self.addingResumeHint)) }
             }
             .run(then: completion)
     }
@@ -116,15 +116,15 @@ package final class MajorityRecovery {
 
     /// Runs the irreversible part of a recovery: makes all remaining servers refuse the lost
     /// servers, and restores the Raft groups.
-    private func giveUpAndRestore(
+    private func fenceAndRestore(
         without lost: Set<UInt32>, then completion: @escaping Completion<ClusterLosses>
     ) {
-        Steps { [self] next in survey(without: lost, isFinal: true, then: next) }
+        Steps { [self] next in findSurvivingData(without: lost, fencesLostServers: true, then: next) }
             .then { [self] found, next throws(Fault) in
-                try unopened.refuse(found.obstacles)
+                try unopened.requireNone(found.blockingLogs)
                 let losses = self.losses(without: lost, found)
-                restoreAll(without: lost, found.remains) { result in
-                    next(result.map { losses.withDamage(of: self.losses(without: lost, $0)) })
+                restoreMetadataAndPartitions(without: lost, found.openReplicas) { result in
+                    next(result.map { losses.corrected(by: self.losses(without: lost, $0)) })
                 }
             }
             .run(then: completion)
@@ -134,11 +134,11 @@ package final class MajorityRecovery {
     ///
     /// - Parameter completion: Receives the replicas, files and restore point that were found just
     ///   before the partitions were restored.
-    private func restoreAll(
+    private func restoreMetadataAndPartitions(
         without lost: Set<UInt32>, _ first: ReplicasByGroup,
-        then completion: @escaping Completion<Survey>
+        then completion: @escaping Completion<SurvivingData>
     ) {
-        Steps { [self] next in restore([.metadata], first, then: next) }
+        Steps { [self] next in restoreQuorums([.metadata], first, then: next) }
             .then { [proposals] _, next in
                 proposals.propose(then: next) { _ in [.server(.giveUp(lost.sorted()))] }
             }
@@ -148,7 +148,7 @@ package final class MajorityRecovery {
             // List the replicas again. By now the empty replicas that replace lost replicas are
             // open. This server also knows the servers that joined while its metadata was out of
             // date.
-            .then { [self] _, next in survey(without: lost, isFinal: true, then: next) }
+            .then { [self] _, next in findSurvivingData(without: lost, fencesLostServers: true, then: next) }
             .then { [self] found, next in restorePartitions(found, without: lost, then: next) }
             .run(then: completion)
     }
@@ -156,7 +156,7 @@ package final class MajorityRecovery {
     /// Calls `completion` once each listed server has applied all events that this server has
     /// applied.
     private func awaitMetadata(on servers: [UInt32], then completion: @escaping Completion<Void>) {
-        let call = AwaitMetadataCall(end: metadata.next)
+        let call = AwaitMetadataCall(end: metadata.nextOffset)
         forEach(servers, then: completion) { [context] server, done in
             context.call(server, call) { done($0.map { _ in }) }
         }
@@ -166,21 +166,21 @@ package final class MajorityRecovery {
     ///
     /// - Parameter completion: Receives `found` unchanged.
     private func restorePartitions(
-        _ found: Survey, without lost: Set<UInt32>, then completion: @escaping Completion<Survey>
+        _ found: SurvivingData, without lost: Set<UInt32>, then completion: @escaping Completion<SurvivingData>
     ) {
-        let blocked = Set(found.findings.map(\.log.group))
-        let groups = partitions(without: lost, found.remains).filter { !blocked.contains($0) }
+        let blocked = Set(found.unopenedLogs.map(\.log.group))
+        let groups = restorablePartitions(without: lost, found.openReplicas).filter { !blocked.contains($0) }
         // A partition that has lost all its replicas gets a new, empty replica. Only this recovery
         // can make that replica a voter, so the recovery fails if the replica is not open.
         let missing = groups.count {
-            found.remains[$0] == nil && context.state.placement(of: $0)?.isSettled == false
+            found.openReplicas[$0] == nil && context.state.placement(of: $0)?.isSettled == false
         }
         Steps { [bucket] next in
-            bucket.restore(groups, from: found.point, found.remains, then: next)
+            bucket.restore(groups, from: found.point, found.openReplicas, then: next)
         }
-        .then { [self] others, next in restore(others, found.remains, then: next) }
+        .then { [self] others, next in restoreQuorums(others, found.openReplicas, then: next) }
         .map { [unopened] _ throws(Fault) in
-            try unopened.refuse(found.findings)
+            try unopened.requireNone(found.unopenedLogs)
             guard missing > 0 else { return found }
             throw Fault(
                 .storageFailed, "\(missing) new replicas cannot be opened; check the server logs")
@@ -194,14 +194,14 @@ package final class MajorityRecovery {
     ///
     /// Restoring such a partition would drop that replica from its group, and no reassignment would
     /// add it back.
-    private func partitions(without lost: Set<UInt32>, _ remains: ReplicasByGroup) -> [RaftGroupID]
+    private func restorablePartitions(without lost: Set<UInt32>, _ openReplicas: ReplicasByGroup) -> [RaftGroupID]
     {
         context.state.topics.flatMap { topic in
             topic.placements.enumerated().compactMap { number, placement -> RaftGroupID? in
                 let group = RaftGroupID(topic: topic.id, partition: number)
                 let isWhole =
                     placement.isSettled && !placement.replicas.contains { lost.contains($0.server) }
-                let openCount = remains[group]?.count ?? 0
+                let openCount = openReplicas[group]?.count ?? 0
                 return isWhole && placement.replicas.count > openCount ? nil : group
             }
         }
@@ -211,38 +211,39 @@ package final class MajorityRecovery {
 
     /// Asks the remaining servers for their open replicas and their unopened files.
     ///
-    /// - Parameter isFinal: Whether the servers also start to refuse the `lost` servers
+    /// - Parameter fencesLostServers: Whether the servers also start to refuse the `lost` servers
     ///   permanently.
-    private func survey(
-        without lost: Set<UInt32>, isFinal: Bool, then completion: @escaping Completion<Survey>
+    private func findSurvivingData(
+        without lost: Set<UInt32>, fencesLostServers: Bool, then completion: @escaping Completion<SurvivingData>
     ) {
         Steps<ReplicasByGroup> { [self] next throws(Fault) in
-            guard isFinal else {
-                return try listReplicas(without: lost, isFinal: false, then: next)
+            guard fencesLostServers else {
+                return try listReplicas(without: lost, fencesLostServers: false, then: next)
             }
-            listUntilStable(without: lost, after: [:], relistings: Self.relistingsMax, then: next)
+            listReplicasUntilStable(without: lost, after: [:], relistings: Self.relistingsMax, then: next)
         }
-        .then { [self] remains, next in searchBeyond(remains, without: lost, then: next) }
+        .then { [self] openReplicas, next in findFilesAndRestorePoint(openReplicas, without: lost, then: next) }
         .run(then: completion)
     }
 
     /// Searches for unopened log files and reads the newest restore point.
     ///
-    /// - Parameter completion: Receives these results together with the open replicas in `remains`.
-    private func searchBeyond(
-        _ remains: ReplicasByGroup, without lost: Set<UInt32>,
-        then completion: @escaping Completion<Survey>
+    /// - Parameter completion: Receives these results together with the open replicas in
+    ///   `openReplicas`.
+    private func findFilesAndRestorePoint(
+        _ openReplicas: ReplicasByGroup, without lost: Set<UInt32>,
+        then completion: @escaping Completion<SurvivingData>
     ) {
-        let groups = [RaftGroupID.metadata] + partitions(without: lost, remains)
-        var findings: [UnopenedLogSearch.Finding] = []
+        let groups = [RaftGroupID.metadata] + restorablePartitions(without: lost, openReplicas)
+        var unopenedLogs: [UnopenedLogSearch.FoundLog] = []
         Steps { [self] next in
             unopened.search(
-                groups, on: remainingServers(without: lost), besides: remains, then: next)
+                groups, on: remainingServers(without: lost), besides: openReplicas, then: next)
         }
-        .map { found in findings = found }
-        .then { [bucket] _, next in bucket.newestPoint(then: next) }
-        .then { [bucket] point, next in bucket.check(point, for: groups, remains, then: next) }
-        .map { point in Survey(remains: remains, findings: findings, point: point) }
+        .map { found in unopenedLogs = found }
+        .then { [bucket] _, next in bucket.readNewestPoint(then: next) }
+        .then { [bucket] point, next in bucket.findLostRecords(point, for: groups, openReplicas, then: next) }
+        .map { point in SurvivingData(openReplicas: openReplicas, unopenedLogs: unopenedLogs, point: point) }
         .run(then: completion)
     }
 
@@ -252,16 +253,16 @@ package final class MajorityRecovery {
     /// The servers respond one after another, so a Raft group may change its members between two
     /// responses. Such a group can wrongly appear to have no majority. Restoring it would drop
     /// records that its leader acknowledges.
-    private func listUntilStable(
+    private func listReplicasUntilStable(
         without lost: Set<UInt32>, after earlier: ReplicasByGroup, relistings: Int,
         then completion: @escaping Completion<ReplicasByGroup>
     ) {
         Steps { [self] next in awaitConnections(without: lost, then: next) }
             .then { [self] _, next throws(Fault) in
-                try listReplicas(without: lost, isFinal: true, then: next)
+                try listReplicas(without: lost, fencesLostServers: true, then: next)
             }
             .then { [self] found, next throws(Fault) in
-                let isStable = ([.metadata] + partitions(without: lost, found)).allSatisfy {
+                let isStable = ([.metadata] + restorablePartitions(without: lost, found)).allSatisfy {
                     group in
                     let survivors = found[group]?.map(\.survivor) ?? []
                     guard case .restoration = Survivors.outlook(of: survivors) else { return true }
@@ -272,7 +273,7 @@ package final class MajorityRecovery {
                     throw Fault(.overloaded, "replicas without a majority are still changing")
                 }
                 context.after(milliseconds: Self.relistingPause) { [self] in
-                    listUntilStable(
+                    listReplicasUntilStable(
                         without: lost, after: found, relistings: relistings - 1, then: next)
                 }
             }
@@ -285,10 +286,10 @@ package final class MajorityRecovery {
     /// list yet.
     private func remainingServers(without lost: Set<UInt32>) -> [UInt32] {
         let view = context.view
-        let newer = (view.controllers + view.connections).filter {
-            $0 > view.state.lastServer && !peers.lost.contains($0)
+        let newer = (view.controllers + view.connectedServers).filter {
+            $0 > view.state.lastServer && !peers.lostServers.contains($0)
         }
-        return Set(view.others + newer).subtracting(lost).union([view.own]).sorted()
+        return Set(view.otherServers + newer).subtracting(lost).union([view.localServer]).sorted()
     }
 
     /// Waits until all remaining servers are connected.
@@ -311,13 +312,13 @@ package final class MajorityRecovery {
     ///
     /// Every remaining server must respond, since it could have records that the others lack.
     private func listReplicas(
-        without lost: Set<UInt32>, isFinal: Bool,
+        without lost: Set<UInt32>, fencesLostServers: Bool,
         then completion: @escaping Completion<ReplicasByGroup>
     ) throws(Fault) {
         let view = context.view
         guard !view.controllers.isEmpty, !metadata.lacksEvents else {
             throw Fault(
-                .unreachable, "server \(view.own) has not received the cluster metadata yet",
+                .unreachable, "server \(view.localServer) has not received the cluster metadata yet",
                 hint: "Try another server.")
         }
         let silent = remainingServers(without: lost).filter { !view.isConnected($0) }.map {
@@ -329,19 +330,19 @@ package final class MajorityRecovery {
                 .invalidArgument, "\(silent.joined(separator: ", ")) is down as well",
                 hint: "Start it, or include it in the command if it is permanently lost.")
         }
-        var remains: ReplicasByGroup = [:]
-        let call = ListReplicasCall(lost: lost, isFinal: isFinal)
+        var openReplicas: ReplicasByGroup = [:]
+        let call = ListReplicasCall(lost: lost, fencesLostServers: fencesLostServers)
         Steps { [self] next in
             forEach(remainingServers(without: lost), then: next) { [context] server, done in
                 context.call(server, call) { result in
                     for found in result.value?.replicas ?? [] {
-                        remains[found.group, default: []].append(found)
+                        openReplicas[found.group, default: []].append(found)
                     }
                     done(result.map { _ in })
                 }
             }
         }
-        .map { _ in remains }
+        .map { _ in openReplicas }
         .run(then: completion)
     }
 
@@ -354,18 +355,18 @@ package final class MajorityRecovery {
             if let present {
                 throw Fault(
                     .invalidArgument,
-                    "server \(present.number) (\(present.name)) is not lost: server \(context.own) is "
+                    "server \(present.number) (\(present.name)) is not lost: server \(context.localServer) is "
                         + "connected to it")
             }
-            if call.isFinal { try peers.giveUp(call.lost) }
-            context.ask(.listReplicas) {
+            if call.fencesLostServers { try peers.fence(call.lost) }
+            context.askReplicas(.listReplicas) {
                 completion($0.map { ListReplicasCall.Response(replicas: $0.replicas) })
             }
         }
         handlers.add(RestoreQuorumCall.self) { [self] call, _, completion in
             let deadline = context.now.milliseconds + Self.restorationTimeout
-            Steps { [context] next in context.ask(.restore(call.orders), then: next) }
-                .then { [self] _, next in awaitLeaders(of: call.orders, until: deadline, then: next)
+            Steps { [context] next in context.askReplicas(.restore(call.restorations), then: next) }
+                .then { [self] _, next in awaitLeaders(of: call.restorations, until: deadline, then: next)
                 }
                 .run(then: completion)
         }
@@ -375,29 +376,29 @@ package final class MajorityRecovery {
     ///
     /// Until then, a crash would undo the restoration.
     private func awaitLeaders(
-        of orders: [GroupRestoration], until deadline: Int64,
+        of restorations: [GroupRestoration], until deadline: Int64,
         then completion: @escaping Completion<NoContent>
     ) {
-        Steps { [context] next in context.ask(.listLeaderships, then: next) }
+        Steps { [context] next in context.askReplicas(.listLeaderships, then: next) }
             .then { [self] response, next throws(Fault) in
                 let led = Set(
                     response.leaderships.map {
                         RaftGroupID(topic: $0.topic, partition: Int($0.partition))
                     })
-                let waiting = orders.filter { order in
+                let waiting = restorations.filter { restoration in
                     // Do not wait for a group that has since elected a leader on another server, or
                     // was deleted.
-                    let leader = context.view.leader(of: order.group)
+                    let leader = context.view.leader(of: restoration.group)
                     let isElsewhere = leader.map {
-                        $0.term > order.term && $0.server ?? context.own != context.own
+                        $0.term > restoration.term && $0.server ?? context.localServer != context.localServer
                     }
-                    return !led.contains(order.group) && isElsewhere == false
+                    return !led.contains(restoration.group) && isElsewhere == false
                 }
                 guard !waiting.isEmpty else { return next(.success(NoContent())) }
                 guard context.now.milliseconds < deadline else {
                     throw Fault(
                         .storageFailed,
-                        "server \(context.own) cannot persist the recovery of \(waiting.count) Raft "
+                        "server \(context.localServer) cannot persist the recovery of \(waiting.count) Raft "
                             + "groups")
                 }
                 context.after(milliseconds: 20) { [self] in
@@ -410,29 +411,29 @@ package final class MajorityRecovery {
     // MARK: Raft groups
 
     /// For each Raft group that has lost its majority, makes the newest replica the only voter.
-    private func restore(
-        _ groups: [RaftGroupID], _ remains: ReplicasByGroup,
+    private func restoreQuorums(
+        _ groups: [RaftGroupID], _ openReplicas: ReplicasByGroup,
         then completion: @escaping Completion<Void>
     ) {
-        var orders: [UInt32: [GroupRestoration]] = [:]
+        var restorations: [UInt32: [GroupRestoration]] = [:]
         for group in groups {
-            let survivors = remains[group]?.map(\.survivor) ?? []
+            let survivors = openReplicas[group]?.map(\.survivor) ?? []
             guard case .restoration(let id) = Survivors.outlook(of: survivors),
                 let source = survivors.first(where: { $0.id == id })
             else { continue }
             var known = context.view.leader(of: group)?.term ?? .zero
             if source.lastIndex == .zero { known = max(known, termBound(of: group)) }
-            orders[id.server, default: []].append(
+            restorations[id.server, default: []].append(
                 GroupRestoration(
                     group: group, lastIndex: source.lastIndex, lastTerm: source.lastTerm,
                     term: Survivors.nextTerm(after: survivors, known: known),
                     learners: survivors.map(\.id).filter { $0 != id }))
         }
-        forEach(orders.sorted { $0.key < $1.key }, then: completion) { [context] entry, done in
+        forEach(restorations.sorted { $0.key < $1.key }, then: completion) { [context] entry, done in
             context.log(
                 .warning, "recovering Raft groups that have lost their majority",
                 ["server": "\(entry.key)", "groups": "\(entry.value.count)"])
-            context.call(entry.key, RestoreQuorumCall(orders: entry.value)) { done($0.map { _ in }) }
+            context.call(entry.key, RestoreQuorumCall(restorations: entry.value)) { done($0.map { _ in }) }
         }
     }
 
@@ -444,26 +445,26 @@ package final class MajorityRecovery {
         guard let topic = context.state.topic(id: group.topic),
             let placement = context.state.placement(of: group)
         else { return .zero }
-        return TermBound.before(placement, of: topic)
+        return TermBound.aboveEarlierAssignments(of: placement, in: topic)
     }
 
     /// Computes which partitions have lost their majority, and which records each of them keeps.
-    private func losses(without lost: Set<UInt32>, _ survey: Survey) -> ClusterLosses {
-        let remains = survey.remains
-        let blockers = Dictionary(survey.obstacles.map { ($0.log.group, $0.server) }) { first, _ in
+    private func losses(without lost: Set<UInt32>, _ data: SurvivingData) -> ClusterLosses {
+        let openReplicas = data.openReplicas
+        let blockers = Dictionary(data.blockingLogs.map { ($0.log.group, $0.server) }) { first, _ in
             first
         }
         var losses = ClusterLosses(servers: lost.sorted(), controller: nil, partitions: [])
         if case .restoration(let id) = Survivors.outlook(
-            of: remains[.metadata]?.map(\.survivor) ?? [])
+            of: openReplicas[.metadata]?.map(\.survivor) ?? [])
         {
             losses.controller = id.server
-            losses.topicsOnlyInBucket = bucket.unknownTopics(in: survey.point)
+            losses.topicsOnlyInBucket = bucket.unknownTopics(in: data.point)
         }
         for topic in context.state.topics {
             for (number, placement) in topic.placements.enumerated() {
                 let group = RaftGroupID(topic: topic.id, partition: number)
-                let left = remains[group] ?? []
+                let left = openReplicas[group] ?? []
                 var source: UInt32?
                 var isDamaged = false
                 switch Survivors.outlook(of: left.map(\.survivor)) {
@@ -484,11 +485,11 @@ package final class MajorityRecovery {
                         remaining: left.map(\.survivor.id.server).sorted(), source: source,
                         end: left.first { $0.survivor.id.server == source }?.end.rawValue ?? 0,
                         isDamaged: isDamaged))
-                if let loss = survey.point?.losses[LogID(group)] {
+                if let loss = data.point?.losses[LogID(group)] {
                     losses.missingInBucket.append(loss.text)
                 }
                 guard !isDamaged,
-                    let row = bucket.row(of: group, in: survey.point, besides: left)
+                    let row = bucket.rowToRestore(of: group, in: data.point, besides: left)
                 else { continue }
                 losses.partitions[losses.partitions.count - 1].continueFromBucket(
                     at: row.end.rawValue)
@@ -504,13 +505,13 @@ extension ClusterLosses {
     /// A partition is marked as damaged if its newest replica failed between the two reports, so
     /// that it was not restored. A partition is marked as empty if a reassignment removed its last
     /// replica after the metadata log was restored.
-    fileprivate func withDamage(of later: ClusterLosses) -> ClusterLosses {
+    fileprivate func corrected(by later: ClusterLosses) -> ClusterLosses {
         var losses = self
         let empty = Set(later.partitions.filter { $0.end == 0 }.map { "\($0.topic)-\($0.number)" })
-        for (index, own) in partitions.enumerated()
-        where own.end > 0 && !own.isDamaged && empty.contains("\(own.topic)-\(own.number)") {
+        for (index, earlier) in partitions.enumerated()
+        where earlier.end > 0 && !earlier.isDamaged && empty.contains("\(earlier.topic)-\(earlier.number)") {
             losses.partitions[index] = Partition(
-                topic: own.topic, number: own.number, replicaCount: own.replicaCount, remaining: [],
+                topic: earlier.topic, number: earlier.number, replicaCount: earlier.replicaCount, remaining: [],
                 source: nil, end: 0)
         }
         for damaged in later.partitions where damaged.isDamaged {

@@ -16,7 +16,7 @@ package import ClusterCore
 /// 4. any other address that gossip shows.
 package struct PeerAddressResolver: Sendable {
     /// The connected servers that have sent their addresses.
-    package var introduced: [PeerServer] = []
+    package var connectedPeers: [PeerServer] = []
     /// The other members in the cluster's state.
     private var members: [PeerServer] = []
     /// The highest server number that the cluster had assigned when `members` was set.
@@ -24,45 +24,45 @@ package struct PeerAddressResolver: Sendable {
     /// The servers that gossip shows as alive.
     ///
     /// If two entries have the same data directory id, the later entry is used.
-    private var alive: [PublishedServer] = []
+    private var aliveInGossip: [PublishedServer] = []
     /// The servers that gossip knows but does not show as alive.
-    private var gone: [PublishedServer] = []
+    private var goneInGossip: [PublishedServer] = []
 
     package init() {}
 
     /// Sets the other members that the cluster state lists, and the highest server number that the
     /// cluster has assigned.
-    package mutating func setNamed(_ members: [PeerServer], lastServer: UInt32) {
+    package mutating func setClusterMembers(_ members: [PeerServer], lastServer: UInt32) {
         self.members = members
         self.lastServer = lastServer
     }
 
     /// Sets the members that gossip shows.
-    package mutating func setMembers(_ members: [ClusterMember]) {
-        alive = members.filter { $0.status == .alive }.compactMap(PublishedServer.init)
-        gone = members.filter { $0.status != .alive }.compactMap(PublishedServer.init)
+    package mutating func setGossipMembers(_ members: [ClusterMember]) {
+        aliveInGossip = members.filter { $0.status == .alive }.compactMap(PublishedServer.init)
+        goneInGossip = members.filter { $0.status != .alive }.compactMap(PublishedServer.init)
     }
 
     /// The servers to connect to, ascending by number, as far as their addresses are known.
     ///
     /// - Parameters:
     ///   - cluster: The id of this server's cluster.
-    ///   - own: This server's number; `nil` before its admission.
-    package func servers(of cluster: StoreID, besides own: UInt32?) -> [PeerServer] {
-        let alive = alive.filter { $0.cluster == cluster && !$0.address.isEmpty }
-        let published = gone.filter { $0.cluster == cluster && !$0.address.isEmpty } + alive
+    ///   - localServer: This server's number; `nil` before its admission.
+    package func servers(of cluster: StoreID, besides localServer: UInt32?) -> [PeerServer] {
+        let aliveInGossip = aliveInGossip.filter { $0.cluster == cluster && !$0.address.isEmpty }
+        let published = goneInGossip.filter { $0.cluster == cluster && !$0.address.isEmpty } + aliveInGossip
         var wanted = members
         let found = published.reversed().map {
             PeerServer(number: $0.number, store: $0.store.rawValue, address: "")
         }
-        for server in introduced + found
+        for server in connectedPeers + found
         where server.number > lastServer && !wanted.contains(where: { $0.number == server.number })
         {
             wanted.append(server)
         }
-        return wanted.filter { $0.number != own }.sorted { $0.number < $1.number }.compactMap {
+        return wanted.filter { $0.number != localServer }.sorted { $0.number < $1.number }.compactMap {
             server in
-            address(of: server, alive: alive, published: published).map {
+            address(of: server, aliveInGossip: aliveInGossip, published: published).map {
                 PeerServer(number: server.number, store: server.store, address: $0)
             }
         }
@@ -71,10 +71,10 @@ package struct PeerAddressResolver: Sendable {
     /// The best known address of a server, in the order of preference that ``PeerAddressResolver``
     /// describes.
     private func address(
-        of server: PeerServer, alive: [PublishedServer], published: [PublishedServer]
+        of server: PeerServer, aliveInGossip: [PublishedServer], published: [PublishedServer]
     ) -> String? {
-        if let told = introduced.first(where: { $0.store == server.store }) { return told.address }
-        let member = alive.last { member in
+        if let told = connectedPeers.first(where: { $0.store == server.store }) { return told.address }
+        let member = aliveInGossip.last { member in
             guard member.store.rawValue == server.store else { return false }
             guard let incarnation = member.incarnation, let recorded = server.start else {
                 return true

@@ -13,7 +13,7 @@ final class PeerTracker {
     /// Milliseconds for which a removed server stays connected, so that it learns of its removal.
     ///
     /// The operator may have sent the removal request to that very server.
-    static let partingPause: Int64 = 3000
+    static let removalGracePeriod: Int64 = 3000
 
     private let context: ControlContext
     /// The contents of this server's membership file; `nil` on a standalone server.
@@ -24,16 +24,16 @@ final class PeerTracker {
     init(_ context: ControlContext) throws(Fault) {
         self.context = context
         membership = context.settings.layout.hasPeers ? try context.directory.readMembership() : nil
-        refuse(try context.directory.readLostServers())
+        publishLostServers(try context.directory.readLostServers())
     }
 
     /// The servers that were declared permanently lost.
-    var lost: Set<UInt32> { context.view.lost }
+    var lostServers: Set<UInt32> { context.view.lostServers }
 
     /// Publishes the set of lost servers, and tells the local replicas to refuse their messages.
-    private func refuse(_ servers: Set<UInt32>) {
-        context.publish(.lost(servers))
-        context.command(.refuseServers(servers))
+    private func publishLostServers(_ servers: Set<UInt32>) {
+        context.publishViewChange(.lost(servers))
+        context.tellReplicas(.refuseServers(servers))
     }
 
     /// Throws unless the files `store.id` and `cluster.id` belong to the server that wrote the
@@ -55,12 +55,12 @@ final class PeerTracker {
     }
 
     /// Whether a removed server is still connected.
-    var isParting: Bool { disconnectTime != nil }
+    var isRemovedServerConnected: Bool { disconnectTime != nil }
 
     /// Updates the connections if the given metadata events add, change or remove servers.
     ///
     /// - Returns: Whether any of the events does so.
-    func follow(_ events: [ClusterEvent]) -> Bool {
+    func updateConnections(after events: [ClusterEvent]) -> Bool {
         var haveServersChanged = false
         var isRemoval = false
         for event in events {
@@ -71,8 +71,8 @@ final class PeerTracker {
             default: break
             }
         }
-        if isRemoval { disconnectTime = context.now.milliseconds + Self.partingPause }
-        if haveServersChanged { connect() }
+        if isRemoval { disconnectTime = context.now.milliseconds + Self.removalGracePeriod }
+        if haveServersChanged { connectToMembers() }
         return haveServersChanged || isRemoval
     }
 
@@ -80,36 +80,36 @@ final class PeerTracker {
     func tick() {
         guard let time = disconnectTime, context.now.milliseconds >= time else { return }
         disconnectTime = nil
-        connect()
+        connectToMembers()
     }
 
     /// Tells the network to connect to the servers that the cluster state lists.
-    func connect() {
+    func connectToMembers() {
         // Until a new server finds its own admission in the metadata log, it stays connected to the
         // peers that admitted it.
-        guard let own = context.state.server(context.own) else { return }
-        if let start = own.start {
+        guard let server = context.state.server(context.localServer) else { return }
+        if let start = server.start {
             // Forget the ids of earlier startups. A failed write is harmless: the membership file
             // then only keeps some ids that are no longer needed.
-            try? changeLineage { $0.lineage.confirm(start.id) }
+            try? changeStartIDs { $0.lineage.confirm(start.id) }
         }
         let peers = context.state.peers(of: context.settings.identity.store)
-            .filter { !lost.contains($0.number) }
-        context.outputs.append(.peers(peers, lost: lost, lastServer: context.state.lastServer))
+            .filter { !lostServers.contains($0.number) }
+        context.outputs.append(.peers(peers, lost: lostServers, lastServer: context.state.lastServer))
     }
 
     /// If `event` is this server's `start` event, adds the id of this startup to the membership
     /// file.
     ///
     /// Call this before the event is proposed.
-    func noteRecording(of event: ClusterEvent) throws(Fault) {
-        guard case .server(.start(context.own, _)) = event else { return }
-        try changeLineage { $0.lineage.add($0.start) }
+    func storeStartID(before event: ClusterEvent) throws(Fault) {
+        guard case .server(.start(context.localServer, _)) = event else { return }
+        try changeStartIDs { $0.lineage.add($0.start) }
     }
 
     /// Changes the stored ids of this server's startups, and writes the membership file if they
     /// have changed.
-    private func changeLineage(_ change: (inout StoreMembership) -> Void) throws(Fault) {
+    private func changeStartIDs(_ change: (inout StoreMembership) -> Void) throws(Fault) {
         guard var changed = membership else { return }
         change(&changed)
         guard changed != membership else { return }
@@ -119,10 +119,10 @@ final class PeerTracker {
     }
 
     /// Permanently refuses all messages from and to the given servers, even after a restart.
-    func giveUp(_ servers: Set<UInt32>) throws(Fault) {
-        guard !servers.isSubset(of: lost) else { return }
-        try context.directory.writeLostServers(lost.union(servers))
-        refuse(lost.union(servers))
-        connect()
+    func fence(_ servers: Set<UInt32>) throws(Fault) {
+        guard !servers.isSubset(of: lostServers) else { return }
+        try context.directory.writeLostServers(lostServers.union(servers))
+        publishLostServers(lostServers.union(servers))
+        connectToMembers()
     }
 }

@@ -60,7 +60,7 @@ package struct PeerValidator: Sendable {
     }
 
     /// A refused process that runs on a copy of a member's data directory.
-    private struct Copy {
+    private struct RefusedCopy {
         /// The number of the member whose data directory was copied.
         var server: UInt32
         var peer: Peer
@@ -79,12 +79,12 @@ package struct PeerValidator: Sendable {
     /// `PeerSettings.silenceMax`.
     package static let overlapMax: Int64 = 30_000
     /// Milliseconds for which a refused copy of a data directory is reported.
-    package static let reportAge: Int64 = 600_000
+    package static let copyReportTime: Int64 = 600_000
     /// The maximum number of refused copies that are remembered.
     private static let copiesMax = 16
 
     /// This server's number; `nil` before its admission.
-    package var own: UInt32?
+    package var localServer: UInt32?
     /// This server's `cluster.name`.
     package var clusterName = ""
     /// The servers that were declared permanently lost.
@@ -98,12 +98,12 @@ package struct PeerValidator: Sendable {
     /// For each member, the process that connected most recently.
     private var lastConnected: [UInt32: Peer] = [:]
     /// The refused copies of data directories, in the order of their last connection attempts.
-    private var copies: [Copy] = []
+    private var copies: [RefusedCopy] = []
 
     package init() {}
 
     /// The numbers of the other members.
-    package var numbers: Set<UInt32> { Set(members.keys) }
+    package var memberNumbers: Set<UInt32> { Set(members.keys) }
 
     /// Sets the other members of the cluster, and the highest server number that it has assigned.
     package mutating func setMembers(_ members: [PeerServer], lastServer: UInt32) {
@@ -121,29 +121,29 @@ package struct PeerValidator: Sendable {
     /// - Returns: Whether two different processes of one server are now connected. If so, the
     ///   caller must check again whether each connection is allowed.
     @discardableResult
-    package mutating func opened(to other: Peer) -> Bool {
-        guard let number = other.server else { return false }
-        connections.append(other)
-        if members[number] != nil, holder(of: other)?.start == other.start {
-            lastConnected[number] = other
+    package mutating func connectionOpened(to peer: Peer) -> Bool {
+        guard let number = peer.server else { return false }
+        connections.append(peer)
+        if members[number] != nil, genuineProcess(of: peer)?.start == peer.start {
+            lastConnected[number] = peer
             // If this process was refused as a copy, it was in fact a restart. It had only come
             // before the connections of the previous process closed.
-            copies.removeAll { $0.peer.server == other.server && $0.peer.start == other.start }
+            copies.removeAll { $0.peer.server == peer.server && $0.peer.start == peer.start }
         }
-        return connections.contains { $0.server == other.server && $0.start != other.start }
+        return connections.contains { $0.server == peer.server && $0.start != peer.start }
     }
 
     /// Records that an open connection has closed.
-    package mutating func closed(to other: Peer) {
-        if let index = connections.firstIndex(of: other) { connections.remove(at: index) }
+    package mutating func connectionClosed(to peer: Peer) {
+        if let index = connections.firstIndex(of: peer) { connections.remove(at: index) }
     }
 
     /// The connected servers that have sent their addresses, ascending by number.
-    package var introduced: [PeerServer] {
+    package var connectedPeers: [PeerServer] {
         var servers: [PeerServer] = []
         for peer in connections {
             guard let number = peer.server, !peer.address.isEmpty,
-                holder(of: peer)?.start == peer.start,
+                genuineProcess(of: peer)?.start == peer.start,
                 !servers.contains(where: { $0.number == number })
             else { continue }
             servers.append(PeerServer(number: number, store: peer.store, address: peer.address))
@@ -156,50 +156,50 @@ package struct PeerValidator: Sendable {
     ///
     /// The process whose startup id is in the cluster state is preferred. Otherwise the first
     /// process to connect is chosen.
-    private func holder(of other: Peer) -> Peer? {
+    private func genuineProcess(of peer: Peer) -> Peer? {
         let starts = connections.filter {
-            $0.server == other.server && $0.store == other.store && dismissal(of: $0) == nil
+            $0.server == peer.server && $0.store == peer.store && permanentRefusal(of: $0) == nil
         }
-        return starts.first(where: isRecorded) ?? starts.first
+        return starts.first(where: hasLatestStartID) ?? starts.first
     }
 
     /// Whether the peer's startup id is the latest that the cluster state has for its server
     /// number.
-    private func isRecorded(_ other: Peer) -> Bool { member(for: other)?.start == other.start }
+    private func hasLatestStartID(_ peer: Peer) -> Bool { member(for: peer)?.start == peer.start }
 
     /// The member that has the peer's server number, if there is one.
-    private func member(for other: Peer) -> PeerServer? { other.server.flatMap { members[$0] } }
+    private func member(for peer: Peer) -> PeerServer? { peer.server.flatMap { members[$0] } }
 
     // MARK: Verdicts
 
     /// Returns the reason to refuse a peer's connection; `nil` if the peer may connect.
-    package mutating func judge(_ other: Peer, at now: Int64) -> Refusal? {
-        if hasAnotherClusterName(other) {
+    package mutating func validate(_ peer: Peer, at now: Int64) -> Refusal? {
+        if hasAnotherClusterName(peer) {
             let refusal = Refusal(
                 reason:
-                    "\(other.name) has the cluster.name \(other.clusterName), not \(clusterName)")
-            guard let member = member(for: other), member.store == other.store else {
+                    "\(peer.name) has the cluster.name \(peer.clusterName), not \(clusterName)")
+            guard let member = member(for: peer), member.store == peer.store else {
                 return refusal
             }
-            return recordCopy(other, of: member.number, refusal, at: now)
+            return recordCopy(peer, of: member.number, refusal, at: now)
         }
-        if let refusal = dismissal(of: other) { return refusal }
+        if let refusal = permanentRefusal(of: peer) { return refusal }
         // A server without a number may only ask for admission.
-        guard let number = other.server else { return nil }
-        guard number != own, members[number].map({ $0.store == other.store }) ?? true else {
+        guard let number = peer.server else { return nil }
+        guard number != localServer, members[number].map({ $0.store == peer.store }) ?? true else {
             return Refusal(reason: "server \(number) is registered with a different data directory")
         }
         // Always accept the process whose startup id is in the cluster state. While that process
         // runs, any later process with its server number must run on a copy.
-        if isRecorded(other) { return nil }
-        if let holder = holder(of: other) {
-            guard holder.start != other.start else { return nil }
-            return refuse(other, asCopyOf: number, beside: holder, at: now)
+        if hasLatestStartID(peer) { return nil }
+        if let genuine = genuineProcess(of: peer) {
+            guard genuine.start != peer.start else { return nil }
+            return refuseSecondProcess(peer, asCopyOf: number, beside: genuine, at: now)
         }
         // Each startup raises a server's `incarnation` counter. A real restart would therefore have
         // a higher counter than the process that connected last.
-        if let known = lastConnected[number]?.start, other.start != known,
-            other.start.incarnation <= known.incarnation
+        if let known = lastConnected[number]?.start, peer.start != known,
+            peer.start.incarnation <= known.incarnation
         {
             return Refusal(
                 reason: "server \(number) is also running on a copy of its data directory")
@@ -209,10 +209,10 @@ package struct PeerValidator: Sendable {
 
     /// Returns the reason why a peer can never connect with its data directory; `nil` if there is
     /// none.
-    package func dismissal(of other: Peer) -> Refusal? {
+    package func permanentRefusal(of peer: Peer) -> Refusal? {
         // Never refuse a peer with another cluster name permanently. This server may itself run on
         // the copied data directory, and then its cluster state says nothing about the peer.
-        guard let number = other.server, !hasAnotherClusterName(other) else { return nil }
+        guard let number = peer.server, !hasAnotherClusterName(peer) else { return nil }
         if lost.contains(number) {
             return Refusal(
                 reason:
@@ -221,43 +221,43 @@ package struct PeerValidator: Sendable {
         }
         // A number above `lastServer` belongs to a new member that this server has not heard of
         // yet.
-        if number <= lastServer, number != own, members[number] == nil {
-            return Self.removal(of: number)
+        if number <= lastServer, number != localServer, members[number] == nil {
+            return Self.removalRefusal(of: number)
         }
-        if isOldCopy(other) {
+        if isOldCopy(peer) {
             return Refusal(
                 reason: "server \(number) is running on an old copy of its data directory, which "
                     + "lacks the changes of a later run, or its cluster.id is damaged or was missing",
                 isFinal: true)
         }
-        guard let refusal = copy(other)?.refusal, refusal.isFinal, !isRecorded(other) else {
+        guard let refusal = refusedCopy(peer)?.refusal, refusal.isFinal, !hasLatestStartID(peer) else {
             return nil
         }
         return refusal
     }
 
     /// The permanent refusal for a server that was removed from the cluster.
-    package static func removal(of server: UInt32) -> Refusal {
+    package static func removalRefusal(of server: UInt32) -> Refusal {
         Refusal(reason: "server \(server) was removed from the cluster", isFinal: true)
     }
 
     /// Whether a peer runs on an old copy of its data directory.
     ///
     /// An old copy does not know the server's latest startup that the cluster state records.
-    package func isOldCopy(_ other: Peer) -> Bool {
-        guard !hasAnotherClusterName(other), let member = member(for: other),
-            member.store == other.store, let recorded = member.start, other.start != recorded
+    package func isOldCopy(_ peer: Peer) -> Bool {
+        guard !hasAnotherClusterName(peer), let member = member(for: peer),
+            member.store == peer.store, let recorded = member.start, peer.start != recorded
         else { return false }
-        guard let lineage = StartLineage(other.lineage) else {
+        guard let lineage = StartLineage(peer.lineage) else {
             // An earlier release does not send the ids of its recent startups. Compare the
             // `incarnation` counters instead, which each startup raises.
-            return other.start.incarnation <= recorded.incarnation
+            return peer.start.incarnation <= recorded.incarnation
         }
         return !lineage.includes(recorded)
     }
 
-    private func hasAnotherClusterName(_ other: Peer) -> Bool {
-        !other.clusterName.isEmpty && other.clusterName != clusterName
+    private func hasAnotherClusterName(_ peer: Peer) -> Bool {
+        !peer.clusterName.isEmpty && peer.clusterName != clusterName
     }
 
     // MARK: Copies
@@ -265,7 +265,7 @@ package struct PeerValidator: Sendable {
     /// The recently refused copies of members' data directories, in the order of their last
     /// connection attempts.
     package func refusedCopies(at now: Int64) -> [ServerReport.Refusal] {
-        copies.filter { now - $0.lastAttempt < Self.reportAge }.map { copy in
+        copies.filter { now - $0.lastAttempt < Self.copyReportTime }.map { copy in
             let location = copy.peer.address.isEmpty ? "" : " at \(copy.peer.address)"
             return ServerReport.Refusal(
                 name: "a copy of server \(copy.server)\(location)", reason: copy.refusal.reason
@@ -274,35 +274,35 @@ package struct PeerValidator: Sendable {
     }
 
     /// The record of the peer as a refused copy, if there is one.
-    private func copy(_ other: Peer) -> Copy? {
-        copies.first { $0.peer.server == other.server && $0.peer.start == other.start }
+    private func refusedCopy(_ peer: Peer) -> RefusedCopy? {
+        copies.first { $0.peer.server == peer.server && $0.peer.start == peer.start }
     }
 
     /// Refuses a second process of a connected server.
     ///
     /// The refusal becomes permanent after ``overlapMax``, but only if the cluster state has the
     /// startup id of the connected process.
-    private mutating func refuse(
-        _ other: Peer, asCopyOf server: UInt32, beside holder: Peer, at now: Int64
+    private mutating func refuseSecondProcess(
+        _ peer: Peer, asCopyOf server: UInt32, beside genuine: Peer, at now: Int64
     ) -> Refusal {
-        let overlap = now - (copy(other)?.firstAttempt ?? now)
+        let overlap = now - (refusedCopy(peer)?.firstAttempt ?? now)
         let refusal = Refusal(
             reason: "server \(server) is running and connected, and a second process has a "
                 + "copy of its data directory",
-            isFinal: overlap >= Self.overlapMax && isRecorded(holder))
-        return recordCopy(other, of: server, refusal, at: now)
+            isFinal: overlap >= Self.overlapMax && hasLatestStartID(genuine))
+        return recordCopy(peer, of: server, refusal, at: now)
     }
 
     /// Remembers that a process on a copied data directory was refused, and returns `refusal`.
     private mutating func recordCopy(
-        _ other: Peer, of server: UInt32, _ refusal: Refusal, at now: Int64
+        _ peer: Peer, of server: UInt32, _ refusal: Refusal, at now: Int64
     ) -> Refusal {
-        let known = copy(other)
-        copies.removeAll { $0.peer.server == other.server && $0.peer.start == other.start }
+        let known = refusedCopy(peer)
+        copies.removeAll { $0.peer.server == peer.server && $0.peer.start == peer.start }
         if copies.count == Self.copiesMax { copies.removeFirst() }
         copies.append(
-            Copy(
-                server: server, peer: other.address.isEmpty ? known?.peer ?? other : other, refusal: refusal,
+            RefusedCopy(
+                server: server, peer: peer.address.isEmpty ? known?.peer ?? peer : peer, refusal: refusal,
                 firstAttempt: known?.firstAttempt ?? now, lastAttempt: now))
         return refusal
     }

@@ -13,7 +13,7 @@ struct ServerAdmission {
     /// Milliseconds for which a server must be unreachable before a new server may take its name.
     ///
     /// This is longer than most restarts.
-    static let takeoverSilence: Int64 = 30_000
+    static let nameTakeoverDelay: Int64 = 30_000
 
     private let context: ControlContext
     private let proposals: Proposals
@@ -29,9 +29,9 @@ struct ServerAdmission {
                 // Remember a permanent refusal, so that the cluster status shows it.
                 switch result {
                 case .success:
-                    context.publish(.admission(call.store, name: call.name, refusal: nil))
+                    context.publishViewChange(.admission(call.store, name: call.name, refusal: nil))
                 case .failure(let fault) where !fault.code.isRetryable:
-                    context.publish(.admission(call.store, name: call.name, refusal: fault))
+                    context.publishViewChange(.admission(call.store, name: call.name, refusal: fault))
                 case .failure: break
                 }
                 completion(result.map { AdmitCall.Response(state: context.state) })
@@ -87,20 +87,20 @@ struct ServerAdmission {
     ///
     /// The controller runs this check, not the member that received the admission request. That
     /// member may be the only server that has lost its connection to the old server.
-    static func checkTakeover(_ event: ClusterEvent, in context: ControlContext) throws(Fault) {
+    static func checkNameTakeover(_ event: ClusterEvent, in context: ControlContext) throws(Fault) {
         guard case .server(.admit(_, let name, let silent?)) = event else { return }
         let view = context.view
         let holder = "server \(silent) already has the name \(TopicName.quoted(name))"
-        guard let silence = view.silence(of: silent, at: context.now.milliseconds),
-            !view.isRelayed(silent)
+        guard let silence = view.disconnectedTime(of: silent, at: context.now.milliseconds),
+            !view.isReachableIndirectly(silent)
         else { throw Fault(.invalidArgument, "\(holder), and is connected") }
-        guard silence >= takeoverSilence else {
+        guard silence >= nameTakeoverDelay else {
             // This error is temporary: the new server asks again.
             throw Fault(
                 .joinFailed,
-                "\(holder), and must be unreachable for \(takeoverSilence / 1000) s before "
+                "\(holder), and must be unreachable for \(nameTakeoverDelay / 1000) s before "
                     + "it can be replaced")
         }
-        try view.state.checkReplaceable(silent, without: view.silent)
+        try view.state.checkReplaceable(silent, without: view.unreachableServers)
     }
 }

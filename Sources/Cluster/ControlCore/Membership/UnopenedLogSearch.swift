@@ -20,17 +20,17 @@ internal import Replication
 /// those entries.
 final class UnopenedLogSearch {
     /// An unopened log directory on a server, which prevents the restore of a Raft group.
-    struct Finding: Equatable {
+    struct FoundLog: Equatable {
         var server: UInt32
         var log: UnopenedLog
         /// Whether the server has confirmed that the files exist.
         ///
         /// It is `false` for a server on an earlier release, which cannot be asked.
-        var isCertain = true
+        var isConfirmed = true
     }
 
     /// The maximum number of unopened logs that an error message lists.
-    private static let namedMax = 5
+    private static let listedLogsMax = 5
 
     private let context: ControlContext
 
@@ -46,14 +46,14 @@ final class UnopenedLogSearch {
     /// Searches servers for the files of Raft groups that cannot elect a leader.
     func search(
         _ groups: [RaftGroupID], on servers: [UInt32],
-        besides remains: MajorityRecovery.ReplicasByGroup,
-        then completion: @escaping Completion<[Finding]>
+        besides openReplicas: MajorityRecovery.ReplicasByGroup,
+        then completion: @escaping Completion<[FoundLog]>
     ) {
-        let suspects = groups.flatMap { self.suspects(of: $0, remains[$0] ?? []) }
-        var findings: [Finding] = []
+        let candidates = groups.flatMap { self.candidateLogs(of: $0, openReplicas[$0] ?? []) }
+        var findings: [FoundLog] = []
         Steps { [self] next in
             forEach(servers, then: next) { [self] server, done in
-                let logs = suspects.filter { $0.server == server }.map(\.log)
+                let logs = candidates.filter { $0.server == server }.map(\.log)
                 search(server, for: logs) { result in done(result.map { findings += $0 }) }
             }
         }
@@ -63,42 +63,42 @@ final class UnopenedLogSearch {
 
     /// Asks one server which of the directories have files.
     private func search(
-        _ server: UInt32, for logs: [UnopenedLog], then completion: @escaping Completion<[Finding]>
+        _ server: UInt32, for logs: [UnopenedLog], then completion: @escaping Completion<[FoundLog]>
     ) {
         guard !logs.isEmpty else { return completion(.success([])) }
         context.call(server, UnopenedLogsCall(logs: logs)) { result in
             switch result {
             case .success(let response):
-                completion(.success(response.logs.map { Finding(server: server, log: $0) }))
+                completion(.success(response.logs.map { FoundLog(server: server, log: $0) }))
             case .failure(let fault) where fault.code == .invalidArgument:
                 // Earlier releases do not know the call.
                 let unknown = logs.filter { !$0.isFromBeforeRebuild }
                 completion(
-                    .success(unknown.map { Finding(server: server, log: $0, isCertain: false) }))
+                    .success(unknown.map { FoundLog(server: server, log: $0, isConfirmed: false) }))
             case .failure(let fault): completion(.failure(fault))
             }
         }
     }
 
     /// The directories of a Raft group that would prevent its restore if they had files.
-    private func suspects(of group: RaftGroupID, _ open: [SurvivingReplica]) -> [Finding] {
+    private func candidateLogs(of group: RaftGroupID, _ open: [SurvivingReplica]) -> [FoundLog] {
         let outlook = Survivors.outlook(of: open.map(\.survivor))
         guard outlook != .election else { return [] }
         let source = open.first { outlook == .restoration($0.survivor.id) }
-        return assignments(of: group).flatMap { assigned -> [Finding] in
-            func suspect(isFromBeforeRebuild: Bool) -> Finding {
+        return assignments(of: group).flatMap { assigned -> [FoundLog] in
+            func candidate(isFromBeforeRebuild: Bool) -> FoundLog {
                 let log = UnopenedLog(
                     group: group, assignment: assigned.assignment, isFromBeforeRebuild: isFromBeforeRebuild)
-                return Finding(server: assigned.server, log: log)
+                return FoundLog(server: assigned.server, log: log)
             }
             guard let replica = open.first(where: { $0.survivor.id.server == assigned.server })
             else {
-                return [suspect(isFromBeforeRebuild: false), suspect(isFromBeforeRebuild: true)]
+                return [candidate(isFromBeforeRebuild: false), candidate(isFromBeforeRebuild: true)]
             }
             guard let source, !replica.survivor.votes,
                 source.survivor.lastTerm < replica.survivor.term
             else { return [] }
-            return [suspect(isFromBeforeRebuild: true)]
+            return [candidate(isFromBeforeRebuild: true)]
         }
     }
 
@@ -112,10 +112,10 @@ final class UnopenedLogSearch {
     /// Fails the recovery if any unopened logs were found.
     ///
     /// The error names the servers, the partitions and the remedy.
-    func refuse(_ findings: [Finding]) throws(Fault) {
+    func requireNone(_ findings: [FoundLog]) throws(Fault) {
         guard let first = findings.first else { return }
         let state = context.state
-        var parts = findings.prefix(Self.namedMax).map { finding -> String in
+        var parts = findings.prefix(Self.listedLogsMax).map { finding -> String in
             let group = finding.log.group
             let name = state.topic(id: group.topic).map { "\($0.name)-\(group.partition)" }
             let server = state.server(finding.server).map { " (\($0.name))" } ?? ""
@@ -130,7 +130,7 @@ final class UnopenedLogSearch {
     }
 
     /// The hint that tells an operator how to deal with an unopened log.
-    private static func remedy(for finding: Finding) -> String {
+    private static func remedy(for finding: FoundLog) -> String {
         guard finding.log.group != .metadata else {
             return finding.log.isFromBeforeRebuild
                 ? "Restart that server; if the directory remains, move it out of the data directory."
@@ -143,6 +143,6 @@ final class UnopenedLogSearch {
                 + "`cordwood debug repair`."
         let discard = "move that directory out of the data directory."
         return "\(repair) To give the records up, "
-            + (finding.isCertain ? discard : "upgrade the server, and \(discard)")
+            + (finding.isConfirmed ? discard : "upgrade the server, and \(discard)")
     }
 }

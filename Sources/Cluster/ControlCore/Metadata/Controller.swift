@@ -18,7 +18,7 @@ final class Controller {
     /// The state that this server keeps between ticks while it is the controller.
     ///
     /// The state is discarded when the server loses that role.
-    private struct TermState {
+    private struct ControllerState {
         /// Measures how long each server has been unreachable.
         var silence = SilenceClock()
         var planner = PlacementPlanner()
@@ -27,7 +27,7 @@ final class Controller {
     }
 
     /// Milliseconds between two comparisons of the servers' topic defaults.
-    private static let defaultsInterval: Int64 = 5000
+    private static let defaultsCheckInterval: Int64 = 5000
 
     private let context: ControlContext
     private let proposals: Proposals
@@ -36,17 +36,17 @@ final class Controller {
     private let defaults: DefaultsChanges
     private let deletions: DeletionConfirmer
     /// The state that is discarded when this server stops being the controller.
-    private var termState = TermState()
+    private var controllerState = ControllerState()
     /// The members that the metadata log's Raft group should have; `nil` unless this server is the
     /// controller.
-    private var target: RaftGroupTarget?
+    private var metadataMembers: RaftGroupTarget?
     /// Whether a proposal of maintenance events is in progress.
-    private var isTicking = false
+    private var isProposingMaintenance = false
     /// Whether a proposal that records completed reassignments is in progress.
-    private var isSettling = false
+    private var isCompletingReassignments = false
     /// Whether this server is catching up with the controller's metadata, so that local leaders may
     /// then change the members of their Raft groups.
-    private var isConfirming = false
+    private var isConfirmingMemberChanges = false
 
     init(
         _ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog,
@@ -63,10 +63,10 @@ final class Controller {
     /// Records in the metadata log that the reassignments of the given Raft groups are complete.
     ///
     /// The leaders of the groups repeat their report until the event is committed.
-    func settle(_ groups: [CompletedReassignment]) {
-        guard !isSettling else { return }
-        isSettling = true
-        proposals.offer { state in
+    func completeReassignments(_ groups: [CompletedReassignment]) {
+        guard !isCompletingReassignments else { return }
+        isCompletingReassignments = true
+        proposals.submitOnce { state in
             let events = groups.compactMap { settled -> ClusterEvent? in
                 let id = settled.group.topic
                 let number = settled.group.partition
@@ -77,40 +77,40 @@ final class Controller {
             }
             return Array(events.prefix(PlacementPlan.movesMax))
         } then: { _ in
-            self.isSettling = false
+            self.isCompletingReassignments = false
         }
     }
 
     /// Lets local leaders change the members of their Raft groups, once this server has caught up
     /// with the controller.
-    func confirm(_ targets: [UnconfirmedTarget]) {
+    func confirmMemberChanges(_ targets: [UnconfirmedTarget]) {
         // A catch-up that is already running may have begun before these leaders asked, so it could
         // miss a newer assignment. The leaders will ask again.
-        guard !isConfirming else { return }
-        isConfirming = true
+        guard !isConfirmingMemberChanges else { return }
+        isConfirmingMemberChanges = true
         proposals.catchUp { [self] result in
-            isConfirming = false
-            if case .success = result { context.command(.confirmTargets(targets)) }
+            isConfirmingMemberChanges = false
+            if case .success = result { context.tellReplicas(.confirmTargets(targets)) }
         }
     }
 
     /// Proposes the maintenance events that are due, unless the previous proposal is still running.
     func tick() {
-        if !metadata.isControlling {
+        if !metadata.isActiveController {
             // Only the controller measures how long servers are unreachable; a new controller
             // starts again from zero.
-            termState = TermState()
-            setTarget(nil)
+            controllerState = ControllerState()
+            setMetadataMembers(nil)
         }
-        guard !isTicking else { return }
-        isTicking = true
-        proposals.offer { [self] state throws(Fault) in
-            try deletions.confirm(in: state)
-                + (metadata.isControlling ? controllerEvents(state) : [])
+        guard !isProposingMaintenance else { return }
+        isProposingMaintenance = true
+        proposals.submitOnce { [self] state throws(Fault) in
+            try deletions.confirmationEvents(in: state)
+                + (metadata.isActiveController ? controllerEvents(state) : [])
         } then: { [self] result in
-            isTicking = false
+            isProposingMaintenance = false
             // The next tick retries, and a missing controller is logged elsewhere.
-            guard case .failure(let fault) = result else { return compact() }
+            guard case .failure(let fault) = result else { return compactMetadataLog() }
             context.log(.debug, "cluster housekeeping postponed", ["reason": "\(fault)"])
         }
     }
@@ -124,26 +124,26 @@ final class Controller {
         guard context.settings.layout.hasPeers, state.clusterID != nil else { return [] }
         let view = context.view
         let now = context.now.milliseconds
-        let silent = view.silent
-        termState.silence.advance(to: now, silent: silent, of: state.servers.count)
-        let lost = termState.silence.silent(for: context.settings.replaceAfterMilliseconds)
+        let silent = view.unreachableServers
+        controllerState.silence.advance(to: now, silent: silent, of: state.servers.count)
+        let lost = controllerState.silence.silent(for: context.settings.replaceAfterMilliseconds)
         // Keep the voters unchanged while a removed server is still connected, so that the server
         // receives the log entry that removes it.
-        if !peers.isParting { chooseVoters(state, silent: silent, lost: lost) }
+        if !peers.isRemovedServerConnected { chooseMetadataVoters(state, silent: silent, lost: lost) }
         let isCheckDue =
-            termState.lastDefaultsCheck.map { now >= $0 + Self.defaultsInterval } ?? true
+            controllerState.lastDefaultsCheck.map { now >= $0 + Self.defaultsCheckInterval } ?? true
         if state.topicDefaults.isEmpty, silent.isEmpty, isCheckDue {
-            termState.lastDefaultsCheck = now
-            defaults.adoptIfAgreed()
+            controllerState.lastDefaultsCheck = now
+            defaults.storeIfServersAgree()
         }
         // Older releases cannot open a replica that is added to an existing Raft group.
-        guard state.featureLevel >= ClusterState.movingLevel else { return state.levelRaise }
-        let changes = termState.planner.changes(
+        guard state.featureLevel >= ClusterState.movingLevel else { return state.featureLevelUpgrade }
+        let changes = controllerState.planner.changes(
             of: state, silent: silent, lost: lost, capacities: view.capacities)
         if !changes.isEmpty {
             context.log(.notice, "placing replicas", ["partitions": "\(changes.count)"])
         }
-        return state.levelRaise + changes.map { .topic($0) } + removeReplaced(in: state)
+        return state.featureLevelUpgrade + changes.map { .topic($0) } + eventsForReplacedServers(in: state)
     }
 
     /// Returns the events that drain or remove each server that a newer server has replaced.
@@ -152,7 +152,7 @@ final class Controller {
     ///
     /// The cluster keeps accepting a replaced server's keys, because the new server usually has the
     /// same certificate.
-    private func removeReplaced(in state: ClusterState) -> [ClusterEvent] {
+    private func eventsForReplacedServers(in state: ClusterState) -> [ClusterEvent] {
         state.servers.compactMap { server -> ClusterEvent? in
             guard context.view.isReplaced(server, at: context.now.milliseconds) else { return nil }
             guard server.mode == .draining else {
@@ -166,55 +166,55 @@ final class Controller {
     }
 
     /// Chooses the voters and learners of the metadata log's Raft group.
-    private func chooseVoters(_ state: ClusterState, silent: Set<UInt32>, lost: Set<UInt32>) {
+    private func chooseMetadataVoters(_ state: ClusterState, silent: Set<UInt32>, lost: Set<UInt32>) {
         let members = ControllerMembers.choose(
             from: state.loads(silent: silent, capacities: [:]), voters: context.view.controllers,
             lost: lost)
-        func ids(_ servers: [UInt32]) -> [ReplicaID] {
+        func replicaIDs(_ servers: [UInt32]) -> [ReplicaID] {
             servers.compactMap { number in
                 state.server(number).map { ReplicaID(number, of: $0.store, assignment: 1) }
             }
         }
-        setTarget(
+        setMetadataMembers(
             RaftGroupTarget(
-                members: Configuration(voters: ids(members.voters), learners: ids(members.learners))
+                members: Configuration(voters: replicaIDs(members.voters), learners: replicaIDs(members.learners))
             ))
     }
 
     /// Tells the local replica of the metadata log which members its Raft group should have.
     ///
     /// Does nothing if the replica was already told the same members.
-    private func setTarget(_ wanted: RaftGroupTarget?) {
-        guard wanted != target else { return }
-        target = wanted
-        context.command(.setTarget(wanted, of: .metadata))
+    private func setMetadataMembers(_ wanted: RaftGroupTarget?) {
+        guard wanted != metadataMembers else { return }
+        metadataMembers = wanted
+        context.tellReplicas(.setTarget(wanted, of: .metadata))
     }
 
     /// Replaces old metadata events by a snapshot of the cluster state, if every server's release
     /// can read snapshots.
-    private func compact() {
+    private func compactMetadataLog() {
         let state = context.state
         let isReadable =
             state.clusterID == nil
             || context.settings.layout.hasPeers
                 && state.featureLevel >= ClusterState.compactingLevel
-        guard metadata.isControlling, isReadable, metadata.refusal == nil else { return }
-        metadata.deleteBeforeSnapshot()
-        if metadata.wantsSnapshot { metadata.appendSnapshot() }
+        guard metadata.isActiveController, isReadable, metadata.changeRefusal == nil else { return }
+        metadata.deleteRecordsBeforeSnapshot()
+        if metadata.isSnapshotDue { metadata.appendSnapshot() }
     }
 }
 
 extension ClusterView {
     /// Whether a server is down, and a newer server with the same name has replaced it.
     func isReplaced(_ server: ClusterState.Server, at now: Int64) -> Bool {
-        guard let silence = silence(of: server.number, at: now) else { return false }
+        guard let silence = disconnectedTime(of: server.number, at: now) else { return false }
         let namesakes = state.servers.filter { $0.name == server.name }
         // A server that has replaced its damaged data directory never returns with the old one.
         if namesakes.contains(where: { $0.store == server.store.successor }) { return true }
         // Otherwise be cautious: the old server may have returned, and be restarting under a new
         // name.
         return server.mode == .draining && namesakes.contains { $0.number > server.number }
-            && silence >= ServerAdmission.takeoverSilence && !isRelayed(server.number)
+            && silence >= ServerAdmission.nameTakeoverDelay && !isReachableIndirectly(server.number)
     }
 }
 
@@ -222,7 +222,7 @@ extension ClusterState {
     /// The event that raises the feature level to the highest level that all servers support.
     ///
     /// The result is empty if the cluster already has that level.
-    var levelRaise: [ClusterEvent] {
+    var featureLevelUpgrade: [ClusterEvent] {
         let level = min(servers.map { $0.start?.featureLevel ?? 0 }.min() ?? 0, Self.knownLevel)
         return level > featureLevel ? [.server(.raiseFeatureLevel(to: level))] : []
     }

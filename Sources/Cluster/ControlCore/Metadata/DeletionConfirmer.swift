@@ -35,12 +35,12 @@ final class DeletionConfirmer {
     /// there are any.
     ///
     /// This is called once a second.
-    func confirm(in state: ClusterState) throws(Fault) -> [ClusterEvent] {
+    func confirmationEvents(in state: ClusterState) throws(Fault) -> [ClusterEvent] {
         // A standalone server writes metadata format version 1 until it needs a snapshot. That
         // version has no event to confirm a deletion.
-        guard context.settings.layout.hasPeers || metadata.wantsSnapshot else { return [] }
-        let waiting = state.deletions.filter { $0.unconfirmed.contains(context.own) }.map(\.id)
-        let durable = filterDurable(waiting)
+        guard context.settings.layout.hasPeers || metadata.isSnapshotDue else { return [] }
+        let waiting = state.deletions.filter { $0.unconfirmed.contains(context.localServer) }.map(\.id)
+        let durable = durablyDeletedTopics(waiting)
         guard !durable.isEmpty else { return [] }
         let present = Set(try context.directory.partitions().known.map(\.topic))
         let removed = durable.filter { !present.contains($0) }.prefix(Self.topicsMax)
@@ -52,22 +52,22 @@ final class DeletionConfirmer {
         } catch {
             throw Fault(error)
         }
-        return [.server(.filesAreGone(context.own, of: Array(removed)))]
+        return [.server(.filesAreGone(context.localServer, of: Array(removed)))]
     }
 
     /// Returns the topics whose deletion event is known to be durable on this server.
     ///
     /// If any topic is left out, also refreshes `durableEnd` for the next call.
-    private func filterDurable(_ waiting: [TopicID]) -> [TopicID] {
+    private func durablyDeletedTopics(_ waiting: [TopicID]) -> [TopicID] {
         // A standalone server replays its whole log at startup, so every applied deletion is
         // durable.
         guard context.settings.layout.hasPeers else { return waiting }
-        firstSeenAt = Dictionary(waiting.map { ($0, firstSeenAt[$0] ?? metadata.next) }) {
+        firstSeenAt = Dictionary(waiting.map { ($0, firstSeenAt[$0] ?? metadata.nextOffset) }) {
             first, _ in first
         }
         let durable = waiting.filter { firstSeenAt[$0].map { $0 <= durableEnd } == true }
         guard durable.count < waiting.count else { return durable }
-        context.ask(.findDurableEvents) { [self] result in
+        context.askReplicas(.findDurableEvents) { [self] result in
             guard case .success(let response) = result else { return }
             durableEnd = max(durableEnd, response.durableEventsEnd)
         }

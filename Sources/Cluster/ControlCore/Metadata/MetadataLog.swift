@@ -39,7 +39,7 @@ final class MetadataLog {
     }
 
     /// The offset of the next record to apply.
-    var next: Offset { Offset(replay.next) }
+    var nextOffset: Offset { Offset(replay.next) }
 
     /// Whether records are missing from the log, so that the cluster state is incomplete until the
     /// next snapshot.
@@ -50,24 +50,24 @@ final class MetadataLog {
 
     /// Whether this server is the controller, and has applied the events of all earlier
     /// controllers.
-    var isControlling: Bool { leadership.map { next >= $0.end } ?? false }
+    var isActiveController: Bool { leadership.map { nextOffset >= $0.end } ?? false }
 
     /// Whether this server is the controller, and has applied all events that it has appended.
-    var isDrained: Bool { isControlling && pendingAppendCount == 0 }
+    var hasAppliedOwnAppends: Bool { isActiveController && pendingAppendCount == 0 }
 
     /// Whether this server appends changes itself, instead of forwarding them to another server.
     ///
     /// If this server is the only voter of the metadata log, it need not wait to be elected. Its
     /// replica queues the appends, or fails them with a reason.
-    var appendsHere: Bool {
-        isControlling || leadership == nil && context.view.controllers == [context.own]
+    var appendsLocally: Bool {
+        isActiveController || leadership == nil && context.view.controllers == [context.localServer]
     }
 
     /// The error with which this server refuses metadata changes; `nil` if it accepts them.
     ///
     /// A server refuses changes if it has failed, or if it is the controller and cannot read its
     /// log.
-    var refusal: Fault? { context.failure ?? (leadership == nil ? nil : readFailure) }
+    var changeRefusal: Fault? { context.failure ?? (leadership == nil ? nil : readFailure) }
 
     // MARK: Following
 
@@ -78,12 +78,12 @@ final class MetadataLog {
     ///   returned again.
     func apply(_ snapshot: LogSnapshot) -> (events: [ClusterEvent], failure: Fault?) {
         logStartOffset = snapshot.logStartOffset
-        guard snapshot.highWatermark > next else { return ([], nil) }
+        guard snapshot.highWatermark > nextOffset else { return ([], nil) }
         var events: [ClusterEvent] = []
         var failure: Fault?
         let rebuild = { self.context.outputs.append(.metadata(.rebuildIndex(segment: $0))) }
         do throws(Fault) {
-            let end = try snapshot.replay(from: next, of: "the metadata log", damagedIndex: rebuild)
+            let end = try snapshot.replay(from: nextOffset, of: "the metadata log", damagedIndex: rebuild)
             {
                 record throws(Fault) in
                 let applied = try replay.apply(
@@ -98,19 +98,19 @@ final class MetadataLog {
         if !events.isEmpty || replay.state.revision != context.state.revision
             || replay.state.producerIDsEnd != context.state.producerIDsEnd
         {
-            context.publish(.state(replay.state))
+            context.publishViewChange(.state(replay.state))
         }
         return (events, failure)
     }
 
     /// Applies new records like ``apply(_:)``, and logs when reading starts to fail or recovers.
-    func follow(_ snapshot: LogSnapshot) -> [ClusterEvent] {
+    func applyAndLogFailures(_ snapshot: LogSnapshot) -> [ClusterEvent] {
         let (events, failure) = apply(snapshot)
         if let failure, readFailure == nil {
             context.log(
                 .error, "cannot read the metadata log; retrying every second",
                 ["error": "\(failure)"])
-            context.command(.checkFiles(.metadata))
+            context.tellReplicas(.checkFiles(.metadata))
         } else if failure == nil, readFailure != nil {
             context.log(.notice, "resumed reading the metadata log")
         }
@@ -124,9 +124,9 @@ final class MetadataLog {
         _ end: Offset, within milliseconds: Int64, then completion: @escaping Completion<Void>
     ) {
         let fault = Fault(
-            .deadlineExceeded, "the cluster metadata on server \(context.own) is out of date")
+            .deadlineExceeded, "the cluster metadata on server \(context.localServer) is out of date")
         context.wait(
-            atMost: milliseconds, until: { self.next >= end && !self.lacksEvents }, orFail: fault,
+            atMost: milliseconds, until: { self.nextOffset >= end && !self.lacksEvents }, orFail: fault,
             then: completion)
     }
 
@@ -144,7 +144,7 @@ final class MetadataLog {
         let batch = builder.finish()
         let term = leadership?.term
         pendingAppendCount += 1
-        Steps { [context] next in context.commit({ .append(batch, inTerm: term, $0) }, then: next) }
+        Steps { [context] next in context.askMetadataReplica({ .append(batch, inTerm: term, $0) }, then: next) }
             .then(finishAppend)
             .run { [self] result in
                 pendingAppendCount -= 1
@@ -158,20 +158,20 @@ final class MetadataLog {
     {
         // The control node tries to read newly committed records before it handles the response to
         // an append. If reading has failed, `readFailure` is therefore already set.
-        if let readFailure, next < end { throw readFailure }
+        if let readFailure, nextOffset < end { throw readFailure }
         awaitApplied(end, within: Self.applyTimeout) { completion($0.map { end }) }
     }
 
     // MARK: Snapshots, as the controller
 
     /// Whether the log has grown enough for a snapshot.
-    var wantsSnapshot: Bool { replay.wantsSnapshot }
+    var isSnapshotDue: Bool { replay.wantsSnapshot }
 
     /// Advances the log start offset to the latest snapshot, on all replicas.
     ///
     /// If the controller crashes after appending a snapshot, the next controller finds the snapshot
     /// in the log and advances the log start offset.
-    func deleteBeforeSnapshot() {
+    func deleteRecordsBeforeSnapshot() {
         guard let start = replay.snapshot.map({ Offset($0) }), logStartOffset < start else {
             return
         }

@@ -45,7 +45,7 @@ package final class Proposals {
 
     /// A metadata event as it is written to the log, with the request id that makes retries
     /// idempotent.
-    private typealias Change = (event: ClusterEvent, request: ClusterEvent.RequestID)
+    private typealias RequestedEvent = (event: ClusterEvent, request: ClusterEvent.RequestID)
 
     /// Milliseconds that a proposal waits for a controller; also the time limit for retrying its
     /// commit.
@@ -57,10 +57,10 @@ package final class Proposals {
     private static let queueTimeout: Int64 = 20_000
     /// Milliseconds that a controller with a full disk needs to transfer its role to another
     /// server.
-    private static let handOverTimeout: Int64 = 3000
+    private static let controllerTransferTimeout: Int64 = 3000
     /// Milliseconds for which a change waits until the controller has applied the earlier events in
     /// its log.
-    private static let drainTimeout: Int64 = 3000
+    private static let applyTimeout: Int64 = 3000
     /// The backoff between commit attempts, in milliseconds.
     ///
     /// If the controller changes, the next attempt starts at once.
@@ -80,7 +80,7 @@ package final class Proposals {
     private let peers: PeerTracker
     private var queue: Deque<Proposal> = []
     /// Whether a proposal is being committed; the next proposal waits in the queue.
-    private var isBusy = false
+    private var isCommitting = false
 
     init(_ context: ControlContext, _ metadata: MetadataLog, _ peers: PeerTracker) {
         self.context = context
@@ -89,11 +89,11 @@ package final class Proposals {
     }
 
     /// Whether a proposal can be appended here or forwarded.
-    var hasController: Bool { metadata.appendsHere || otherController != nil }
+    var hasController: Bool { metadata.appendsLocally || otherController != nil }
 
     /// The number of the controller, if it is known and is another server.
     private var otherController: UInt32? {
-        context.view.controller.flatMap { $0 == context.own ? nil : $0 }
+        context.view.controller.flatMap { $0 == context.localServer ? nil : $0 }
     }
 
     // MARK: Proposing
@@ -146,7 +146,7 @@ package final class Proposals {
     /// wait for a controller.
     ///
     /// A refused event is returned as an outcome, not as an error.
-    func offer(
+    func submitOnce(
         isExclusive: Bool = false, _ decide: @escaping Decision,
         then completion: @escaping Completion<[ClusterOutcome]>
     ) {
@@ -162,17 +162,17 @@ package final class Proposals {
         atMost milliseconds: Int64 = Proposals.timeout, then completion: @escaping Completion<Void>
     ) {
         context.wait(
-            atMost: milliseconds, until: { self.hasController || self.metadata.refusal != nil },
+            atMost: milliseconds, until: { self.hasController || self.metadata.changeRefusal != nil },
             orFail: Self.noController, then: completion)
     }
 
     /// Starts the next queued proposal, unless another proposal is in progress.
     ///
     /// - Returns: Whether a proposal was taken from the queue.
-    func beginNext() -> Bool {
-        guard !isBusy, let proposal = queue.first else { return false }
+    func startNextProposal() -> Bool {
+        guard !isCommitting, let proposal = queue.first else { return false }
         let mustWait = proposal.isExclusive && hasUnappliedEvents
-        let limit = proposal.deadline + (mustWait ? Self.drainTimeout : Self.queueTimeout)
+        let limit = proposal.deadline + (mustWait ? Self.applyTimeout : Self.queueTimeout)
         guard context.now.milliseconds <= limit else {
             queue.removeFirst().completion(.failure(Self.timedOut))
             return true
@@ -180,16 +180,16 @@ package final class Proposals {
         guard !mustWait else { return false }
         queue.removeFirst()
         // The controller may have been lost while the proposal was queued.
-        guard hasController || metadata.refusal != nil else {
+        guard hasController || metadata.changeRefusal != nil else {
             enqueue(proposal)
             return true
         }
-        isBusy = true
+        isCommitting = true
         Steps { [self] next throws(Fault) in
             try commit(proposal.decide(context.state), timeout: proposal.timeout, then: next)
         }
         .run { [self] result in
-            isBusy = false
+            isCommitting = false
             proposal.completion(result)
         }
         return true
@@ -198,20 +198,20 @@ package final class Proposals {
     /// Whether this server's metadata log may have events that are not applied yet, and that would
     /// precede a newly appended event.
     private var hasUnappliedEvents: Bool {
-        metadata.appendsHere && metadata.refusal == nil && !metadata.isDrained
+        metadata.appendsLocally && metadata.changeRefusal == nil && !metadata.hasAppliedOwnAppends
     }
 
     /// Drops the queued proposals.
-    func abandon() { queue = [] }
+    func dropQueuedProposals() { queue = [] }
 
     private func commit(
         _ events: [ClusterEvent], timeout: Int64,
         then completion: @escaping Completion<[ClusterOutcome]>
     ) throws(Fault) {
         let layout = context.settings.layout
-        var pairs: [(event: ClusterEvent, stored: Change)] = []
+        var pairs: [(event: ClusterEvent, stored: RequestedEvent)] = []
         for event in events {
-            guard let stored = try layout.stored(event, in: context.state) else { continue }
+            guard let stored = try layout.storedEvent(event, in: context.state) else { continue }
             pairs.append((event, (stored, ClusterEvent.RequestID(rawValue: context.random128()))))
         }
         let deadline = context.now.milliseconds + timeout
@@ -227,13 +227,13 @@ package final class Proposals {
 
     /// Commits the changes, and retries until each has an outcome or the deadline has passed.
     private func commitWithRetries(
-        _ changes: ArraySlice<Change>, after earlier: [ClusterOutcome], until deadline: Int64,
+        _ changes: ArraySlice<RequestedEvent>, after earlier: [ClusterOutcome], until deadline: Int64,
         backoff: Backoff<Int64> = Proposals.retryBackoff,
         then completion: @escaping Completion<[ClusterOutcome]>
     ) {
         guard !changes.isEmpty else { return completion(.success(earlier)) }
-        let route = (context.view.leader(of: .metadata), metadata.appendsHere)
-        attempt(changes) { [self] result in
+        let route = (context.view.leader(of: .metadata), metadata.appendsLocally)
+        attemptCommit(changes) { [self] result in
             switch result {
             case .success(let outcomes):
                 commitWithRetries(
@@ -243,7 +243,7 @@ package final class Proposals {
                 var backoff = backoff
                 context.wait(atMost: backoff.next()) { [self] in
                     hasController
-                        && route != (context.view.leader(of: .metadata), metadata.appendsHere)
+                        && route != (context.view.leader(of: .metadata), metadata.appendsLocally)
                 } then: { [self] _ in
                     commitWithRetries(
                         changes, after: earlier, until: deadline,
@@ -258,7 +258,7 @@ package final class Proposals {
         let left = deadline - context.now.milliseconds
         switch fault.code {
         case .notLeader, .unreachable, .deadlineExceeded: return left > 0
-        case .diskFull: return !metadata.appendsHere && left > Self.timeout - Self.handOverTimeout
+        case .diskFull: return !metadata.appendsLocally && left > Self.timeout - Self.controllerTransferTimeout
         default: return false
         }
     }
@@ -269,15 +269,15 @@ package final class Proposals {
     /// forwarded to the controller.
     ///
     /// - Parameter completion: Receives the outcomes of the committed changes.
-    private func attempt(
-        _ changes: ArraySlice<Change>, then completion: @escaping Completion<[ClusterOutcome]>
+    private func attemptCommit(
+        _ changes: ArraySlice<RequestedEvent>, then completion: @escaping Completion<[ClusterOutcome]>
     ) {
         guard let first = changes.first else { preconditionFailure("an attempt without a change") }
         do throws(Fault) {
-            if let failure = metadata.refusal { throw failure }
+            if let failure = metadata.changeRefusal { throw failure }
             guard hasController else { throw Self.noController }
-            for change in changes { try peers.noteRecording(of: change.event) }
-            if !metadata.appendsHere, let controller = otherController {
+            for change in changes { try peers.storeStartID(before: change.event) }
+            if !metadata.appendsLocally, let controller = otherController {
                 return forward(first, to: controller) { completion($0.map { [$0] }) }
             }
             let isSmall = changes.reduce(0) { $0 + $1.event.encoded.count } <= Self.batchSizeMax
@@ -289,7 +289,7 @@ package final class Proposals {
 
     /// Sends a change to the controller, and waits until this server has applied the change.
     private func forward(
-        _ change: Change, to controller: UInt32,
+        _ change: RequestedEvent, to controller: UInt32,
         then completion: @escaping Completion<ClusterOutcome>
     ) {
         var response: Result<CommitEventCall.Response, Fault>?
@@ -322,21 +322,21 @@ package final class Proposals {
 
     /// Commits changes as the controller.
     private func append(
-        _ changes: [Change],
+        _ changes: [RequestedEvent],
         then completion: @escaping Completion<(outcomes: [ClusterOutcome], end: Offset)>
     ) throws(Fault) {
         for change in changes {
-            try ServerAdmission.checkTakeover(change.event, in: context)
+            try ServerAdmission.checkNameTakeover(change.event, in: context)
             // Do not validate a retried request again: it gets the outcome of its first attempt.
-            guard TopicChecks.needsReview(change.event),
+            guard TopicChecks.needsRevalidation(change.event),
                 context.state.outcome(of: change.request) == nil
             else { continue }
-            try TopicChecks(context).review(change.event)
+            try TopicChecks(context).revalidate(change.event)
         }
         // Remove the servers that were declared lost before committing any other change.
-        let partings = context.state.partings(from: peers.lost)
+        let removals = context.state.partings(from: peers.lostServers)
         let records: [(key: [UInt8]?, value: [UInt8])] =
-            partings.map { (nil, $0.encoded) }
+            removals.map { (nil, $0.encoded) }
             + changes.map { ($0.request.bytes, $0.event.encoded) }
         Steps { [metadata] next in metadata.append(records, then: next) }
             .map { [context] end throws(Fault) in
@@ -356,7 +356,7 @@ package final class Proposals {
     ///
     /// Writes nothing, so it works on a full disk.
     package func catchUp(then completion: @escaping (Result<Void, Fault>) -> Void) {
-        context.call(context.view.controller ?? context.own, CommittedOffsetCall()) { [self] result in
+        context.call(context.view.controller ?? context.localServer, CommittedOffsetCall()) { [self] result in
             switch result {
             case .success(let end):
                 metadata.awaitApplied(end, within: Self.timeout / 2, then: completion)
@@ -383,10 +383,10 @@ package final class Proposals {
     /// A client may create a topic on one server and immediately use it on another. The wait for
     /// the other servers is limited to one second.
     package func awaitEffect(then completion: @escaping Completion<Void>) {
-        let call = AwaitMetadataCall(end: metadata.next)
-        Steps { [context] next in context.ask(.flush, then: next) }
+        let call = AwaitMetadataCall(end: metadata.nextOffset)
+        Steps { [context] next in context.askReplicas(.flush, then: next) }
             .then { [context] _, next in
-                context.gather(call, from: context.view.reachable, atMost: 1000) { _ in
+                context.gather(call, from: context.view.reachableServers, atMost: 1000) { _ in
                     next(.success(()))
                 }
             }
@@ -399,7 +399,7 @@ package final class Proposals {
         handlers.add(CommitEventCall.self) { [self] call, caller, completion in
             Steps { [self] next in
                 context.wait(
-                    atMost: Self.drainTimeout, until: { self.mayAppend(forwarded: call.event) },
+                    atMost: Self.applyTimeout, until: { self.mayAppend(forwarded: call.event) },
                     orFail: Self.timedOut, then: next)
             }
             .then { [self] _, next throws(Fault) in try append(call, of: caller, then: next) }
@@ -407,7 +407,7 @@ package final class Proposals {
         }
         handlers.add(CommittedOffsetCall.self) { [context] _, _, completion in
             var outcome: Result<Offset, Fault>?
-            context.commit(MetadataCommand.confirm) { outcome = $0 }
+            context.askMetadataReplica(MetadataCommand.confirm) { outcome = $0 }
             // Limit the wait here, because a server's call to itself has no network timeout.
             context.wait(atMost: Self.timeout) {
                 outcome != nil
@@ -417,7 +417,7 @@ package final class Proposals {
         }
         handlers.add(AwaitMetadataCall.self) { [context, metadata] call, _, completion in
             Steps { next in metadata.awaitApplied(call.end, within: 30_000, then: next) }
-                .then { _, next in context.ask(.flush, then: next) }
+                .then { _, next in context.askReplicas(.flush, then: next) }
                 .map { _ in NoContent() }
                 .run(then: completion)
         }
@@ -428,9 +428,9 @@ package final class Proposals {
     /// The event waits while an exclusive proposal is next in the queue. If the controller must
     /// validate the event again, the event also waits until all earlier events are applied.
     private func mayAppend(forwarded event: ClusterEvent) -> Bool {
-        let isExclusiveNext = !isBusy && queue.first?.isExclusive == true
-        guard !isExclusiveNext || !metadata.isControlling else { return false }
-        return !hasUnappliedEvents || !TopicChecks.needsReview(event)
+        let isExclusiveNext = !isCommitting && queue.first?.isExclusive == true
+        guard !isExclusiveNext || !metadata.isActiveController else { return false }
+        return !hasUnappliedEvents || !TopicChecks.needsRevalidation(event)
     }
 
     private func append(
@@ -440,10 +440,10 @@ package final class Proposals {
         // Only the controller commits changes for other servers, so no two servers wait for each
         // other. The controller also knows the id of the caller's latest recorded startup. It can
         // therefore detect a caller that runs on an old copy of its data directory.
-        guard metadata.isControlling || metadata.refusal != nil && metadata.appendsHere else {
-            throw Fault(.notLeader, "server \(context.own) is not the controller")
+        guard metadata.isActiveController || metadata.changeRefusal != nil && metadata.appendsLocally else {
+            throw Fault(.notLeader, "server \(context.localServer) is not the controller")
         }
-        if let fault = metadata.refusal ?? caller.dismissal() { throw fault }
+        if let fault = metadata.changeRefusal ?? caller.dismissal() { throw fault }
         try append([(call.event, call.request)]) { result in
             completion(result.map { CommitEventCall.Response(end: $0.end, outcome: $0.outcomes[0]) })
         }

@@ -16,7 +16,7 @@ internal import Replication
 /// an input arrives or at the end of an event-loop turn. Their order depends only on the inputs.
 final class ControlContext {
     /// A callback that waits for a condition, at most until a deadline.
-    private struct Wait {
+    private struct WaitingCallback {
         var deadline: Int64
         var condition: () -> Bool
         var resume: (Bool) -> Void
@@ -41,39 +41,39 @@ final class ControlContext {
     /// The topic defaults from before a configuration change; `nil` if no change is pending.
     ///
     /// They stay in effect until the existing topics have overrides that keep the old values.
-    var heldDefaults: TopicDefaults?
+    var previousDefaults: TopicDefaults?
     /// Tracks the terms of deleted topics, so that a recreated topic gets a higher leader epoch.
     lazy var deletedTerms = DeletedTopicTerms(in: directory, isStandalone: !settings.layout.hasPeers)
 
     /// The callbacks that wait for a condition or a deadline.
-    private var waits: [Wait] = []
+    private var waits: [WaitingCallback] = []
     /// The number of correlation ids issued so far.
-    private var ticketCount: UInt64 = 0
+    private var correlationIDCount: UInt64 = 0
     /// The callbacks of the pending calls to servers.
-    private var calls: [CorrelationID: Completion<[UInt8]>] = [:]
+    private var peerCallbacks: [CorrelationID: Completion<[UInt8]>] = [:]
     /// The callbacks of the pending requests to the local replicas.
-    private var requests: [CorrelationID: Completion<HostResponse>] = [:]
+    private var replicaCallbacks: [CorrelationID: Completion<HostResponse>] = [:]
     /// The callbacks of the pending commands to the local replica of the metadata log.
-    private var commits: [CorrelationID: Completion<Offset>] = [:]
+    private var metadataCallbacks: [CorrelationID: Completion<Offset>] = [:]
     /// The callbacks of the pending background tasks on the bucket.
-    private var tasks: [CorrelationID: Completion<any Sendable>] = [:]
+    private var bucketCallbacks: [CorrelationID: Completion<any Sendable>] = [:]
 
     init(_ settings: ControlSettings, directory: DataDirectory, now: NodeTime, seed: UInt64) {
         self.settings = settings
         self.directory = directory
         self.now = now
         random = SplitMix64(seed: seed)
-        view = ClusterView(own: settings.identity.server, at: now.milliseconds)
+        view = ClusterView(localServer: settings.identity.server, at: now.milliseconds)
     }
 
     /// This server's number.
-    var own: UInt32 { view.own }
+    var localServer: UInt32 { view.localServer }
     /// The cluster's state, as far as this server has applied it.
     var state: ClusterState { view.state }
 
     /// The topic defaults in effect on this server.
     var topicDefaults: TopicDefaults {
-        TopicDefaults(of: state, configured: heldDefaults ?? settings.topicDefaults)
+        TopicDefaults(of: state, configured: previousDefaults ?? settings.topicDefaults)
     }
 
     /// The id of the cluster.
@@ -86,16 +86,16 @@ final class ControlContext {
 
     /// Updates the cluster view with a change that the runtime has observed, such as a lost
     /// connection.
-    func observe(_ change: ViewChange) { view.apply(change, at: now.milliseconds) }
+    func updateView(_ change: ViewChange) { view.apply(change, at: now.milliseconds) }
 
     /// Updates the cluster view, and tells the runtime to update the copy that other threads read.
-    func publish(_ change: ViewChange) {
-        observe(change)
+    func publishViewChange(_ change: ViewChange) {
+        updateView(change)
         outputs.append(.view(change))
     }
 
     /// Sends a command to the local replicas, without waiting for a response.
-    func command(_ command: HostCommand) { outputs.append(.replicas(.host(command))) }
+    func tellReplicas(_ command: HostCommand) { outputs.append(.replicas(.host(command))) }
 
     func log(
         _ level: ControlLogLine.Level, _ message: String,
@@ -119,7 +119,7 @@ final class ControlContext {
     ) {
         guard !condition() else { return resume(true) }
         waits.append(
-            Wait(deadline: now.milliseconds + milliseconds, condition: condition, resume: resume))
+            WaitingCallback(deadline: now.milliseconds + milliseconds, condition: condition, resume: resume))
     }
 
     /// Calls `completion` once a condition holds, or fails with `fault` after a timeout.
@@ -146,7 +146,7 @@ final class ControlContext {
     func resumeWaits() -> Bool {
         let present = waits
         waits = []
-        var kept: [Wait] = []
+        var kept: [WaitingCallback] = []
         for wait in present {
             let holds = wait.condition()
             if holds || now.milliseconds >= wait.deadline {
@@ -160,20 +160,20 @@ final class ControlContext {
     }
 
     /// Drops all pending callbacks without running them, when the control plane stops.
-    func abandon() {
+    func dropPendingCallbacks() {
         waits = []
-        calls = [:]
-        requests = [:]
-        commits = [:]
-        tasks = [:]
+        peerCallbacks = [:]
+        replicaCallbacks = [:]
+        metadataCallbacks = [:]
+        bucketCallbacks = [:]
     }
 
     // MARK: Requests and their responses
 
     /// Returns a new id that pairs a request with its response.
-    func newTicket() -> CorrelationID {
-        ticketCount += 1
-        return CorrelationID(number: ticketCount)
+    func newCorrelationID() -> CorrelationID {
+        correlationIDCount += 1
+        return CorrelationID(number: correlationIDCount)
     }
 
     /// Sends a peer call to a server, which may be this server itself.
@@ -181,11 +181,11 @@ final class ControlContext {
         _ server: UInt32, _ call: Call, timeout: Duration = Call.timeout,
         then completion: @escaping Completion<Call.Response>
     ) {
-        let ticket = newTicket()
-        calls[ticket] = { result in
+        let correlationID = newCorrelationID()
+        peerCallbacks[correlationID] = { result in
             completion(Result { () throws(Fault) in try Call.response(result.get(), of: server) })
         }
-        outputs.append(.call(server, Call.kind, call.encoded, timeout: timeout, ticket))
+        outputs.append(.call(server, Call.kind, call.encoded, timeout: timeout, correlationID))
     }
 
     /// Calls several servers, and passes `resume` the responses that arrive before the timeout.
@@ -221,20 +221,20 @@ final class ControlContext {
     }
 
     /// Sends a request to this server's replicas.
-    func ask(_ request: HostRequest, then completion: @escaping Completion<HostResponse>) {
-        let ticket = newTicket()
-        requests[ticket] = completion
-        outputs.append(.ask(request, ticket))
+    func askReplicas(_ request: HostRequest, then completion: @escaping Completion<HostResponse>) {
+        let correlationID = newCorrelationID()
+        replicaCallbacks[correlationID] = completion
+        outputs.append(.askReplicas(request, correlationID))
     }
 
     /// Sends a command to the local replica of the metadata log, and passes the resulting offset to
     /// `completion`.
-    func commit(
+    func askMetadataReplica(
         _ command: (CorrelationID) -> MetadataCommand, then completion: @escaping Completion<Offset>
     ) {
-        let ticket = newTicket()
-        commits[ticket] = completion
-        outputs.append(.metadata(command(ticket)))
+        let correlationID = newCorrelationID()
+        metadataCallbacks[correlationID] = completion
+        outputs.append(.metadata(command(correlationID)))
     }
 
     /// Returns an asynchronous step that runs `work` on another thread, where it may block on the
@@ -243,11 +243,11 @@ final class ControlContext {
         _ work: @escaping @Sendable (any Bucket) throws(Fault) -> Value
     ) -> Steps<Value> {
         Steps { [self] (next: @escaping Completion<any Sendable>) throws(Fault) in
-            guard settings.remote != nil else { throw .noBucket }
-            let ticket = newTicket()
-            tasks[ticket] = next
+            guard settings.bucket != nil else { throw .noBucket }
+            let correlationID = newCorrelationID()
+            bucketCallbacks[correlationID] = next
             let task: BucketTask = { bucket in Result { () throws(Fault) in try work(bucket) } }
-            outputs.append(.bucket(task, ticket))
+            outputs.append(.bucket(task, correlationID))
         }
         .map { result in
             guard let value = result as? Value else { preconditionFailure("another task's result") }
@@ -256,28 +256,28 @@ final class ControlContext {
     }
 
     /// Returns an asynchronous step that runs the bucket requests in `work` on another thread.
-    func inBucket<Value: Sendable>(
+    func withBucket<Value: Sendable>(
         _ work: @escaping @Sendable (any Bucket) throws(BucketError) -> Value
     ) -> Steps<Value> {
         inBackground { bucket throws(Fault) in
-            try onBucket { () throws(BucketError) in try work(bucket) }
+            try convertingBucketError { () throws(BucketError) in try work(bucket) }
         }
     }
 
     /// Runs the callback that waits for this response, found by its correlation id.
-    func complete(_ input: ControlInput) {
+    func deliverResponse(_ input: ControlInput) {
         switch input {
-        case .called(let ticket, let result): calls.removeValue(forKey: ticket)?(result)
-        case .responded(let ticket, let result): requests.removeValue(forKey: ticket)?(result)
-        case .committed(let ticket, let result): commits.removeValue(forKey: ticket)?(result)
-        case .stored(let ticket, let result): tasks.removeValue(forKey: ticket)?(result)
+        case .peerResponse(let correlationID, let result): peerCallbacks.removeValue(forKey: correlationID)?(result)
+        case .replicaResponse(let correlationID, let result): replicaCallbacks.removeValue(forKey: correlationID)?(result)
+        case .metadataResponse(let correlationID, let result): metadataCallbacks.removeValue(forKey: correlationID)?(result)
+        case .bucketResponse(let correlationID, let result): bucketCallbacks.removeValue(forKey: correlationID)?(result)
         case .observed: preconditionFailure("an observation has no ticket")
         }
     }
 }
 
 /// Runs bucket requests, and converts their error to a `Fault`.
-func onBucket<Value>(_ body: () throws(BucketError) -> Value) throws(Fault) -> Value {
+func convertingBucketError<Value>(_ body: () throws(BucketError) -> Value) throws(Fault) -> Value {
     try Result(catching: body).mapError { Fault($0) }.get()
 }
 

@@ -22,8 +22,9 @@ package import Replication
 /// drives the node. The runtime does all I/O except for the small files of the data directory, and
 /// never blocks on another server.
 ///
-/// In each turn of its event loop, the runtime first sets ``now`` and calls ``follow(_:)``. It then
-/// passes in inputs and requests, and performs the outputs of ``endTurn()`` in order.
+/// In each turn of its event loop, the runtime first sets ``now`` and calls
+/// ``applyCommittedEvents(_:)``. It then passes in inputs and requests, and performs the outputs of
+/// ``endTurn()`` in order.
 package final class ControlNode {
     /// An operation that another thread submits to the control node.
     ///
@@ -50,16 +51,16 @@ package final class ControlNode {
     /// Transfers the leadership of partitions.
     package let leaders: LeaderChanges
     /// Delays this server's shutdown until no Raft majority depends on the server.
-    package let stopping: ShutdownGate
+    package let shutdown: ShutdownGate
     /// Joins this server to its cluster each time the server starts.
-    package let entry: ClusterJoiner
+    package let joiner: ClusterJoiner
     /// Recovers a cluster that has permanently lost a majority.
     package let recovery: MajorityRecovery
     package let producerIDs: ProducerIDs
     /// Commits events to the metadata log.
     package let proposals: Proposals
     /// Handles an operator's requests to restore data from the bucket.
-    package let remote: RestoreChanges
+    package let restores: RestoreChanges
     /// Checks the log data in the bucket at an operator's request.
     package let verifier: ArchiveVerifier
     /// Lists the clusters in the bucket and their restore points.
@@ -90,9 +91,9 @@ package final class ControlNode {
     /// Learns through other servers which partitions an unreachable server leads.
     private let relay: LeaderRelay
     /// Decides whether this server may write to its bucket.
-    private let bucket: BucketMonitor
+    private let bucketMonitor: BucketMonitor
     /// Creates restore points periodically.
-    private let rounds: RestorePointCreator
+    private let pointCreator: RestorePointCreator
     /// Checks in the background that the bucket still has the uploaded log data.
     private let audit: ArchiveAudit
     /// Carries out restores from the bucket.
@@ -136,21 +137,21 @@ package final class ControlNode {
         groups = GroupChanges(proposals, featureGate)
         schemas = SchemaChanges(context, proposals, metadata, featureGate)
         access = AccessChanges(proposals, featureGate)
-        stopping = ShutdownGate(context)
-        leaders = LeaderChanges(context, stopping)
+        shutdown = ShutdownGate(context)
+        leaders = LeaderChanges(context, shutdown)
         controller = Controller(context, proposals, metadata, peers, defaults)
-        entry = ClusterJoiner(context, proposals, featureGate, configuredDefaults)
-        bucket = BucketMonitor(context, proposals, metadata, featureGate)
-        rounds = RestorePointCreator(context, proposals, metadata, bucket)
+        joiner = ClusterJoiner(context, proposals, featureGate, configuredDefaults)
+        bucketMonitor = BucketMonitor(context, proposals, metadata, featureGate)
+        pointCreator = RestorePointCreator(context, proposals, metadata, bucketMonitor)
         let checks = ArchiveChecks(context, proposals, featureGate)
-        audit = ArchiveAudit(context, metadata, bucket, checks)
-        verifier = ArchiveVerifier(context, bucket, checks)
-        restorer = Restorer(context, proposals, metadata, bucket, reconciler, featureGate)
-        remote = RestoreChanges(context, proposals, bucket, featureGate)
+        audit = ArchiveAudit(context, metadata, bucketMonitor, checks)
+        verifier = ArchiveVerifier(context, bucketMonitor, checks)
+        restorer = Restorer(context, proposals, metadata, bucketMonitor, reconciler, featureGate)
+        restores = RestoreChanges(context, proposals, bucketMonitor, featureGate)
         points = RestorePointCatalog(context: context)
         let ownership = OwnershipProposals(proposals: proposals, gate: featureGate)
-        folders = BucketFolderChanges(context, bucket, ownership)
-        buckets = BucketChanges(context, bucket, ownership, topics, defaults)
+        folders = BucketFolderChanges(context, bucketMonitor, ownership)
+        buckets = BucketChanges(context, bucketMonitor, ownership, topics, defaults)
         mirrors = MirrorChanges(context, proposals, featureGate)
         recovery = MajorityRecovery(context, proposals, metadata, peers)
         producerIDs = ProducerIDs(context, proposals, featureGate)
@@ -163,11 +164,11 @@ package final class ControlNode {
         proposals.register(in: &handlers)
         defaults.register(in: &handlers)
         leaders.register(in: &handlers)
-        stopping.register(in: &handlers)
+        shutdown.register(in: &handlers)
         recovery.register(in: &handlers)
         rebuilds.register(in: &handlers)
         relay.register(in: &handlers)
-        rounds.register(in: &handlers)
+        pointCreator.register(in: &handlers)
         checks.register(in: &handlers)
         buckets.register(in: &handlers)
         ServerAdmission(context, proposals).register(in: &handlers)
@@ -185,11 +186,11 @@ package final class ControlNode {
             }
         }
         try peers.checkIdentity()
-        featureGate.follow()
-        peers.connect()
+        featureGate.recordClusterLevel()
+        peers.connectToMembers()
         try configuredDefaults.start()
         try reconciler.start()
-        throttles.follow()
+        throttles.updateCopyRate()
     }
 
     /// The current time, which the runtime sets at the start of each event-loop turn.
@@ -202,7 +203,7 @@ package final class ControlNode {
     package var view: ClusterView { context.view }
 
     /// The offset of the next record of the metadata log to apply.
-    package var nextOffset: Offset { metadata.next }
+    package var nextOffset: Offset { metadata.nextOffset }
 
     /// The timestamp of the last applied record of the metadata log.
     package var lastEventTime: Timestamp? { metadata.lastTime }
@@ -227,36 +228,36 @@ package final class ControlNode {
     /// parts to match.
     ///
     /// After a read error, which may be transient, the next call tries again.
-    package func follow(_ snapshot: LogSnapshot) {
+    package func applyCommittedEvents(_ snapshot: LogSnapshot) {
         guard stopFault == nil else { return }
-        let events = metadata.follow(snapshot)
+        let events = metadata.applyAndLogFailures(snapshot)
         guard !events.isEmpty else { return }
-        featureGate.follow()
-        if peers.follow(events) { nextTick = now.milliseconds }
-        reconciler.follow(events)
-        throttles.follow()
-        bucket.follow()
-        audit.follow()
-        rounds.follow()
+        featureGate.recordClusterLevel()
+        if peers.updateConnections(after: events) { nextTick = now.milliseconds }
+        reconciler.reconcile(after: events)
+        throttles.updateCopyRate()
+        bucketMonitor.updateUploadPermit()
+        audit.handleStateChange()
+        pointCreator.handleStateChange()
         restorer.tick()
     }
 
     /// Handles a response to an earlier output, or a change that the runtime has observed.
     package func receive(_ input: ControlInput) {
         guard stopFault == nil else { return }
-        guard case .observed(let change) = input else { return context.complete(input) }
+        guard case .observed(let change) = input else { return context.deliverResponse(input) }
         announcer.announce(change)
-        context.observe(change)
+        context.updateView(change)
         guard case .report(let report) = change else { return }
         switch report {
         case .metadataLeadership(let leadership): metadata.leadership = leadership
-        case .reassignmentsCompleted(let groups): controller.settle(groups)
-        case .targetsUnconfirmed(let targets): controller.confirm(targets)
-        case .expired(let records): retention.submit(records)
-        case .compactionPlanned(let pass): retention.submit(pass)
-        case .rebuildsNeeded(let replicas): rebuilds.submit(replicas)
-        case .suspectArchives(let archives): audit.submit(archives)
-        case .transferEnded(let group): leaders.noteEnd(ofTransferOf: group)
+        case .reassignmentsCompleted(let groups): controller.completeReassignments(groups)
+        case .targetsUnconfirmed(let targets): controller.confirmMemberChanges(targets)
+        case .expired(let records): retention.deleteAfterCatchUp(records)
+        case .compactionPlanned(let pass): retention.compactAfterCatchUp(pass)
+        case .rebuildsNeeded(let replicas): rebuilds.handleDamagedReplicas(replicas)
+        case .suspectArchives(let archives): audit.checkSuspectArchives(archives)
+        case .transferEnded(let group): leaders.recordTransferEnd(of: group)
         case .failed(let fault): context.failure = fault
         case .leader, .elected, .inSync, .metadataVoters, .diskIsFull, .capacity:
             break
@@ -270,7 +271,7 @@ package final class ControlNode {
         _ operation: (ControlNode, @escaping Completion<Value>) throws(Fault) -> Void,
         reply: @escaping Completion<Value>
     ) {
-        let number = context.newTicket().number
+        let number = context.newCorrelationID().number
         let finish: Completion<Value> = { [unowned self] result in
             guard pendingRequests.removeValue(forKey: number) != nil else { return }
             context.outputs.append(.reply { reply(result) })
@@ -302,14 +303,14 @@ package final class ControlNode {
     /// Allows the internal log of the consumer groups to be replicated to other servers.
     ///
     /// A former standalone server calls this once it has copied its consumer groups into that log.
-    package func releaseGroupLog() { reconciler.releaseGroupLog() }
+    package func allowGroupLogMoves() { reconciler.allowGroupLogMoves() }
 
     /// Fails all requests, and ignores further inputs.
     package func stop(because fault: Fault) {
         stopFault = fault
         for number in pendingRequests.keys.sorted() { pendingRequests[number]?(fault) }
-        context.abandon()
-        proposals.abandon()
+        context.dropPendingCallbacks()
+        proposals.dropQueuedProposals()
     }
 
     // MARK: Turns
@@ -322,7 +323,7 @@ package final class ControlNode {
     /// Performing the outputs can be slow, so the runtime also passes in the inputs that arrive
     /// meanwhile. Otherwise a request could time out although its response has arrived.
     package func beginTurn(following snapshot: LogSnapshot) -> [ControlOutput] {
-        follow(snapshot)
+        applyCommittedEvents(snapshot)
         return takeOutputs()
     }
 
@@ -334,9 +335,9 @@ package final class ControlNode {
             if now.milliseconds >= nextTick { tick() }
             // The loop terminates. Each iteration runs a waiting callback or starts a queued
             // proposal, and only inputs add more callbacks and proposals.
-            while context.resumeWaits() || proposals.beginNext() {}
-            announcer.updatePolicy()
-            announcer.announceClockStep()
+            while context.resumeWaits() || proposals.startNextProposal() {}
+            announcer.updateLeaderPolicy()
+            announcer.announceClockJump()
         }
         return takeOutputs()
     }
@@ -351,24 +352,24 @@ package final class ControlNode {
         guard stopFault == nil else { return }
         reconciler.checkInvariants()
         producerIDs.checkInvariants()
-        stopping.checkInvariants()
-        bucket.checkInvariants()
-        rounds.checkInvariants()
+        shutdown.checkInvariants()
+        bucketMonitor.checkInvariants()
+        pointCreator.checkInvariants()
         audit.checkInvariants()
         restorer.checkInvariants()
     }
 
     private func tick() {
         nextTick = now.milliseconds + Self.tickInterval
-        featureGate.follow()
+        featureGate.recordClusterLevel()
         peers.tick()
         announcer.tick()
         relay.tick()
         controller.tick()
-        entry.tick()
+        joiner.tick()
         configuredDefaults.tick()
-        bucket.tick()
-        rounds.tick()
+        bucketMonitor.tick()
+        pointCreator.tick()
         audit.tick()
         restorer.tick()
     }

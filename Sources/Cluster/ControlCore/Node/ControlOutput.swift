@@ -21,18 +21,18 @@ package enum ControlOutput {
     /// The local replicas of these topics are already open.
     case topicsChanged([AppliedTopic])
     /// Send a request to the local replicas, and return the result as
-    /// ``ControlInput/responded(_:_:)``.
-    case ask(HostRequest, CorrelationID)
+    /// ``ControlInput/replicaResponse(_:_:)``.
+    case askReplicas(HostRequest, CorrelationID)
     /// Send a command to the local replica of the metadata log.
     case metadata(MetadataCommand)
     /// Call a server, possibly this server itself, and return the result as
-    /// ``ControlInput/called(_:_:)``.
+    /// ``ControlInput/peerResponse(_:_:)``.
     case call(UInt32, PeerCallKind, [UInt8], timeout: Duration, CorrelationID)
     /// Run a task on a thread that may block on the bucket, and return the result as
-    /// ``ControlInput/stored(_:_:)``.
+    /// ``ControlInput/bucketResponse(_:_:)``.
     case bucket(BucketTask, CorrelationID)
     /// Send a one-way message to the listed servers.
-    case tell([UInt32], PeerNotification)
+    case notify([UInt32], PeerNotification)
     /// Connect to the listed servers, and refuse the `lost` servers.
     ///
     /// Every other server number up to `lastServer` belongs to a removed server.
@@ -49,12 +49,12 @@ package enum ControlOutput {
 /// A command to this server's replica of the metadata log.
 package enum MetadataCommand {
     /// Append a batch as the leader, and return the offset after the batch as
-    /// ``ControlInput/committed(_:_:)``.
+    /// ``ControlInput/metadataResponse(_:_:)``.
     ///
     /// - Parameter term: The only term in which the batch may be appended; `nil` for any term.
     case append(BatchBuffer, inTerm: Term?, CorrelationID)
     /// Confirm that the replica is still the leader, and return the high watermark as
-    /// ``ControlInput/committed(_:_:)``.
+    /// ``ControlInput/metadataResponse(_:_:)``.
     case confirm(CorrelationID)
     /// Raise the log start offset; a failure is ignored.
     case deleteRecords(before: Offset)
@@ -71,13 +71,13 @@ package enum ControlInput: Sendable {
     /// The runtime has already applied the change to its own copy of the cluster view.
     case observed(ViewChange)
     /// The response to a ``ControlOutput/call(_:_:_:timeout:_:)``.
-    case called(CorrelationID, Result<[UInt8], Fault>)
-    /// The local replicas' response to a ``ControlOutput/ask(_:_:)``.
-    case responded(CorrelationID, Result<HostResponse, Fault>)
+    case peerResponse(CorrelationID, Result<[UInt8], Fault>)
+    /// The local replicas' response to a ``ControlOutput/askReplicas(_:_:)``.
+    case replicaResponse(CorrelationID, Result<HostResponse, Fault>)
     /// The offset that results from a command to the local replica of the metadata log.
-    case committed(CorrelationID, Result<Offset, Fault>)
+    case metadataResponse(CorrelationID, Result<Offset, Fault>)
     /// The result of a ``ControlOutput/bucket(_:_:)`` task.
-    case stored(CorrelationID, Result<any Sendable, Fault>)
+    case bucketResponse(CorrelationID, Result<any Sendable, Fault>)
 }
 
 /// Work that blocks on the bucket.

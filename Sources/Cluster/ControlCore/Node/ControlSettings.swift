@@ -25,10 +25,10 @@ package struct ControlSettings: Sendable {
     /// Whether a new data directory begins with enforced access rules.
     package var enforcesAccessIfNew = false
     /// Whether to postpone reassignments of the consumer groups' internal log until
-    /// ``ControlNode/releaseGroupLog()`` is called.
-    package var holdsGroupLog = false
+    /// ``ControlNode/allowGroupLogMoves()`` is called.
+    package var postponesGroupLogMoves = false
     /// The settings of restore points; `nil` for a server without a bucket.
-    package var remote: RestorePointSettings?
+    package var bucket: RestorePointSettings?
 
     package init(name: String, identity: NodeIdentity, layout: StoreLayout) {
         self.name = name
@@ -42,11 +42,11 @@ package struct RestorePointSettings: Sendable, Equatable {
     /// Milliseconds between two restore points, from `remote.point.interval`.
     package var interval: Int64 = 300_000
     /// The number of restore points to retain, from `remote.points`.
-    package var count = 288
+    package var retainedCount = 288
     /// The number of restore points that are created between two bucket sweeps.
     ///
     /// A sweep deletes the objects that are no longer needed.
-    package var sweepCount: UInt64 = 12
+    package var pointsPerSweep: UInt64 = 12
     /// The minimum time for which the creation of a restore point waits for uploads, in
     /// milliseconds.
     package var timeoutMin: Int64 = 10_000

@@ -14,16 +14,16 @@ internal import HostCore
 final class FeatureGate {
     private let context: ControlContext
     /// The feature level that is recorded in the `store.id` file.
-    private(set) var markedLevel: UInt16
+    private(set) var recordedLevel: UInt16
     private var hasReportedFailure = false
 
     init(_ context: ControlContext) throws(Fault) {
         self.context = context
-        markedLevel = try context.directory.readFeatureLevel()
+        recordedLevel = try context.directory.readFeatureLevel()
         // A standalone server's configured topic defaults take effect without a metadata event, so
         // record their feature level now.
         guard !context.settings.layout.hasPeers else { return }
-        try mark(TopicDefaults.featureLevel(of: context.settings.topicDefaults.entries))
+        try recordLevel(TopicDefaults.featureLevel(of: context.settings.topicDefaults.entries))
     }
 
     /// The highest feature level that this server may use.
@@ -33,13 +33,13 @@ final class FeatureGate {
     var level: UInt16 {
         context.settings.layout.hasPeers
             ? context.state.featureLevel
-            : min(ClusterState.knownLevel, max(markedLevel, context.settings.featureLevelMax))
+            : min(ClusterState.knownLevel, max(recordedLevel, context.settings.featureLevelMax))
     }
 
     /// Records the cluster's feature level in `store.id`; after a failure, the next call retries.
-    func follow() {
+    func recordClusterLevel() {
         do throws(Fault) {
-            try mark(context.state.featureLevel)
+            try recordLevel(context.state.featureLevel)
         } catch {
             guard !hasReportedFailure else { return }
             hasReportedFailure = true
@@ -64,20 +64,20 @@ final class FeatureGate {
     }
 
     /// Records in `store.id` the feature level that the topic settings need.
-    func mark(for settings: [TopicOverride]) throws(Fault) {
+    func recordLevel(for settings: [TopicOverride]) throws(Fault) {
         let levels = settings.compactMap {
             TopicSettingDefinition.named($0.name)?.featureLevel(of: $0.value)
         }
-        try mark(levels.max() ?? 0)
+        try recordLevel(levels.max() ?? 0)
     }
 
     /// Records a feature level in `store.id`, before the formats of that level are written.
     ///
     /// A standalone server records a level only when it first uses a feature of that level.
-    func mark(_ level: UInt16) throws(Fault) {
-        guard level > markedLevel else { return }
+    func recordLevel(_ level: UInt16) throws(Fault) {
+        guard level > recordedLevel else { return }
         try context.directory.write(featureLevel: level)
-        markedLevel = level
+        recordedLevel = level
         hasReportedFailure = false
     }
 }

@@ -17,7 +17,7 @@ package enum StoreLayout: Sendable {
     /// Converts a metadata event to the format in which this server stores it.
     ///
     /// Returns `nil` if the event would change nothing on a standalone server.
-    func stored(_ event: ClusterEvent, in state: ClusterState) throws(Fault) -> ClusterEvent? {
+    func storedEvent(_ event: ClusterEvent, in state: ClusterState) throws(Fault) -> ClusterEvent? {
         guard self == .standalone else { return event }
         switch event {
         case .topic(.create(let id, let name, let partitions, let settings)):

@@ -28,7 +28,7 @@ struct AncestorAdoption {
     func run(then completion: @escaping Completion<BucketPlan>) {
         let ancestors = remote.ancestors
         let known = ancestors + [context.clusterID] + remote.ownership.releases.map(\.cluster)
-        context.inBucket { bucket throws(BucketError) in
+        context.withBucket { bucket throws(BucketError) in
             var heirs: Set<StoreID> = []
             for ancestor in ancestors {
                 heirs.formUnion(try ClusterFolder(of: ancestor, in: bucket).dependentClusters())
@@ -36,29 +36,30 @@ struct AncestorAdoption {
             return heirs
         }
         .then { heirs, next in
-            request.activity.watch(
+            request.activity.awaitInactivity(
                 ancestors + heirs.subtracting(known).sorted(), for: request.consent, then: next)
         }
-        .then(compare)
+        .then(findLostRecords)
         .run(then: completion)
     }
 
-    /// Finds the records that taking over the bucket folders would lose, then calls `decide`.
+    /// Finds the records that taking over the bucket folders would lose, then calls
+    /// `previewOrCommit`.
     ///
     /// These records exist only in the clusters that this cluster was restored from.
-    private func compare(
-        after findings: ClusterActivityMonitor.Findings, then completion: @escaping Completion<BucketPlan>
+    private func findLostRecords(
+        after observation: ClusterActivityMonitor.Observation, then completion: @escaping Completion<BucketPlan>
     ) {
         let remote = remote
         Steps { next in ReplicaOffsets.gather(context, then: next) }
             .map { holdings in holdings.uploadedEnds }
             .then { ends, next in
-                context.inBucket { bucket throws(BucketError) in
+                context.withBucket { bucket throws(BucketError) in
                     try Self.losses(of: remote, ends, in: bucket)
                 }
                 .run(then: next)
             }
-            .then { losses, next throws(Fault) in try decide(findings, losses, then: next) }
+            .then { losses, next throws(Fault) in try previewOrCommit(observation, losses, then: next) }
             .run(then: completion)
     }
 
@@ -78,7 +79,7 @@ struct AncestorAdoption {
         for ancestor in remote.ancestors.reversed() {
             let folder = ClusterFolder(of: ancestor, in: bucket)
             if let name = origin?.point, let restored = try folder.point(name) {
-                ends = restored.ends
+                ends = restored.endOffsets
             }
             let newest = try folder.newestPoint()
             losses += newest?.offsets(beyond: ends) ?? []
@@ -89,21 +90,21 @@ struct AncestorAdoption {
 
     /// Builds the preview for the operator, and takes over the bucket folders if the operator has
     /// confirmed it, including any loss of records.
-    private func decide(
-        _ findings: ClusterActivityMonitor.Findings, _ losses: [BucketPlan.Loss],
+    private func previewOrCommit(
+        _ observation: ClusterActivityMonitor.Observation, _ losses: [BucketPlan.Loss],
         then completion: @escaping Completion<BucketPlan>
     ) throws(Fault) {
-        let hold = findings.holdCount(atLeast: request.settings.count, request.settings)
-        let ancestors = Array(findings.activities.prefix(remote.ancestors.count))
+        let hold = observation.deletionDelay(atLeast: request.settings.retainedCount, request.settings)
+        let ancestors = Array(observation.activities.prefix(remote.ancestors.count))
         let effects =
             ancestors.map {
                 "Cluster \($0.text) must never run again. Its restore points, and the objects that "
                     + "this cluster does not need, are deleted after \(request.settings.durationText(of: hold))."
             }
-            + findings.activities.dropFirst(ancestors.count).map {
+            + observation.activities.dropFirst(ancestors.count).map {
                 "Cluster \($0.text) uses these objects too; nothing is deleted until it is released."
             }
-        let plan = BucketPlan(effects: effects, losses: losses, watchTime: findings.remainingTime)
+        let plan = BucketPlan(effects: effects, losses: losses, watchTime: observation.remainingTime)
         let alternative =
             "They came after the point that was restored. To keep them, restore the newest point "
             + "into another new cluster."

@@ -12,17 +12,17 @@ package final class BucketChanges {
     private let context: ControlContext
     private let monitor: BucketMonitor
     /// Commits changes of the bucket to the metadata log.
-    private let log: OwnershipProposals
+    private let ownership: OwnershipProposals
     private let topics: TopicChanges
     private let defaults: DefaultsChanges
 
     init(
-        _ context: ControlContext, _ monitor: BucketMonitor, _ log: OwnershipProposals,
+        _ context: ControlContext, _ monitor: BucketMonitor, _ ownership: OwnershipProposals,
         _ topics: TopicChanges, _ defaults: DefaultsChanges
     ) {
         self.context = context
         self.monitor = monitor
-        self.log = log
+        self.ownership = ownership
         self.topics = topics
         self.defaults = defaults
     }
@@ -44,32 +44,32 @@ package final class BucketChanges {
     package func replace(_ consent: OperatorConsent, then completion: @escaping Completion<BucketPlan>)
         throws(Fault)
     {
-        guard context.settings.remote != nil else { throw .noBucket }
-        try log.require(for: "replacing the bucket")
+        guard context.settings.bucket != nil else { throw .noBucket }
+        try ownership.require(for: "replacing the bucket")
         guard let token = context.state.remote.token, !monitor.isVerified else {
             return completion(.success(BucketPlan()))
         }
-        Steps(checkIsEmpty)
-            .then { [self] _, next in survey(then: next) }
+        Steps(checkBucketIsEmpty)
+            .then { [self] _, next in collectOffsetsIfBucketIsLost(then: next) }
             .then { [self] holdings, next throws(Fault) in
                 let effect =
                     "The cluster gives up its bucket with all restore points, and uploads the records on "
                     + "its disks to the one that is configured now. Nothing is deleted in the old bucket."
                 let plan = BucketPlan(
-                    effects: [effect], losses: try holdings.evicted(of: context.state))
-                guard try plan.isApproved(by: consent, alternative: Self.alternative) else {
+                    effects: [effect], losses: try holdings.offsetsOnlyInBucket(of: context.state))
+                guard try plan.isApproved(by: consent, alternative: Self.lossAvoidanceHint) else {
                     return next(.success(plan))
                 }
-                monitor.identity.renew(token) { next($0.map { plan }) }
+                monitor.identity.replaceToken(token) { next($0.map { plan }) }
             }
             .run(then: completion)
     }
 
     /// Fails if the new bucket already has objects of this cluster, which may hold the lost
     /// records.
-    private func checkIsEmpty(then completion: @escaping Completion<Void>) {
+    private func checkBucketIsEmpty(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
-        context.inBucket { bucket throws(BucketError) in
+        context.withBucket { bucket throws(BucketError) in
             let folder = ClusterFolder(of: cluster, in: bucket)
             let points = try folder.points()
             let logs = try folder.logs()
@@ -91,18 +91,18 @@ package final class BucketChanges {
     package func abandon(_ consent: OperatorConsent, then completion: @escaping Completion<BucketPlan>)
         throws(Fault)
     {
-        try log.require(for: "giving the bucket up")
+        try ownership.require(for: "giving the bucket up")
         guard let token = context.state.remote.token else {
             return completion(.success(BucketPlan()))
         }
-        Steps(survey)
+        Steps(collectOffsetsIfBucketIsLost)
             .then { [self] holdings, next throws(Fault) in
                 let effect =
                     "The cluster gives up its bucket with all restore points. All topics stop tiering, "
                     + "and keep the records on the disks. Remove the remote.* settings of the servers."
-                let losses = try holdings.evicted(of: context.state)
+                let losses = try holdings.offsetsOnlyInBucket(of: context.state)
                 let plan = BucketPlan(effects: [effect], losses: losses)
-                guard try plan.isApproved(by: consent, alternative: Self.alternative) else {
+                guard try plan.isApproved(by: consent, alternative: Self.lossAvoidanceHint) else {
                     return next(.success(plan))
                 }
                 commitAbandonment(of: token, holdings) { next($0.map { plan }) }
@@ -114,14 +114,14 @@ package final class BucketChanges {
     private func commitAbandonment(
         of token: UInt64, _ holdings: ReplicaOffsets, then completion: @escaping Completion<Void>
     ) {
-        Steps { [self] next in endTiering(by: holdings, then: next) }
-            .then { [self] _, next throws(Fault) in try endTieringByDefault(then: next) }
-            .then { [log] _, next in log.commit(.abandon(token: token), then: next) }
+        Steps { [self] next in disableTiering(by: holdings, then: next) }
+            .then { [self] _, next throws(Fault) in try disableTieringInDefaults(then: next) }
+            .then { [ownership] _, next in ownership.commit(.abandon(token: token), then: next) }
             .run(then: completion)
     }
 
     /// Disables tiering for every user topic that is tiered or still has an archive.
-    private func endTiering(
+    private func disableTiering(
         by holdings: ReplicaOffsets, then completion: @escaping Completion<Void>
     ) {
         let tiered = context.state.topics.filter { topic in
@@ -130,7 +130,7 @@ package final class BucketChanges {
         }
         let settings = [
             TopicOverride(name: "remote.log.delete.on.disable", value: "true"),
-            TopicOverride(name: "remote.log.download.on.disable", value: "false"), Self.off,
+            TopicOverride(name: "remote.log.download.on.disable", value: "false"), Self.tieringDisabled,
         ]
         forEach(tiered, then: completion) { [topics] topic, done in
             Steps { next throws(Fault) in
@@ -144,35 +144,35 @@ package final class BucketChanges {
     /// Disables tiering in the cluster's topic defaults.
     ///
     /// Does nothing on a standalone server, whose defaults come from its configuration.
-    private func endTieringByDefault(then completion: @escaping Completion<Void>) throws(Fault) {
+    private func disableTieringInDefaults(then completion: @escaping Completion<Void>) throws(Fault) {
         guard context.settings.layout.hasPeers,
-            context.state.topicDefaults.contains(TopicOverride(name: Self.off.name, value: "true"))
+            context.state.topicDefaults.contains(TopicOverride(name: Self.tieringDisabled.name, value: "true"))
         else { return completion(.success(())) }
-        try defaults.configure(set: [Self.off], reset: []) { completion($0.map { _ in }) }
+        try defaults.configure(set: [Self.tieringDisabled], reset: []) { completion($0.map { _ in }) }
     }
 
     /// The topic setting that disables tiering.
-    private static let off = TopicOverride(name: RemoteTopicSettings.enableName, value: "false")
+    private static let tieringDisabled = TopicOverride(name: RemoteTopicSettings.enableName, value: "false")
 
     // MARK: Shared checks
 
     /// The hint that tells the operator how to avoid losing records.
-    private static let alternative =
+    private static let lossAvoidanceHint =
         "If the old bucket or a copy of it still exists, configure that instead."
 
     /// Collects the offsets that the servers have on their disks; fails if any server can still
     /// reach the cluster's bucket.
-    private func survey(then completion: @escaping Completion<ReplicaOffsets>) {
-        Steps(log.proposals.catchUp)
-            .then { [self] _, next in checkIsUnused(then: next) }
+    private func collectOffsetsIfBucketIsLost(then completion: @escaping Completion<ReplicaOffsets>) {
+        Steps(ownership.proposals.catchUp)
+            .then { [self] _, next in checkBucketIsUnused(then: next) }
             .then { [context] _, next in ReplicaOffsets.gather(context, then: next) }
             .run(then: completion)
     }
 
     /// Fails if any reachable server still uses the cluster's bucket.
-    private func checkIsUnused(then completion: @escaping Completion<Void>) {
-        let servers = context.view.reachable + [context.own]
-        context.gather(BucketUseCall(), from: servers, atMost: ReplicaOffsets.surveyTimeout) {
+    private func checkBucketIsUnused(then completion: @escaping Completion<Void>) {
+        let servers = context.view.reachableServers + [context.localServer]
+        context.gather(BucketUseCall(), from: servers, atMost: ReplicaOffsets.responseTimeout) {
             uses in
             guard let user = uses.filter(\.value.isInUse).keys.min() else {
                 return completion(.success(()))

@@ -20,14 +20,14 @@ package final class BucketFolderChanges {
     private let context: ControlContext
     private let monitor: BucketMonitor
     /// Commits changes of folder ownership to the metadata log.
-    private let log: OwnershipProposals
+    private let ownership: OwnershipProposals
     /// Detects whether other clusters are still running.
     private let activity: ClusterActivityMonitor
 
-    init(_ context: ControlContext, _ monitor: BucketMonitor, _ log: OwnershipProposals) {
+    init(_ context: ControlContext, _ monitor: BucketMonitor, _ ownership: OwnershipProposals) {
         self.context = context
         self.monitor = monitor
-        self.log = log
+        self.ownership = ownership
         activity = ClusterActivityMonitor(context)
     }
 
@@ -38,11 +38,11 @@ package final class BucketFolderChanges {
     package func adopt(_ consent: OperatorConsent, then completion: @escaping Completion<BucketPlan>)
         throws(Fault)
     {
-        let request = try request(consent, for: "an adoption")
+        let request = try makeRequest(consent, for: "an adoption")
         let cluster = context.clusterID
-        Steps(log.proposals.catchUp)
+        Steps(ownership.proposals.catchUp)
             .then { [context] _, next in
-                context.inBucket { bucket throws(BucketError) in
+                context.withBucket { bucket throws(BucketError) in
                     try ClusterFolder(of: cluster, in: bucket).dependentClusters()
                 }
                 .run(then: next)
@@ -66,8 +66,8 @@ package final class BucketFolderChanges {
     package func release(
         _ cluster: StoreID, _ consent: OperatorConsent, then completion: @escaping Completion<BucketPlan>
     ) throws(Fault) {
-        let request = try request(consent, for: "a release")
-        Steps(log.proposals.catchUp)
+        let request = try makeRequest(consent, for: "a release")
+        Steps(ownership.proposals.catchUp)
             .then { [context] _, next throws(Fault) in
                 try ClusterRelease(of: cluster, request, context.state.remote).run(then: next)
             }
@@ -75,12 +75,12 @@ package final class BucketFolderChanges {
     }
 
     /// Checks that the bucket and the feature level allow the request, and returns its context.
-    private func request(_ consent: OperatorConsent, for feature: String) throws(Fault) -> BucketFolderRequest {
-        guard let settings = context.settings.remote else { throw .noBucket }
+    private func makeRequest(_ consent: OperatorConsent, for feature: String) throws(Fault) -> BucketFolderRequest {
+        guard let settings = context.settings.bucket else { throw .noBucket }
         try monitor.requireVerified()
-        try log.require(for: feature)
+        try ownership.require(for: feature)
         return BucketFolderRequest(
-            consent: consent, context: context, log: log, activity: activity, settings: settings)
+            consent: consent, context: context, ownership: ownership, activity: activity, settings: settings)
     }
 }
 
@@ -90,7 +90,7 @@ struct BucketFolderRequest {
     let consent: OperatorConsent
     let context: ControlContext
     /// Commits changes of folder ownership to the metadata log.
-    let log: OwnershipProposals
+    let ownership: OwnershipProposals
     /// Detects whether other clusters are still running.
     let activity: ClusterActivityMonitor
     let settings: RestorePointSettings
@@ -102,13 +102,13 @@ struct BucketFolderRequest {
         then completion: @escaping Completion<Void>
     ) {
         let owner = context.clusterID
-        context.inBucket { bucket throws(BucketError) in
+        context.withBucket { bucket throws(BucketError) in
             for activity in stopped {
                 try ClusterFolder(of: activity.cluster, in: bucket).add(
                     .init(owner: owner, lastNumber: activity.newest?.number ?? 0))
             }
         }
-        .then { _, next in log.commit(change, then: next) }
+        .then { _, next in ownership.commit(change, then: next) }
         .run(then: completion)
     }
 }

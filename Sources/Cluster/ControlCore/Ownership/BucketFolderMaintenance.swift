@@ -14,24 +14,24 @@ internal import Faults
 final class BucketFolderMaintenance {
     /// The outcome of an attempt to carry out a pending `cordwood remote release`.
     ///
-    /// `refuted` means that the released cluster is still running, and `waiting` that another
-    /// cluster still needs its objects.
-    private enum Progress: Sendable {
-        case done, refuted, waiting
+    /// `stillRunning` means that the released cluster is still running, and `stillNeeded` that
+    /// another cluster still needs its objects.
+    private enum ReleaseOutcome: Sendable {
+        case done, stillRunning, stillNeeded
     }
 
     private let context: ControlContext
     /// Commits changes of folder ownership to the metadata log.
-    private let log: OwnershipProposals
+    private let ownership: OwnershipProposals
     /// Whether a call of `run(after:then:)` is in progress.
     private var isRunning = false
     /// The token (random id) of the bucket in which this server has published the cluster's name
     /// and restore point interval.
     private var labeledToken: UInt64?
 
-    init(_ context: ControlContext, _ log: OwnershipProposals) {
+    init(_ context: ControlContext, _ ownership: OwnershipProposals) {
         self.context = context
-        self.log = log
+        self.ownership = ownership
     }
 
     private var remote: RemoteState { context.state.remote }
@@ -46,8 +46,8 @@ final class BucketFolderMaintenance {
         guard !isRunning else { return }
         isRunning = true
         Steps(writeLabel)
-            .then { [self] _, next in deleteEmpty(among: points, then: next) }
-            .then { [self] _, next in checkAncestors(then: next) }
+            .then { [self] _, next in deleteEmptyPoints(among: points, then: next) }
+            .then { [self] _, next in maintainAncestorFolders(then: next) }
             .then { [self] _, next in carryOutReleases(then: next) }
             .run { [self] result in
                 isRunning = false
@@ -59,11 +59,11 @@ final class BucketFolderMaintenance {
     private func writeLabel(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         let token = remote.token
-        guard let settings = context.settings.remote, labeledToken != token else {
+        guard let settings = context.settings.bucket, labeledToken != token else {
             return completion(.success(()))
         }
         let label = ClusterLabel(name: settings.clusterName, interval: settings.interval)
-        context.inBucket { bucket throws(BucketError) in
+        context.withBucket { bucket throws(BucketError) in
             try ClusterFolder(of: cluster, in: bucket).write(label)
         }
         .map { [self] _ in labeledToken = token }
@@ -72,13 +72,13 @@ final class BucketFolderMaintenance {
 
     /// Deletes the empty restore points that this cluster made before it was restored, so that
     /// nobody mistakes them for a backup.
-    private func deleteEmpty(among points: [PointName], then completion: @escaping Completion<Void>)
+    private func deleteEmptyPoints(among points: [PointName], then completion: @escaping Completion<Void>)
     {
         let cluster = context.clusterID
         guard let origin = remote.ownership.origin else { return completion(.success(())) }
         let empty = points.filter { $0.number <= origin.lastEmptyNumber }
         guard !empty.isEmpty else { return completion(.success(())) }
-        context.inBucket { bucket throws(BucketError) in
+        context.withBucket { bucket throws(BucketError) in
             try ClusterFolder(of: cluster, in: bucket).delete(empty)
         }
         .run(then: completion)
@@ -89,12 +89,12 @@ final class BucketFolderMaintenance {
     /// Each folder needs a marker that says that this cluster uses its objects; a missing marker is
     /// written again. If this cluster has taken over the folders and one of their clusters is still
     /// running, this cluster gives the folders up.
-    private func checkAncestors(then completion: @escaping Completion<Void>) {
+    private func maintainAncestorFolders(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         let ancestors = remote.ancestors
         let isOwner = remote.ownsAncestors
         guard !ancestors.isEmpty else { return completion(.success(())) }
-        context.inBucket { bucket throws(BucketError) -> StoreID? in
+        context.withBucket { bucket throws(BucketError) -> StoreID? in
             var running: StoreID?
             for ancestor in ancestors {
                 let folder = ClusterFolder(of: ancestor, in: bucket)
@@ -104,11 +104,11 @@ final class BucketFolderMaintenance {
             return running
         }
         .then { [self] running, next in
-            guard let running, log.isSupported else { return next(.success(())) }
+            guard let running, ownership.isSupported else { return next(.success(())) }
             context.log(
                 .warning, "an adopted cluster may still run; its objects are left alone",
                 ["cluster": running.text])
-            log.commit(.leaveAncestors, then: next)
+            ownership.commit(.leaveAncestors, then: next)
         }
         .run(then: completion)
     }
@@ -127,16 +127,16 @@ final class BucketFolderMaintenance {
     {
         let cluster = context.clusterID
         let ancestors = remote.ancestors
-        context.inBucket { bucket throws(BucketError) -> Progress in
+        context.withBucket { bucket throws(BucketError) -> ReleaseOutcome in
             let folder = ClusterFolder(of: release.cluster, in: bucket)
-            guard try folder.isInactive(sinceClaimBy: cluster) else { return .refuted }
+            guard try folder.isInactive(sinceClaimBy: cluster) else { return .stillRunning }
             for used in ancestors + [cluster] {
                 try ClusterFolder(of: used, in: bucket).removeMarker(ofDependent: release.cluster)
             }
             guard release.deletesFolder else { return .done }
-            return try folder.remove() ? .done : .waiting
+            return try folder.remove() ? .done : .stillNeeded
         }
-        .then { [self] progress, next in record(progress, of: release, then: next) }
+        .then { [self] outcome, next in commitOutcome(outcome, of: release, then: next) }
         .run(then: completion)
     }
 
@@ -144,19 +144,19 @@ final class BucketFolderMaintenance {
     ///
     /// It is settled if it has taken effect, or if the released cluster has turned out to be
     /// running.
-    private func record(
-        _ progress: Progress, of release: Ownership.Release,
+    private func commitOutcome(
+        _ outcome: ReleaseOutcome, of release: Ownership.Release,
         then completion: @escaping Completion<Void>
     ) {
         let id = release.cluster.text
-        switch progress {
-        case .waiting: return completion(.success(()))
+        switch outcome {
+        case .stillNeeded: return completion(.success(()))
         case .done: context.log(.notice, "a release has taken effect", ["cluster": id])
-        case .refuted:
+        case .stillRunning:
             context.log(
                 .warning, "a released cluster still runs; its objects stay", ["cluster": id])
         }
-        log.commit(
+        ownership.commit(
             .endRelease(release.cluster),
             if: { $0.ownership.release(of: release.cluster) == release }, then: completion)
     }

@@ -27,22 +27,22 @@ final class BucketIdentity {
 
     private let context: ControlContext
     /// Commits changes of the bucket to the metadata log.
-    private let log: OwnershipProposals
+    private let ownership: OwnershipProposals
     /// The result of the last check; `nil` before the first check.
     private var lastCheck: CheckResult?
     /// Where this server last saw the cluster's identity object, and the token in that object's
     /// key.
     private var sighting: BucketIdentityFile.TokenLocation?
     /// The content of the local `cluster.bucket` file, which remembers `sighting` across restarts.
-    private var mark: BucketIdentityFile?
+    private var savedFile: BucketIdentityFile?
 
-    init(_ context: ControlContext, _ log: OwnershipProposals) {
+    init(_ context: ControlContext, _ ownership: OwnershipProposals) {
         self.context = context
-        self.log = log
+        self.ownership = ownership
         // Ignore a failed read. The server then treats an emptied bucket like wrong settings, and
         // waits for an operator, which is safe.
-        mark = try? BucketIdentityFile.read(in: context.directory.path, on: context.directory.fileSystem)
-        sighting = mark?.lastFound
+        savedFile = try? BucketIdentityFile.read(in: context.directory.path, on: context.directory.fileSystem)
+        sighting = savedFile?.lastFound
     }
 
     /// The random number in the key of the cluster's identity object; `nil` without a bucket.
@@ -53,25 +53,25 @@ final class BucketIdentity {
 
     /// Saves the bucket's token, and where this server last saw it, in the local `cluster.bucket`
     /// file.
-    func record() {
-        guard token != nil || mark != nil else { return }
+    func saveLocalFile() {
+        guard token != nil || savedFile != nil else { return }
         let present = BucketIdentityFile(of: context.clusterID, context.state.remote, lastFound: sighting)
         // Ignore a failed write: the next call tries again. If the disk has failed, other code that
         // writes to it reports the failure.
-        guard present != mark, (try? present.write(in: context.directory)) != nil else { return }
-        mark = present
+        guard present != savedFile, (try? present.write(in: context.directory)) != nil else { return }
+        savedFile = present
     }
 
     /// Checks that the bucket has the identity object, and writes the object if the bucket is new
     /// or was emptied.
-    func establish(then completion: @escaping Completion<Void>) {
+    func verifyOrCreate(then completion: @escaping Completion<Void>) {
         guard let token else { return createFirstIdentity(then: completion) }
         verify { [self] result in
             guard case .failure(let absence) = result, lastCheck == .missing(token: token),
-                log.isSupported,
+                ownership.isSupported,
                 sighting == sighting(of: token)
             else { return completion(result) }
-            renew(token) { [self] in
+            replaceToken(token) { [self] in
                 guard case .success = $0 else { return completion(.failure(absence)) }
                 context.log(.error, "the bucket had lost this cluster's identity; it has a new one")
                 completion($0)
@@ -83,7 +83,7 @@ final class BucketIdentity {
     func verify(then completion: @escaping Completion<Void>) {
         guard let token else { return completion(.failure(.noBucket)) }
         let cluster = context.clusterID
-        context.inBucket { bucket throws(BucketError) -> BucketError? in
+        context.withBucket { bucket throws(BucketError) -> BucketError? in
             do throws(BucketError) {
                 try ClusterFolder(of: cluster, in: bucket).checkIdentity(token: token)
                 return nil
@@ -99,7 +99,7 @@ final class BucketIdentity {
             }
             lastCheck = .found(token: token)
             sighting = sighting(of: token)
-            record()
+            saveLocalFile()
             next(.success(()))
         }
         .run(then: completion)
@@ -108,13 +108,13 @@ final class BucketIdentity {
     /// Writes an identity object with a new random token to the configured bucket.
     ///
     /// It then commits that the new token replaces the token `old`.
-    func renew(_ old: UInt64, then completion: @escaping Completion<Void>) {
+    func replaceToken(_ old: UInt64, then completion: @escaping Completion<Void>) {
         let new = context.random.next()
         // Delay the deletion of unreferenced objects. A storage gateway may have hidden the old
         // objects only temporarily, so they may reappear.
-        let hold = UInt32(clamping: context.settings.remote?.count ?? 0)
-        Steps { [self] next in write(new, then: next) }
-            .then { [log] _, next in log.commit(.renew(old: old, new: new, hold: hold), then: next)
+        let hold = UInt32(clamping: context.settings.bucket?.retainedCount ?? 0)
+        Steps { [self] next in writeIdentityObject(new, then: next) }
+            .then { [ownership] _, next in ownership.commit(.renew(old: old, new: new, hold: hold), then: next)
             }
             .then { [self] _, next in verifyCommitted(new, then: next) }
             .run(then: completion)
@@ -123,10 +123,10 @@ final class BucketIdentity {
     /// Writes the identity object of the cluster's first bucket, and commits its token.
     private func createFirstIdentity(then completion: @escaping Completion<Void>) {
         let token = context.random.next()
-        Steps { [self] next in write(token, then: next) }
-            .then { [log] _, next throws(Fault) in
-                try log.gate.mark(ClusterState.objectStorageLevel)
-                log.proposals.propose(then: next) { _ in [ClusterEvent(.found(token: token))] }
+        Steps { [self] next in writeIdentityObject(token, then: next) }
+            .then { [ownership] _, next throws(Fault) in
+                try ownership.gate.recordLevel(ClusterState.objectStorageLevel)
+                ownership.proposals.propose(then: next) { _ in [ClusterEvent(.found(token: token))] }
             }
             .then { [self] _, next in verifyCommitted(token, then: next) }
             .run(then: completion)
@@ -141,9 +141,9 @@ final class BucketIdentity {
     }
 
     /// Writes an identity object to the bucket, and reads it back.
-    private func write(_ token: UInt64, then completion: @escaping Completion<Void>) {
+    private func writeIdentityObject(_ token: UInt64, then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
-        context.inBucket { bucket throws(BucketError) in
+        context.withBucket { bucket throws(BucketError) in
             let folder = ClusterFolder(of: cluster, in: bucket)
             try folder.writeIdentity(token: token)
             try folder.checkIdentity(token: token)
@@ -153,6 +153,6 @@ final class BucketIdentity {
 
     /// Pairs an identity token with the bucket location that is configured on this server.
     private func sighting(of token: UInt64) -> BucketIdentityFile.TokenLocation {
-        .init(token: token, location: context.settings.remote?.location ?? "")
+        .init(token: token, location: context.settings.bucket?.location ?? "")
     }
 }

@@ -25,7 +25,7 @@ package struct BucketPlan: Sendable, Equatable {
     }
 
     /// The maximum number of lost offset ranges that an error message lists.
-    private static let lossesMax = 3
+    private static let listedLossesMax = 3
 
     /// Sentences that tell the operator what the change does; empty if there is nothing to change.
     package var effects: [String] = []
@@ -44,7 +44,7 @@ package struct BucketPlan: Sendable, Equatable {
         guard consent == .confirmed, !losses.isEmpty else {
             return consent != .preview && !effects.isEmpty
         }
-        let named = losses.prefix(Self.lossesMax).map {
+        let named = losses.prefix(Self.listedLossesMax).map {
             "offsets \($0.offsets.lowerBound) to \($0.offsets.upperBound - 1) of "
                 + "\($0.topic)-\($0.partition)"
         }
@@ -57,7 +57,7 @@ package struct BucketPlan: Sendable, Equatable {
 
 extension RestorePoint {
     /// The end offset of each partition in the restore point; 0 for a partition without an archive.
-    var ends: [LogID: Offset] {
+    var endOffsets: [LogID: Offset] {
         Dictionary(partitions.map { ($0.log, $0.end) }) { _, later in later }
     }
 

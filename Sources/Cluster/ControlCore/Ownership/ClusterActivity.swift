@@ -8,7 +8,7 @@ internal import ClusterCore
 struct ClusterActivity: Sendable, Equatable {
     /// The shortest time without a new restore point after which a cluster counts as stopped, in
     /// milliseconds.
-    private static let quietTimeMin: Int64 = 5000
+    private static let inactivityTimeoutMin: Int64 = 5000
     /// The largest difference that is assumed between two clusters' clocks, in milliseconds.
     ///
     /// The bound is safe because S3 refuses a client whose clock is off by more than 15 minutes.
@@ -22,8 +22,8 @@ struct ClusterActivity: Sendable, Equatable {
     /// The time of the newest restore point, by the clock of the cluster that wrote it.
     let time: Int64?
     /// The milliseconds without a new restore point after which the cluster counts as stopped:
-    /// three restore point intervals, and at least `quietTimeMin`.
-    let quietTime: Int64
+    /// three restore point intervals, and at least `inactivityTimeoutMin`.
+    let inactivityTimeout: Int64
     /// Whether the cluster's bucket folder exists; a running cluster has at least its identity
     /// object in it.
     let exists: Bool
@@ -49,7 +49,7 @@ struct ClusterActivity: Sendable, Equatable {
         name = label?.name
         newest = names.last
         time = times.last
-        quietTime = max(Self.quietTimeMin, 3 * interval)
+        inactivityTimeout = max(Self.inactivityTimeoutMin, 3 * interval)
         exists = names.isEmpty ? try folder.exists() : true
     }
 
@@ -61,6 +61,6 @@ struct ClusterActivity: Sendable, Equatable {
     /// That is so if its bucket folder is gone, or if its newest restore point is too old for clock
     /// skew to explain.
     func hasLongStopped(at wallTime: Int64) -> Bool {
-        time.map { $0 < wallTime - quietTime - Self.skewMax } ?? !exists
+        time.map { $0 < wallTime - inactivityTimeout - Self.skewMax } ?? !exists
     }
 }

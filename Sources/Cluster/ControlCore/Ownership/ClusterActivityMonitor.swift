@@ -22,7 +22,7 @@ final class ClusterActivityMonitor {
     }
 
     /// The result of listing the restore points of the watched clusters.
-    struct Findings {
+    struct Observation {
         var activities: [ClusterActivity]
         /// The milliseconds after which all watched clusters count as stopped, unless a new restore
         /// point appears.
@@ -48,23 +48,23 @@ final class ClusterActivityMonitor {
     ///
     /// Fails if a cluster writes a restore point meanwhile, or if the wait outlasts this request. A
     /// preview does not wait: it lists the restore points once.
-    func watch(
-        _ clusters: [StoreID], for consent: OperatorConsent, then completion: @escaping Completion<Findings>
+    func awaitInactivity(
+        _ clusters: [StoreID], for consent: OperatorConsent, then completion: @escaping Completion<Observation>
     ) {
         guard consent != .preview else { return listFolders(at: clusters, then: completion) }
         let deadline = context.now.milliseconds + Self.timeout
         Steps { [self] next in listFolders(at: clusters, then: next) }
-            .then { [self] findings, next throws(Fault) in
-                try watch(after: findings, until: deadline, then: next)
+            .then { [self] observation, next throws(Fault) in
+                try awaitInactivity(after: observation, until: deadline, then: next)
             }
             .run(then: completion)
     }
 
     /// Lists the restore points repeatedly until the watched clusters count as stopped; fails at
     /// the deadline.
-    private func watch(
-        after earlier: Findings, until deadline: Int64,
-        then completion: @escaping Completion<Findings>
+    private func awaitInactivity(
+        after earlier: Observation, until deadline: Int64,
+        then completion: @escaping Completion<Observation>
     ) throws(Fault) {
         guard earlier.remainingTime > 0 else { return completion(.success(earlier)) }
         guard context.now.milliseconds < deadline else {
@@ -79,15 +79,15 @@ final class ClusterActivityMonitor {
                 listFolders(at: earlier.activities.map(\.cluster), then: next)
             }
         }
-        .then { [self] (later: Findings, next) throws(Fault) in
+        .then { [self] (later: Observation, next) throws(Fault) in
             try Self.requireNoNewPoint(in: later, since: earlier)
-            try watch(after: later, until: deadline, then: next)
+            try awaitInactivity(after: later, until: deadline, then: next)
         }
         .run(then: completion)
     }
 
     /// Throws if a watched cluster has written a restore point between two listings.
-    private static func requireNoNewPoint(in later: Findings, since earlier: Findings) throws(Fault)
+    private static func requireNoNewPoint(in later: Observation, since earlier: Observation) throws(Fault)
     {
         for (before, after) in zip(earlier.activities, later.activities)
         where after.newest?.number ?? 0 > before.newest?.number ?? 0 {
@@ -101,18 +101,18 @@ final class ClusterActivityMonitor {
 
     /// Lists each cluster's restore points once, and works out how long to keep watching.
     private func listFolders(
-        at clusters: [StoreID], then completion: @escaping Completion<Findings>
+        at clusters: [StoreID], then completion: @escaping Completion<Observation>
     ) {
         let began = context.now.milliseconds
-        let interval = context.settings.remote?.interval ?? 0
-        context.inBucket { bucket throws(BucketError) in
+        let interval = context.settings.bucket?.interval ?? 0
+        context.withBucket { bucket throws(BucketError) in
             try clusters.map { cluster throws(BucketError) in
                 try ClusterActivity(of: cluster, in: bucket, ownInterval: interval)
             }
         }
         .map { [self] activities in
             let times = activities.map { remainingTime($0, listedAfter: began) }
-            return Findings(activities: activities, remainingTime: times.max() ?? 0)
+            return Observation(activities: activities, remainingTime: times.max() ?? 0)
         }
         .run(then: completion)
     }
@@ -122,22 +122,22 @@ final class ClusterActivityMonitor {
     private func remainingTime(_ activity: ClusterActivity, listedAfter began: Int64) -> Int64 {
         guard !activity.hasLongStopped(at: context.now.wall.rawValue) else { return 0 }
         if let known = newestPoints[activity.cluster], known.newest == activity.newest {
-            return max(0, known.since + activity.quietTime - began)
+            return max(0, known.since + activity.inactivityTimeout - began)
         }
         if newestPoints.count >= Self.clustersMax { newestPoints = [:] }
         newestPoints[activity.cluster] = NewestPoint(
             newest: activity.newest, since: context.now.milliseconds)
-        return activity.quietTime
+        return activity.inactivityTimeout
     }
 }
 
-extension ClusterActivityMonitor.Findings {
+extension ClusterActivityMonitor.Observation {
     /// Returns the number of restore points by which deletions are delayed.
     ///
     /// The delay is at least `count` restore points. It is also long enough for a watched cluster
     /// that restarts to prevent the deletion.
-    func holdCount(atLeast count: Int, _ settings: RestorePointSettings) -> UInt32 {
-        let time = activities.map(\.quietTime).max() ?? 0
+    func deletionDelay(atLeast count: Int, _ settings: RestorePointSettings) -> UInt32 {
+        let time = activities.map(\.inactivityTimeout).max() ?? 0
         return UInt32(
             clamping: max(Int64(count), (time + settings.interval - 1) / settings.interval))
     }

@@ -54,7 +54,7 @@ struct ClusterRelease {
     func run(then completion: @escaping Completion<BucketPlan>) {
         let cluster = cluster
         let used = remote.ancestors + [context.clusterID]
-        context.inBucket { bucket throws(BucketError) in
+        context.withBucket { bucket throws(BucketError) in
             var isHeir = false
             for folder in used.map({ ClusterFolder(of: $0, in: bucket) }) where !isHeir {
                 isHeir = try folder.dependentClusters().contains(cluster)
@@ -63,8 +63,8 @@ struct ClusterRelease {
             return Dependencies(isHeir: isHeir, heirs: heirs.filter { $0 != cluster })
         }
         .then { dependencies, next throws(Fault) in
-            try check(dependencies)
-            watchAndCompare(dependencies, then: next)
+            try checkUnrelatedCluster(dependencies)
+            awaitInactivityAndContinue(dependencies, then: next)
         }
         .run(then: completion)
     }
@@ -73,7 +73,7 @@ struct ClusterRelease {
     ///
     /// Releasing such a cluster deletes its bucket folder. So no other cluster may need that
     /// folder, and the operator must accept the loss.
-    private func check(_ dependencies: Dependencies) throws(Fault) {
+    private func checkUnrelatedCluster(_ dependencies: Dependencies) throws(Fault) {
         let pending = remote.ownership.release(of: cluster)
         guard !dependencies.isHeir, pending == nil else { return }
         if let heir = dependencies.heirs.first(where: { remote.ownership.release(of: $0) == nil }) {
@@ -91,34 +91,34 @@ struct ClusterRelease {
 
     /// Waits until the released cluster and the clusters that use its objects have stopped, then
     /// finds the records that would be lost.
-    private func watchAndCompare(
+    private func awaitInactivityAndContinue(
         _ dependencies: Dependencies, then completion: @escaping Completion<BucketPlan>
     ) {
         Steps { next in
-            request.activity.watch([cluster] + dependencies.heirs, for: request.consent, then: next)
+            request.activity.awaitInactivity([cluster] + dependencies.heirs, for: request.consent, then: next)
         }
-        .then { findings, next in compare(dependencies, after: findings, then: next) }
+        .then { observation, next in findLostRecords(dependencies, after: observation, then: next) }
         .run(then: completion)
     }
 
     /// Finds the records that deleting the released cluster's bucket folder would lose, then calls
-    /// `decide`.
-    private func compare(
-        _ dependencies: Dependencies, after findings: ClusterActivityMonitor.Findings,
+    /// `previewOrCommit`.
+    private func findLostRecords(
+        _ dependencies: Dependencies, after observation: ClusterActivityMonitor.Observation,
         then completion: @escaping Completion<BucketPlan>
     ) {
         let cluster = cluster
-        context.inBucket { bucket throws(BucketError) in
-            try Self.records(of: cluster, areInheritedKept: dependencies.isHeir, in: bucket)
+        context.withBucket { bucket throws(BucketError) in
+            try Self.recordsInFolder(of: cluster, areInheritedKept: dependencies.isHeir, in: bucket)
         }
-        .then { own, next throws(Fault) in
-            guard own != nil || dependencies.isHeir else {
+        .then { losses, next throws(Fault) in
+            guard losses != nil || dependencies.isHeir else {
                 throw Fault(
                     .invalidArgument,
                     "cluster \(cluster.text) does not use the objects of this one, and has no folder "
                         + "in the bucket", hint: "cordwood remote points lists the clusters.")
             }
-            decide(dependencies, findings, own ?? [], then: next)
+            previewOrCommit(dependencies, observation, losses ?? [], then: next)
         }
         .run(then: completion)
     }
@@ -128,7 +128,7 @@ struct ClusterRelease {
     ///
     /// - Parameter areInheritedKept: Whether to count only the records written since that cluster
     ///   was restored.
-    private static func records(of cluster: StoreID, areInheritedKept: Bool, in bucket: any Bucket)
+    private static func recordsInFolder(of cluster: StoreID, areInheritedKept: Bool, in bucket: any Bucket)
         throws(BucketError) -> [BucketPlan.Loss]?
     {
         let folder = ClusterFolder(of: cluster, in: bucket)
@@ -138,27 +138,27 @@ struct ClusterRelease {
             let name = remote.ownership.origin?.point
         else { return newest.offsets(beyond: [:]) }
         let restored = try ClusterFolder(of: source, in: bucket).point(name)
-        return newest.offsets(beyond: restored?.ends ?? [:])
+        return newest.offsets(beyond: restored?.endOffsets ?? [:])
     }
 
     /// Builds the preview for the operator, and commits the release of the other cluster.
     ///
     /// Nothing is committed if the operator has not confirmed, or if the same release is already
     /// pending.
-    private func decide(
-        _ dependencies: Dependencies, _ findings: ClusterActivityMonitor.Findings,
-        _ own: [BucketPlan.Loss],
+    private func previewOrCommit(
+        _ dependencies: Dependencies, _ observation: ClusterActivityMonitor.Observation,
+        _ losses: [BucketPlan.Loss],
         then completion: @escaping Completion<BucketPlan>
     ) {
         let settings = request.settings
-        let released = findings.activities[0]
-        let isLossless = dependencies.isHeir && own.isEmpty
+        let released = observation.activities[0]
+        let isLossless = dependencies.isHeir && losses.isEmpty
         let deletesFolder = isLossless || request.consent == .acceptingLoss
         // While a restore drill awaits its release, this cluster can delete no unreferenced
         // objects. So use a short delay, unless the release deletes records.
-        let briefCount = min(settings.count, Int(clamping: settings.sweepCount))
-        let shortHold = findings.holdCount(atLeast: briefCount, settings)
-        let longHold = findings.holdCount(atLeast: settings.count, settings)
+        let briefCount = min(settings.retainedCount, Int(clamping: settings.pointsPerSweep))
+        let shortHold = observation.deletionDelay(atLeast: briefCount, settings)
+        let longHold = observation.deletionDelay(atLeast: settings.retainedCount, settings)
         var effects = ["Cluster \(released.text) must never run again."]
         if dependencies.isHeir {
             effects.append(
@@ -170,7 +170,7 @@ struct ClusterRelease {
                 ? "Its folder, which has no records of its own, is deleted then."
                 : "With --accept-loss, its folder is deleted after \(settings.durationText(of: longHold)); "
                     + "otherwise it stays.")
-        let plan = BucketPlan(effects: effects, losses: own, watchTime: findings.remainingTime)
+        let plan = BucketPlan(effects: effects, losses: losses, watchTime: observation.remainingTime)
         let pending = remote.ownership.release(of: cluster)
         let isNew = pending.map { deletesFolder && !$0.deletesFolder } ?? true
         guard request.consent != .preview, isNew else { return completion(.success(plan)) }

@@ -22,16 +22,16 @@ struct FolderDisputeDetector {
 
     let context: ControlContext
     /// Commits changes of folder ownership to the metadata log.
-    let log: OwnershipProposals
+    let ownership: OwnershipProposals
 
     private var remote: RemoteState { context.state.remote }
 
     /// Lists the restore points in the cluster's bucket folder; fails with
     /// ``Faults/Fault/disputed`` if another cluster uses or claims the folder.
-    func inspect(then completion: @escaping Completion<[PointName]>) {
+    func listRestorePoints(then completion: @escaping Completion<[PointName]>) {
         let cluster = context.clusterID
         let wasDisputed = remote.isDisputed
-        context.inBucket { bucket throws(BucketError) in
+        context.withBucket { bucket throws(BucketError) in
             let folder = ClusterFolder(of: cluster, in: bucket)
             return Listing(
                 points: try folder.points(), claimant: try folder.claims().last?.owner)
@@ -39,7 +39,7 @@ struct FolderDisputeDetector {
         .then { listing, next in
             // Catch up with the metadata log after the listing, which may include a restore point
             // that a newer controller has written.
-            log.proposals.catchUp { next($0.map { listing }) }
+            ownership.proposals.catchUp { next($0.map { listing }) }
         }
         .then { listing, next throws(Fault) in
             // The listing is stale if the dispute has ended meanwhile: `cordwood remote adopt` has
@@ -59,13 +59,13 @@ struct FolderDisputeDetector {
     ) {
         let isForeign = listing.points.contains(where: remote.isForeign)
         guard remote.isDisputed || isForeign || listing.claimant != nil else {
-            return dropVanished(besides: listing.points) { completion($0.map { listing.points }) }
+            return dropVanishedPoints(besides: listing.points) { completion($0.map { listing.points }) }
         }
         let number = remote.lastNumber
         let wasDisputed = remote.isDisputed
         Steps(addHeirMarkers)
             .then { (_, next: @escaping Completion<Void>) in
-                if wasDisputed, !remote.isDisputed { return yieldToAdoption(then: next) }
+                if wasDisputed, !remote.isDisputed { return removeMarkerAndFail(then: next) }
                 recordDispute(with: listing.claimant, at: number, then: next)
             }
             .run { result in completion(.failure(result.failure ?? .disputed)) }
@@ -76,7 +76,7 @@ struct FolderDisputeDetector {
     private func addHeirMarkers(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         let folders = [cluster] + remote.ancestors + (remote.restoration.map { [$0.source] } ?? [])
-        context.inBucket { bucket throws(BucketError) in
+        context.withBucket { bucket throws(BucketError) in
             for folder in folders {
                 try ClusterFolder(of: folder, in: bucket).protectObjects(for: cluster)
             }
@@ -88,9 +88,9 @@ struct FolderDisputeDetector {
     ///
     /// The check has written a marker that forbids deletions in the cluster's own folder. The
     /// command may have finished its cleanup before that write, so this method removes the marker.
-    private func yieldToAdoption(then completion: @escaping Completion<Void>) {
+    private func removeMarkerAndFail(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
-        context.inBucket { bucket throws(BucketError) in
+        context.withBucket { bucket throws(BucketError) in
             try ClusterFolder(of: cluster, in: bucket).removeMarker(ofDependent: cluster)
         }
         .run { result in completion(.failure(result.failure ?? .bucketChanged)) }
@@ -100,19 +100,19 @@ struct FolderDisputeDetector {
     private func recordDispute(
         with claimant: StoreID?, at number: UInt64, then completion: @escaping Completion<Void>
     ) {
-        if let claimant, log.isSupported, remote.ownership.takenBy == nil {
+        if let claimant, ownership.isSupported, remote.ownership.takenBy == nil {
             context.log(
                 .error, "another cluster has claimed the objects of this one; uploads stop",
                 ["cluster": claimant.text])
             // Skip this change if `cordwood remote adopt` ends the dispute first: that command has
             // removed the other cluster's claim.
             let wasDisputed = remote.isDisputed
-            return log.commit(
+            return ownership.commit(
                 .taken(by: claimant), if: { $0.isDisputed || !wasDisputed }, then: completion)
         }
         guard !remote.isDisputed else { return completion(.success(())) }
         context.log(.error, "another cluster uses this one's folder in the bucket; uploads stop")
-        log.proposals.propose(then: completion) { state in
+        ownership.proposals.propose(then: completion) { state in
             state.remote.lastNumber == number || claimant != nil ? [ClusterEvent(.dispute)] : []
         }
     }
@@ -122,14 +122,14 @@ struct FolderDisputeDetector {
     ///
     /// Dropped restore points count as expired. A restore point that is missing between two
     /// existing restore points stays in the state, and is reported.
-    private func dropVanished(
+    private func dropVanishedPoints(
         besides stored: [PointName], then completion: @escaping Completion<Void>
     ) {
         let cluster = context.clusterID
         let stored = Set(stored)
         let unlisted = Array(remote.points.lazy.map(\.name).prefix { !stored.contains($0) })
-        guard !unlisted.isEmpty, log.isSupported else { return completion(.success(())) }
-        context.inBucket { bucket throws(BucketError) -> UInt64? in
+        guard !unlisted.isEmpty, ownership.isSupported else { return completion(.success(())) }
+        context.withBucket { bucket throws(BucketError) -> UInt64? in
             // Confirm each absence with a read: the restore point may be newer than the listing, or
             // the listing may be stale.
             let folder = ClusterFolder(of: cluster, in: bucket)
@@ -144,7 +144,7 @@ struct FolderDisputeDetector {
             guard let number else { return next(.success(())) }
             context.log(
                 .error, "restore points have vanished from the bucket", ["through": "\(number)"])
-            log.commit(.dropPoints(through: number), then: next)
+            ownership.commit(.dropPoints(through: number), then: next)
         }
         .run(then: completion)
     }

@@ -25,58 +25,59 @@ struct OwnFolderTakeover {
     func run(then completion: @escaping Completion<BucketPlan>) {
         let cluster = context.clusterID
         let remote = remote
-        context.inBucket { bucket throws(BucketError) in
+        context.withBucket { bucket throws(BucketError) in
             let points = try ClusterFolder(of: cluster, in: bucket).points()
             return remote.isDisputed && points.contains(where: remote.isForeign)
         }
         .then { hasCopy, next in
-            request.activity.watch(hasCopy ? [cluster] : [], for: request.consent, then: next)
+            request.activity.awaitInactivity(hasCopy ? [cluster] : [], for: request.consent, then: next)
         }
-        .then(compare)
+        .then(findLostRecords)
         .run(then: completion)
     }
 
-    /// Finds the records that taking the bucket folder back would lose, then calls `decide`.
+    /// Finds the records that taking the bucket folder back would lose, then calls
+    /// `previewOrCommit`.
     ///
     /// These are the records that only a copy of this cluster has, according to the copy's newest
     /// restore point.
-    private func compare(
-        after findings: ClusterActivityMonitor.Findings, then completion: @escaping Completion<BucketPlan>
+    private func findLostRecords(
+        after observation: ClusterActivityMonitor.Observation, then completion: @escaping Completion<BucketPlan>
     ) {
         let cluster = context.clusterID
-        let hasCopy = !findings.activities.isEmpty
+        let hasCopy = !observation.activities.isEmpty
         Steps { next in ReplicaOffsets.gather(context, then: next) }
             .map { holdings in holdings.uploadedEnds }
             .then { ends, next in
-                context.inBucket { bucket throws(BucketError) -> [BucketPlan.Loss] in
+                context.withBucket { bucket throws(BucketError) -> [BucketPlan.Loss] in
                     guard hasCopy else { return [] }
                     let point = try ClusterFolder(of: cluster, in: bucket).newestPoint()
                     return point?.offsets(beyond: ends) ?? []
                 }
                 .run(then: next)
             }
-            .then { losses, next throws(Fault) in try decide(findings, losses, then: next) }
+            .then { losses, next throws(Fault) in try previewOrCommit(observation, losses, then: next) }
             .run(then: completion)
     }
 
     /// Builds the preview for the operator, and takes the bucket folder back if the operator has
     /// confirmed it, including any loss of records.
-    private func decide(
-        _ findings: ClusterActivityMonitor.Findings, _ losses: [BucketPlan.Loss],
+    private func previewOrCommit(
+        _ observation: ClusterActivityMonitor.Observation, _ losses: [BucketPlan.Loss],
         then completion: @escaping Completion<BucketPlan>
     ) throws(Fault) {
-        let hold = findings.holdCount(atLeast: request.settings.count, request.settings)
+        let hold = observation.deletionDelay(atLeast: request.settings.retainedCount, request.settings)
         let plan = BucketPlan(
-            effects: effects(hasCopy: !findings.activities.isEmpty, hold: hold), losses: losses,
-            watchTime: findings.remainingTime)
+            effects: effects(hasCopy: !observation.activities.isEmpty, hold: hold), losses: losses,
+            watchTime: observation.remainingTime)
         let alternative =
             "To keep them, start a new cluster and run `cordwood cluster restore "
             + "\(context.clusterID.text)` there."
         guard try plan.isApproved(by: request.consent, alternative: alternative) else {
             return completion(.success(plan))
         }
-        let number = findings.activities.first?.newest?.number ?? 0
-        settle(.settle(lastNumber: number, hold: hold)) { completion($0.map { plan }) }
+        let number = observation.activities.first?.newest?.number ?? 0
+        commitTakeover(.settle(lastNumber: number, hold: hold)) { completion($0.map { plan }) }
     }
 
     /// Describes to the operator what taking the bucket folder back does.
@@ -106,18 +107,18 @@ struct OwnFolderTakeover {
     ///
     /// During the dispute, a marker in the bucket folder forbids deletions. That marker is removed
     /// last, because only the committed change delays deletions from then on.
-    private func settle(_ change: OwnershipChange, then completion: @escaping Completion<Void>) {
+    private func commitTakeover(_ change: OwnershipChange, then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         let isDisputed = remote.isDisputed
-        context.inBucket { bucket throws(BucketError) in
+        context.withBucket { bucket throws(BucketError) in
             guard isDisputed else { return }
             try ClusterFolder(of: cluster, in: bucket).removeClaims()
         }
         .then { _, next in
-            request.log.commit(change, if: { $0.isDisputed == isDisputed }, then: next)
+            request.ownership.commit(change, if: { $0.isDisputed == isDisputed }, then: next)
         }
         .then { _, next in
-            context.inBucket { bucket throws(BucketError) in
+            context.withBucket { bucket throws(BucketError) in
                 try ClusterFolder(of: cluster, in: bucket).removeMarker(ofDependent: cluster)
             }
             .run(then: next)

@@ -29,7 +29,7 @@ struct OwnershipProposals {
         proposals.propose(then: completion) { state throws(Fault) in
             try require(for: "a change of the bucket")
             guard condition(state.remote) else { throw .bucketChanged }
-            try gate.mark(ClusterState.lastCopyLevel)
+            try gate.recordLevel(ClusterState.lastCopyLevel)
             return [ClusterEvent(.ownership(change))]
         }
     }

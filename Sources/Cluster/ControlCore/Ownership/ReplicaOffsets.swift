@@ -10,7 +10,7 @@ internal import Records
 /// The local offsets and archive states of the replicas on all responding servers.
 struct ReplicaOffsets {
     /// Milliseconds to wait for the servers' responses.
-    static let surveyTimeout: Int64 = 5000
+    static let responseTimeout: Int64 = 5000
 
     /// For each log, what each responding replica has on its disk and in the bucket.
     private let logs: [LogID: [ReplicaArchiveStatus]]
@@ -25,8 +25,8 @@ struct ReplicaOffsets {
         let logs = context.state.topics.flatMap { topic in
             (0..<UInt32(topic.partitionCount)).map { LogID(topic: topic.id, partition: $0) }
         }
-        let servers = context.view.reachable + [context.own]
-        context.gather(ArchiveStatesCall(logs: logs), from: servers, atMost: surveyTimeout) {
+        let servers = context.view.reachableServers + [context.localServer]
+        context.gather(ArchiveStatesCall(logs: logs), from: servers, atMost: responseTimeout) {
             completion(.success(ReplicaOffsets($0.values.flatMap(\.holdings))))
         }
     }
@@ -49,7 +49,7 @@ struct ReplicaOffsets {
 
     /// The offsets of user topics that exist only in the bucket; throws if no replica of a
     /// partition has responded.
-    func evicted(of state: ClusterState) throws(Fault) -> [BucketPlan.Loss] {
+    func offsetsOnlyInBucket(of state: ClusterState) throws(Fault) -> [BucketPlan.Loss] {
         var losses: [BucketPlan.Loss] = []
         for topic in state.topics where !TopicName.isInternal(topic.name) {
             for number in 0..<topic.partitionCount {

@@ -37,9 +37,9 @@ package struct RestorePointCatalog {
     package func list(
         _ wanted: String?, limit: Int, then completion: @escaping Completion<[RestorePointListing]>
     ) {
-        let own = context.clusterID
+        let localCluster = context.clusterID
         let released = context.state.remote.ownership.releases.map(\.cluster)
-        context.inBucket { bucket throws(BucketError) in
+        context.withBucket { bucket throws(BucketError) in
             try Self.clusters(wanted, in: bucket).map { cluster throws(BucketError) in
                 try Self.listing(of: cluster, limit: limit, without: released, in: bucket)
             }
@@ -47,7 +47,7 @@ package struct RestorePointCatalog {
         .map { listings throws(Fault) in
             if let wanted, listings.isEmpty { throw .noStoredCluster(named: wanted) }
             var listings = listings
-            for index in listings.indices { listings[index].isOwn = listings[index].cluster == own }
+            for index in listings.indices { listings[index].isOwn = listings[index].cluster == localCluster }
             return listings
         }
         .run(then: completion)

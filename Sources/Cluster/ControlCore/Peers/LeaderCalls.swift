@@ -14,18 +14,18 @@ package struct TransferLeadershipCall: PeerCall {
 
     var group: RaftGroupID
     /// The server that is to become the leader.
-    var heir: UInt32
+    var newLeader: UInt32
 }
 
 extension TransferLeadershipCall {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         group = try reader.read()
-        heir = try reader.read()
+        newLeader = try reader.read()
     }
 
     package func append(to bytes: inout [UInt8]) {
         bytes.write(group)
-        bytes.write(heir)
+        bytes.write(newLeader)
     }
 }
 
@@ -39,15 +39,15 @@ package struct UnreachableLeadersCall: PeerCall {
     /// The encoding has:
     ///
     /// - `connected`, as a list of server numbers (u32 each)
-    /// - `led`, as a list of pairs: a server number (u32), and a list of ``LeaderAnnouncement``s
-    ///   that each begin with their size (u32)
+    /// - `leaderships`, as a list of pairs: a server number (u32), and a list of
+    ///   ``LeaderAnnouncement``s that each begin with their size (u32)
     package struct Response: ByteCodable {
         /// The other servers that the responding server reaches.
         var connected: [UInt32]
         /// The Raft groups that each requested server leads.
         ///
         /// A server that the responding server cannot reach has no entry.
-        var led: [UInt32: [LeaderAnnouncement]]
+        var leaderships: [UInt32: [LeaderAnnouncement]]
     }
 
     package static let kind = PeerCallKind.leaders
@@ -75,12 +75,12 @@ extension UnreachableLeadersCall.Response {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         connected = try reader.read()
         let entries = try reader.read([Entry].self)
-        led = Dictionary(entries.map { ($0.server, $0.notes) }) { _, later in later }
+        leaderships = Dictionary(entries.map { ($0.server, $0.notes) }) { _, later in later }
     }
 
     package func append(to bytes: inout [UInt8]) {
         bytes.write(connected)
-        bytes.write(led.sorted { $0.key < $1.key }.map { Entry(server: $0.key, notes: $0.value) })
+        bytes.write(leaderships.sorted { $0.key < $1.key }.map { Entry(server: $0.key, notes: $0.value) })
     }
 }
 

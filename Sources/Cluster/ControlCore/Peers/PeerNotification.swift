@@ -13,7 +13,7 @@ package enum PeerNotification: Sendable, Equatable {
     /// Whether the sender's disk is full.
     ///
     /// The payload is one byte: 1 if the sender accepts records, and 0 while its disk is full.
-    case room(isFull: Bool)
+    case diskState(isFull: Bool)
     /// The sender's capacity for replicas.
     ///
     /// The payload is four i64 values: total disk bytes, free disk bytes, bytes used by replicas,
@@ -26,7 +26,7 @@ package enum PeerNotification: Sendable, Equatable {
 
     private enum Kind: UInt16 {
         case leader = 1
-        case room = 2
+        case diskState = 2
         case capacity = 3
         case clock = 4
         case stopping = 5
@@ -35,7 +35,7 @@ package enum PeerNotification: Sendable, Equatable {
     package var encoded: (kind: UInt16, payload: [UInt8]) {
         switch self {
         case .leader(let note): (Kind.leader.rawValue, note.encoded)
-        case .room(let isFull): (Kind.room.rawValue, (!isFull).encoded)
+        case .diskState(let isFull): (Kind.diskState.rawValue, (!isFull).encoded)
         case .capacity(let capacity): (Kind.capacity.rawValue, capacity.encoded)
         case .clock(let time): (Kind.clock.rawValue, time.encoded)
         case .stopping: (Kind.stopping.rawValue, [])
@@ -48,7 +48,7 @@ package enum PeerNotification: Sendable, Equatable {
         do throws(ByteReader.Malformed) {
             switch try Kind(rawValue: kind).orMalformed() {
             case .leader: self = .leader(try reader.read())
-            case .room: self = .room(isFull: Bool(decoding: payload) == false)
+            case .diskState: self = .diskState(isFull: Bool(decoding: payload) == false)
             case .capacity: self = .capacity(try reader.read())
             case .clock: self = .clock(try reader.read())
             case .stopping: self = .stopping

@@ -8,7 +8,7 @@ internal import Records
 
 /// During a majority recovery, asks a remaining server to list its open replicas.
 ///
-/// The request has `isFinal` (u8), followed by the number of each lost server (u32).
+/// The request has `fencesLostServers` (u8), followed by the number of each lost server (u32).
 package struct ListReplicasCall: PeerCall {
     /// The Raft state of each open replica on the server.
     ///
@@ -34,17 +34,17 @@ package struct ListReplicasCall: PeerCall {
     /// Whether the called server must refuse all further messages from the lost servers.
     ///
     /// The server begins to refuse them before it lists its replicas.
-    var isFinal: Bool
+    var fencesLostServers: Bool
 }
 
 extension ListReplicasCall {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        isFinal = try reader.readStrictBool()
+        fencesLostServers = try reader.readStrictBool()
         lost = Set(try reader.readToEnd() as [UInt32])
     }
 
     package func append(to bytes: inout [UInt8]) {
-        bytes.write(isFinal)
+        bytes.write(fencesLostServers)
         bytes.write(toEnd: lost.sorted())
     }
 }
@@ -130,15 +130,15 @@ package struct RestoreQuorumCall: PeerCall {
     package static let timeout = Duration.seconds(30)
 
     /// The Raft groups to restore, each with its new term and learners.
-    var orders: [GroupRestoration]
+    var restorations: [GroupRestoration]
 }
 
 extension RestoreQuorumCall {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        orders = try reader.readToEnd()
+        restorations = try reader.readToEnd()
     }
 
-    package func append(to bytes: inout [UInt8]) { bytes.write(toEnd: orders) }
+    package func append(to bytes: inout [UInt8]) { bytes.write(toEnd: restorations) }
 }
 
 extension GroupRestoration: ByteCodable {

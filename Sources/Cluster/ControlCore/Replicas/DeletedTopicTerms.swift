@@ -51,7 +51,7 @@ struct DeletedTopicTerms {
     ///
     /// Counting deletions is not enough. A log that was reopened while the server ran has had extra
     /// elections, so its term has risen by more than one per restart.
-    mutating func noteDeletion(inTerm term: Term) {
+    mutating func recordDeletion(inTerm term: Term) {
         deletions.termFloor = max(deletions.termFloor, term.rawValue + 1)
     }
 }

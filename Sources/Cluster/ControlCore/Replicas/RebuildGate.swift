@@ -27,18 +27,18 @@ final class RebuildGate {
     private let context: ControlContext
     /// Milliseconds after which a damaged replica counts as healthy, unless its damage is reported
     /// again.
-    private static let reportAge: Int64 = 3000
+    private static let reportLifetime: Int64 = 3000
     /// Milliseconds between the turns in which servers ask to stop their damaged replicas of one
     /// Raft group.
     ///
     /// This is long enough for the leader to notice that a replica has stopped.
-    private static let turnLength: Int64 = 4000
+    private static let stopRequestSpacing: Int64 = 4000
     /// Milliseconds for which a damaged leader that cannot commit waits for its followers to catch
     /// up.
     private static let stallTimeout: Int64 = 10_000
 
     /// The history of the reports on one damaged replica.
-    private struct ReportHistory {
+    private struct DamagedReplica {
         var isStopped: Bool
         /// When the replica was last reported as damaged.
         var time: Int64
@@ -49,19 +49,19 @@ final class RebuildGate {
     }
 
     /// The damaged replicas, merged from the separate reports of all shards.
-    private var unsound: [RaftGroupID: ReportHistory] = [:]
+    private var damagedReplicas: [RaftGroupID: DamagedReplica] = [:]
     /// For each server, the Raft groups whose replicas have failed on that server.
     ///
     /// `time` is when the server was asked for its status report.
     private var failures: [UInt32: (groups: Set<RaftGroupID>, time: Int64)] = [:]
     /// The servers that were asked for a status report and have not responded yet.
-    private var asked: Set<UInt32> = []
+    private var serversBeingAsked: Set<UInt32> = []
 
     init(_ context: ControlContext) { self.context = context }
 
     func register(in handlers: inout PeerHandlers) {
         handlers.add(StopPermitCall.self) { [context] call, _, completion in
-            context.ask(.permitStops(call.groups, on: call.server)) {
+            context.askReplicas(.permitStops(call.groups, on: call.server)) {
                 completion($0.map { StopPermitCall.Response(permits: $0.permits) })
             }
         }
@@ -71,86 +71,86 @@ final class RebuildGate {
     /// status reports.
     ///
     /// A damaged replica is reported repeatedly until it is rebuilt.
-    func submit(_ replicas: [DamagedReplica]) {
+    func handleDamagedReplicas(_ replicas: [DamagedReplica]) {
         let now = context.now.milliseconds
-        unsound = unsound.filter { now - $0.value.time < Self.reportAge }
+        damagedReplicas = damagedReplicas.filter { now - $0.value.time < Self.reportLifetime }
         for replica in replicas {
-            let known = unsound[replica.group]
-            unsound[replica.group] = ReportHistory(
+            let known = damagedReplicas[replica.group]
+            damagedReplicas[replica.group] = DamagedReplica(
                 isStopped: replica.isStopped, time: now, since: known?.since ?? now,
                 stalledSince: replica.stalledVoters.isEmpty ? nil : known?.stalledSince ?? now)
         }
-        let blocking = replicas.filter(blocksItsGroup).map(\.group)
-        if !blocking.isEmpty { context.command(.stopStalled(blocking)) }
+        let blocking = replicas.filter(mustStopStalledLeader).map(\.group)
+        if !blocking.isEmpty { context.tellReplicas(.stopStalled(blocking)) }
         let servers = replicas.flatMap { replica -> [UInt32] in
             let servers =
                 context.state.placement(of: replica.group)?.replicas.map(\.server)
                 ?? (replica.group == .metadata ? context.state.servers.map(\.number) : [])
             return servers.count > 1 ? servers : []
         }
-        for server in Set(servers).subtracting(asked).sorted()
+        for server in Set(servers).subtracting(serversBeingAsked).sorted()
         where context.view.isConnected(server) {
-            asked.insert(server)
+            serversBeingAsked.insert(server)
             context.call(server, StatusReportCall()) { [self] result in
-                asked.remove(server)
+                serversBeingAsked.remove(server)
                 guard case .success(let response) = result else { return }
                 let groups = response.report.failures.map {
                     RaftGroupID(topic: $0.topic, partition: Int($0.partition))
                 }
                 failures[server] = (Set(groups), now)
-                decide(by: response.report, of: server)
+                advanceRepairs(with: response.report, of: server)
             }
         }
     }
 
     /// Whether a damaged leader has been unable to commit for too long, and the healthy voters can
     /// elect a successor.
-    private func blocksItsGroup(_ replica: DamagedReplica) -> Bool {
+    private func mustStopStalledLeader(_ replica: DamagedReplica) -> Bool {
         let now = context.now.milliseconds
-        guard let since = unsound[replica.group]?.stalledSince, now - since >= Self.stallTimeout
+        guard let since = damagedReplicas[replica.group]?.stalledSince, now - since >= Self.stallTimeout
         else { return false }
-        func isSound(_ server: UInt32) -> Bool {
-            guard server != context.own, let known = failures[server] else { return false }
-            return now - known.time < Self.reportAge && !known.groups.contains(replica.group)
+        func isHealthy(_ server: UInt32) -> Bool {
+            guard server != context.localServer, let known = failures[server] else { return false }
+            return now - known.time < Self.reportLifetime && !known.groups.contains(replica.group)
         }
-        return replica.stalledVoters.allSatisfy { 2 * $0.count(where: isSound) > $0.count }
+        return replica.stalledVoters.allSatisfy { 2 * $0.count(where: isHealthy) > $0.count }
     }
 
     /// Uses a leader's status report to advance the repair of damaged local replicas.
     ///
     /// If a majority is in sync without the replica, a running replica asks for permission to stop.
     /// A stopped replica is rebuilt once the leader reports it as out of sync.
-    private func decide(by report: ServerReport, of leader: UInt32) {
-        let own = context.own
+    private func advanceRepairs(with report: ServerReport, of leader: UInt32) {
+        let localServer = context.localServer
         var stopping: [StopPermit] = []
         var rebuilding: [RaftGroupID] = []
         for leadership in report.leaderships {
             let group = RaftGroupID(topic: leadership.topic, partition: Int(leadership.partition))
-            guard let replica = unsound[group] else { continue }
+            guard let replica = damagedReplicas[group] else { continue }
             let voters = leadership.followers.filter(\.isVoter)
-            let others = voters.count { $0.isInSync && $0.server != own } + (leader == own ? 0 : 1)
+            let others = voters.count { $0.isInSync && $0.server != localServer } + (leader == localServer ? 0 : 1)
             guard 2 * others > voters.count + 1 else { continue }
             if !replica.isStopped {
                 let since = replica.since
                 let needed = voters.filter(\.isInSync).map(\.server) + [leader]
-                let wait = pause(of: group, since: since, relyingOn: needed.filter { $0 != own })
+                let wait = stopRequestDelay(of: group, since: since, relyingOn: needed.filter { $0 != localServer })
                 guard context.now.milliseconds - since >= wait else { continue }
                 stopping.append(StopPermit(group: group, term: Term(leadership.term)))
-            } else if leader != own,
-                !leadership.followers.contains(where: { $0.server == own && $0.isInSync })
+            } else if leader != localServer,
+                !leadership.followers.contains(where: { $0.server == localServer && $0.isInSync })
             {
                 rebuilding.append(group)
             }
         }
-        if !stopping.isEmpty { request(stopping, from: leader) }
-        if !rebuilding.isEmpty { context.command(.rebuild(rebuilding)) }
+        if !stopping.isEmpty { requestStopPermits(stopping, from: leader) }
+        if !rebuilding.isEmpty { context.tellReplicas(.rebuild(rebuilding)) }
     }
 
     /// Asks a leader for permission to stop replicas, and stops the permitted replicas.
     ///
     /// If the leader refuses to let a replica stop, this server asks again later.
-    private func request(_ wanted: [StopPermit], from leader: UInt32) {
-        let call = StopPermitCall(server: context.own, groups: wanted.map(\.group))
+    private func requestStopPermits(_ wanted: [StopPermit], from leader: UInt32) {
+        let call = StopPermitCall(server: context.localServer, groups: wanted.map(\.group))
         context.call(leader, call) { [context] result in
             let permits: [StopPermit] =
                 switch result {
@@ -159,7 +159,7 @@ final class RebuildGate {
                 // report instead.
                 case .failure(let fault): fault.code == .invalidArgument ? wanted : []
                 }
-            if !permits.isEmpty { context.command(.stopForRebuild(permits)) }
+            if !permits.isEmpty { context.tellReplicas(.stopForRebuild(permits)) }
         }
     }
 
@@ -170,12 +170,12 @@ final class RebuildGate {
     ///
     /// Each server reports its own failure before it asks for the reports of other servers. If two
     /// replicas are damaged together, at least one of their servers therefore sees both failures.
-    private func pause(of group: RaftGroupID, since: Int64, relyingOn servers: [UInt32]) -> Int64 {
+    private func stopRequestDelay(of group: RaftGroupID, since: Int64, relyingOn servers: [UInt32]) -> Int64 {
         let alsoDamaged = servers.filter { server in
             guard let known = failures[server], known.time >= since else { return true }
             return known.groups.contains(group)
         }
         return alsoDamaged.isEmpty
-            ? 0 : Self.turnLength * Int64(1 + alsoDamaged.count { $0 < context.own })
+            ? 0 : Self.stopRequestSpacing * Int64(1 + alsoDamaged.count { $0 < context.localServer })
     }
 }

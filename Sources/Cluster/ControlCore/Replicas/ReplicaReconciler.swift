@@ -19,7 +19,7 @@ internal import Replication
 /// the replica. That assignment must be at least as new as the one that created the directory.
 final class ReplicaReconciler {
     /// A topic's state at the time when the local replicas were last updated to match it.
-    private struct Entry {
+    private struct ReconciledTopic {
         var applied: AppliedTopic
         /// The directory of the local replica, by partition number; `nil` if there is no local
         /// replica.
@@ -30,7 +30,7 @@ final class ReplicaReconciler {
     }
 
     /// The changes that the local replicas need in order to match the cluster state.
-    private struct Plan {
+    private struct ReplicaChanges {
         /// The replicas to close and remove.
         var leaving: [ReplicaFolder] = []
         var opening: [ReplicaSpec] = []
@@ -39,19 +39,19 @@ final class ReplicaReconciler {
     }
 
     private let context: ControlContext
-    private var entries: [TopicID: Entry] = [:]
+    private var reconciledTopics: [TopicID: ReconciledTopic] = [:]
     private var defaults: TopicDefaults?
     /// The replica directories that were found at startup or built by a restore, and are not open.
     ///
     /// They are kept on disk because this server's cluster state may be older than the directories.
     private var unopenedFolders: [ReplicaFolder] = []
     /// Whether reassignments of the consumer groups' internal log are postponed until
-    /// ``releaseGroupLog()`` is called.
-    private var holdsGroupLog: Bool
+    /// ``allowGroupLogMoves()`` is called.
+    private var postponesGroupLogMoves: Bool
 
     init(_ context: ControlContext) {
         self.context = context
-        holdsGroupLog = context.settings.holdsGroupLog
+        postponesGroupLogMoves = context.settings.postponesGroupLogMoves
     }
 
     private var assignment: ReplicaAssignment { ReplicaAssignment(context) }
@@ -65,7 +65,7 @@ final class ReplicaReconciler {
         unopenedFolders = folders.known.sorted { $0.name < $1.name }
         _ = updateDefaults()
         reconcile(context.state.topics, areNew: false)
-        for folder in unopenedFolders where entries[folder.topic] == nil {
+        for folder in unopenedFolders where reconciledTopics[folder.topic] == nil {
             let fields: KeyValuePairs = ["folder": context.directory.path(of: folder)]
             // After a crash, a cluster member may not know the topic yet. It learns of the topic
             // once the controller confirms that the latest events are committed.
@@ -80,7 +80,7 @@ final class ReplicaReconciler {
     }
 
     /// Updates the local replicas after events have changed the cluster state.
-    func follow(_ events: [ClusterEvent]) {
+    func reconcile(after events: [ClusterEvent]) {
         let state = context.state
         let concernsAll = events.contains { event in
             if case .state = event { true } else { event.movesServers }
@@ -92,21 +92,21 @@ final class ReplicaReconciler {
             concernsAll || haveDefaultsChanged || named.contains($0.id)
         }
         // Delete first: a new topic may reuse a deleted topic's name.
-        delete((concernsAll ? Set(entries.keys) : named).subtracting(topics.map(\.id)).sorted())
+        removeDeletedTopics((concernsAll ? Set(reconciledTopics.keys) : named).subtracting(topics.map(\.id)).sorted())
         reconcile(topics, areNew: true)
     }
 
     /// Tracks a replica directory that a restore has built.
     ///
     /// If a later restore attempt has already made the directory obsolete, it is removed at once.
-    func noteBuilt(_ folder: ReplicaFolder) {
+    func trackRestoredFolder(_ folder: ReplicaFolder) {
         if !unopenedFolders.contains(folder) { unopenedFolders.append(folder) }
         removeObsoleteFolders()
     }
 
     /// Allows the consumer groups' internal log to be replicated to other servers.
-    func releaseGroupLog() {
-        holdsGroupLog = false
+    func allowGroupLogMoves() {
+        postponesGroupLogMoves = false
         if let topic = context.state.topic(id: GroupsTopic.id) { reconcile([topic], areNew: true) }
     }
 
@@ -114,11 +114,11 @@ final class ReplicaReconciler {
     func checkInvariants() {
         let topics = context.state.topics
         precondition(
-            entries.count == topics.count,
-            "\(entries.count) topics are applied, and the state has \(topics.count)")
+            reconciledTopics.count == topics.count,
+            "\(reconciledTopics.count) topics are applied, and the state has \(topics.count)")
         for topic in topics {
             precondition(
-                entries[topic.id]?.applied.topic == topic,
+                reconciledTopics[topic.id]?.applied.topic == topic,
                 "a committed change of the topic \(topic.name) is not applied")
         }
     }
@@ -138,27 +138,27 @@ final class ReplicaReconciler {
         return true
     }
 
-    private func delete(_ ids: [TopicID]) {
-        let deleted = ids.compactMap { entries.removeValue(forKey: $0) }
+    private func removeDeletedTopics(_ ids: [TopicID]) {
+        let deleted = ids.compactMap { reconciledTopics.removeValue(forKey: $0) }
         guard !deleted.isEmpty else { return }
         context.outputs.append(.topicsDeleted(deleted.map(\.applied.topic)))
         for entry in deleted {
             let topic = entry.applied.topic
             let groups = entry.folders.indices.map { RaftGroupID(topic: topic.id, partition: $0) }
             for (group, target) in zip(groups, entry.targets) where target != nil {
-                context.command(.setTarget(nil, of: group))
+                context.tellReplicas(.setTarget(nil, of: group))
             }
-            release(
+            closeAndRemove(
                 entry.folders.compactMap(\.self),
                 because: Fault(.topicNotFound, "topic \(topic.name) was deleted"))
             let terms = groups.compactMap { context.view.leader(of: $0)?.term }
-            if let term = terms.max() { context.deletedTerms.noteDeletion(inTerm: term) }
-            context.publish(.forget(groups))
+            if let term = terms.max() { context.deletedTerms.recordDeletion(inTerm: term) }
+            context.publishViewChange(.groupsDeleted(groups))
         }
     }
 
     /// Closes local replicas, giving `fault` as the reason, and removes their directories.
-    private func release(_ folders: [ReplicaFolder], because fault: Fault) {
+    private func closeAndRemove(_ folders: [ReplicaFolder], because fault: Fault) {
         guard !folders.isEmpty else { return }
         let groups = folders.map { RaftGroupID(topic: $0.topic, partition: $0.partition) }
         context.outputs += [
@@ -168,12 +168,12 @@ final class ReplicaReconciler {
 
     /// Opens, configures and removes local replicas so that they match the given topics.
     private func reconcile(_ topics: [ClusterState.Topic], areNew: Bool) {
-        var plan = Plan()
+        var plan = ReplicaChanges()
         let defaults = context.topicDefaults
         for topic in topics {
-            compare(AppliedTopic(topic: topic, settings: defaults.settings(of: topic)), into: &plan)
+            addChanges(AppliedTopic(topic: topic, settings: defaults.settings(of: topic)), into: &plan)
         }
-        release(
+        closeAndRemove(
             plan.leaving, because: Fault(.notLeader, "the partition has moved to other servers"))
         context.outputs += plan.configuring.map { .replicas($0) }
         // Open all replicas with one command, so that their syncs overlap.
@@ -185,19 +185,19 @@ final class ReplicaReconciler {
     }
 
     /// Compares a topic with its previous state, and adds the differences to `plan`.
-    private func compare(_ applied: AppliedTopic, into plan: inout Plan) {
+    private func addChanges(_ applied: AppliedTopic, into plan: inout ReplicaChanges) {
         let topic = applied.topic
-        let before = entries[applied.topic.id]
-        let isHeld = holdsGroupLog && topic.id == GroupsTopic.id
+        let before = reconciledTopics[applied.topic.id]
+        let isHeld = postponesGroupLogMoves && topic.id == GroupsTopic.id
         let assignment = assignment
-        var entry = Entry(applied: applied, folders: [], targets: [])
+        var entry = ReconciledTopic(applied: applied, folders: [], targets: [])
         var staying: [RaftGroupID] = []
         for number in topic.placements.indices {
             let group = RaftGroupID(topic: topic.id, partition: number)
             let isKnown = before?.folders.indices.contains(number) ?? false
             let target = isHeld ? nil : assignment.target(of: topic.placements[number])
             if target != (isKnown ? before?.targets[number] : nil) {
-                context.command(.setTarget(target, of: group))
+                context.tellReplicas(.setTarget(target, of: group))
             }
             let old = isKnown ? before?.folders[number] : nil
             let new = assignment.folder(topic, number)
@@ -211,7 +211,7 @@ final class ReplicaReconciler {
                 plan.opening.append(assignment.spec(of: new, applied))
             }
         }
-        entries[topic.id] = entry
+        reconciledTopics[topic.id] = entry
         guard before?.applied.topic != topic || before?.applied.settings != applied.settings else {
             return
         }
@@ -232,7 +232,7 @@ final class ReplicaReconciler {
     private func removeObsoleteFolders() {
         var obsolete: [ReplicaFolder] = []
         unopenedFolders.removeAll { folder in
-            guard let entry = entries[folder.topic] else {
+            guard let entry = reconciledTopics[folder.topic] else {
                 let aborted = context.state.remote.aborted
                 guard
                     context.state.isDeleted(folder.topic)

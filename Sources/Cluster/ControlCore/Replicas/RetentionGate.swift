@@ -19,16 +19,16 @@ final class RetentionGate {
     private let context: ControlContext
     private let proposals: Proposals
     /// Whether a catch-up with the controller is in progress.
-    private var isWaiting = false
+    private var isCatchingUp = false
     /// The expired records to delete once this server has next caught up with the controller's
     /// metadata.
     ///
     /// A catch-up that is already running is not enough, because it began before these records were
     /// reported.
-    private var submitted: [RaftGroupID: ExpiredRecords] = [:]
+    private var pendingDeletions: [RaftGroupID: ExpiredRecords] = [:]
     /// The planned compactions to run once this server has next caught up with the controller's
     /// metadata.
-    private var passes: [RaftGroupID: PlannedCompaction] = [:]
+    private var pendingCompactions: [RaftGroupID: PlannedCompaction] = [:]
     private var failureCount = 0
 
     init(_ context: ControlContext, _ proposals: Proposals) {
@@ -39,36 +39,36 @@ final class RetentionGate {
     /// Deletes expired records once this server has caught up with the controller's topic settings.
     ///
     /// If catching up fails, the next retention check submits the records again.
-    func submit(_ expired: [ExpiredRecords]) {
-        for records in expired { submitted[records.group] = records }
-        confirm()
+    func deleteAfterCatchUp(_ expired: [ExpiredRecords]) {
+        for records in expired { pendingDeletions[records.group] = records }
+        catchUpAndRun()
     }
 
     /// Runs a planned compaction once this server has caught up with the controller's topic
     /// settings.
     ///
     /// If catching up fails, the replica plans the compaction again.
-    func submit(_ pass: PlannedCompaction) {
-        passes[pass.group] = pass
-        confirm()
+    func compactAfterCatchUp(_ pass: PlannedCompaction) {
+        pendingCompactions[pass.group] = pass
+        catchUpAndRun()
     }
 
     /// Catches up with the controller, and then runs the waiting deletions and compactions.
-    private func confirm() {
-        guard !isWaiting, !submitted.isEmpty || !passes.isEmpty else { return }
-        let expired = submitted.values.sorted { $0.group < $1.group }
-        let planned = passes.values.sorted { $0.group < $1.group }
-        isWaiting = true
-        submitted = [:]
-        passes = [:]
+    private func catchUpAndRun() {
+        guard !isCatchingUp, !pendingDeletions.isEmpty || !pendingCompactions.isEmpty else { return }
+        let expired = pendingDeletions.values.sorted { $0.group < $1.group }
+        let planned = pendingCompactions.values.sorted { $0.group < $1.group }
+        isCatchingUp = true
+        pendingDeletions = [:]
+        pendingCompactions = [:]
         proposals.catchUp { [self] result in
-            isWaiting = false
-            defer { confirm() }
+            isCatchingUp = false
+            defer { catchUpAndRun() }
             switch result {
             case .success:
                 guard context.now.verdict.isCompared else { return }
-                if !expired.isEmpty { context.command(.applyRetention(expired)) }
-                for pass in planned { context.command(.runCompaction(pass)) }
+                if !expired.isEmpty { context.tellReplicas(.applyRetention(expired)) }
+                for pass in planned { context.tellReplicas(.runCompaction(pass)) }
                 if failureCount >= Self.failuresBeforeWarning {
                     context.log(.notice, "retention has resumed")
                 }

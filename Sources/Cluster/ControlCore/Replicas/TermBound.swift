@@ -23,13 +23,13 @@ enum TermBound {
     private static let assignmentsPerRecovery: UInt64 = 2
 
     /// A Raft term above all terms that a partition used before its current replica assignment.
-    static func before(_ placement: Placement, of topic: ClusterState.Topic) -> Term {
+    static func aboveEarlierAssignments(of placement: Placement, in topic: ClusterState.Topic) -> Term {
         bound(UInt64(placement.assignment), topic)
     }
 
     /// A Raft term above all terms of a partition, even after a majority recovery that `placement`
     /// does not show yet.
-    static func after(_ placement: Placement, of topic: ClusterState.Topic) -> Term {
+    static func aboveNextRecovery(of placement: Placement, in topic: ClusterState.Topic) -> Term {
         bound(UInt64(placement.assignment) + assignmentsPerRecovery + 1, topic)
     }
 

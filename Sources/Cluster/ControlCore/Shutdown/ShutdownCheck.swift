@@ -10,7 +10,7 @@ struct ShutdownCheck {
     /// The shutdown phase of each other server that has responded.
     private let phases: [UInt32: ShutdownPhase]
     /// The servers that have sent a status report.
-    private let reporters: Set<UInt32>
+    private let reportingServers: Set<UInt32>
     /// The leader with the highest reported term in each Raft group, with its report on the group.
     private var leaders: [RaftGroupID: (server: UInt32, report: ServerReport.Leadership)] = [:]
     /// For each Raft group, the servers that report a failed or damaged replica.
@@ -22,7 +22,7 @@ struct ShutdownCheck {
     init(_ view: ClusterView, phases: [UInt32: ShutdownPhase], reports: [UInt32: ServerReport]) {
         self.view = view
         self.phases = phases
-        reporters = Set(reports.keys)
+        reportingServers = Set(reports.keys)
         for (server, report) in reports.sorted(by: { $0.key < $1.key }) {
             for led in report.leaderships {
                 let group = RaftGroupID(topic: led.topic, partition: Int(led.partition))
@@ -42,18 +42,18 @@ struct ShutdownCheck {
     var hasController: Bool {
         if leaders[.metadata] != nil { return true }
         guard let known = view.controller else { return false }
-        return isRunning(known) && !reporters.contains(known)
+        return isRunning(known) && !reportingServers.contains(known)
     }
 
     /// The reason why some Raft group still needs this server; `nil` if no group does.
-    var obstacle: String? {
-        if let need = need(of: .metadata, planned: view.controllers) {
+    var reasonToWait: String? {
+        if let need = reason(toWaitFor: .metadata, planned: view.controllers) {
             return "the metadata log \(need)"
         }
         for topic in view.state.topics {
             for (number, placement) in topic.placements.enumerated() {
                 let group = RaftGroupID(topic: topic.id, partition: number)
-                if let need = need(of: group, planned: placement.wanted.voters) {
+                if let need = reason(toWaitFor: group, planned: placement.wanted.voters) {
                     return "\(topic.name)-\(number) \(need)"
                 }
             }
@@ -62,7 +62,7 @@ struct ShutdownCheck {
     }
 
     /// The reason why one Raft group still needs this server; `nil` if it does not.
-    private func need(of group: RaftGroupID, planned: [UInt32]) -> String? {
+    private func reason(toWaitFor group: RaftGroupID, planned: [UInt32]) -> String? {
         var voters = Set(planned)
         var inSync: Set<UInt32> = []
         if let leader = leaders[group] {
@@ -70,7 +70,7 @@ struct ShutdownCheck {
             voters = Set(followers.map(\.server) + [leader.server])
             inSync = Set(followers.filter(\.isInSync).map(\.server) + [leader.server])
         }
-        guard voters.contains(view.own) else { return nil }
+        guard voters.contains(view.localServer) else { return nil }
         // If a third voter is planned, wait for it: with three voters, the group keeps its majority
         // without this server.
         if voters.count < 3, planned.count >= 3 { voters.formUnion(planned) }
@@ -79,19 +79,19 @@ struct ShutdownCheck {
         }
         // Ignore groups that are too small or already broken: waiting does not help them, and a
         // restart may repair them.
-        guard voters.count >= 3, working.contains(view.own), 2 * working.count > voters.count else {
+        guard voters.count >= 3, working.contains(view.localServer), 2 * working.count > voters.count else {
             return nil
         }
         // Only a leader knows which replicas are in sync.
         guard leaders[group] != nil else { return "has no reachable leader" }
-        let others = voters.subtracting([view.own]).sorted()
-        let absences = others.compactMap { absence(of: $0, isInSync: inSync.contains($0)) }
-        guard 2 * (others.count - absences.count) <= voters.count else { return nil }
-        return "would lose its majority: " + absences.joined(separator: ", ")
+        let others = voters.subtracting([view.localServer]).sorted()
+        let reasons = others.compactMap { unavailabilityReason(of: $0, isInSync: inSync.contains($0)) }
+        guard 2 * (others.count - reasons.count) <= voters.count else { return nil }
+        return "would lose its majority: " + reasons.joined(separator: ", ")
     }
 
     /// The reason why a Raft group cannot rely on the voter on another server; `nil` if it can.
-    private func absence(of server: UInt32, isInSync: Bool) -> String? {
+    private func unavailabilityReason(of server: UInt32, isInSync: Bool) -> String? {
         let reason: String? =
             switch phases[server] {
             case nil: isRunning(server) ? "is not responding" : "is down"
@@ -102,6 +102,6 @@ struct ShutdownCheck {
     }
 
     private func isRunning(_ server: UInt32) -> Bool {
-        view.isConnected(server) || view.isRelayed(server)
+        view.isConnected(server) || view.isReachableIndirectly(server)
     }
 }

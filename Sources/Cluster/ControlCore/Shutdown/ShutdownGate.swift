@@ -31,20 +31,20 @@ package final class ShutdownGate {
     /// Milliseconds in which the servers have to answer a call.
     private static let responseTimeout = Int64(ShutdownPhaseCall.timeout / .milliseconds(1))
     /// The minimum delay between two checks of whether the server may stop, in milliseconds.
-    private static let pauseMin: Int64 = 400
+    private static let checkDelayMin: Int64 = 400
     /// The minimum time between two "shutdown delayed" log lines, in milliseconds.
     ///
     /// `changed` applies if the reason for the delay has changed, and `same` if it has not.
-    private static let logPauses: (changed: Int64, same: Int64) = (2000, 30_000)
+    private static let logIntervals: (changed: Int64, same: Int64) = (2000, 30_000)
 
     private let context: ControlContext
     private var phase = ShutdownPhase.serving
     /// Why the wait before the shutdown has ended; `nil` until it ends.
     private var outcome: Outcome?
     /// The latest reason why the server may not stop yet.
-    private var obstacle = "the other servers have not responded yet"
+    private var reasonToWait = "the other servers have not responded yet"
     /// The last logged reason for delaying the shutdown, and when it was logged.
-    private var logged: (obstacle: String, time: Int64)?
+    private var logged: (reasonToWait: String, time: Int64)?
     /// Since when the cluster has had no controller; `nil` if the latest shutdown check found one.
     private var controllerLossTime: Int64?
 
@@ -58,18 +58,18 @@ package final class ShutdownGate {
     ///
     /// From then on, other servers that want to stop treat this server as already stopped.
     package func wait(atMost milliseconds: Int64, then completion: @escaping Completion<Outcome>) {
-        if phase == .serving { check() }
+        if phase == .serving { checkWhetherSafe() }
         context.wait(atMost: milliseconds) { [self] in
             outcome != nil
         } then: { [self] _ in
             let result = outcome ?? .timedOut
-            finish(result)
+            endWait(with: result)
             completion(.success(result))
         }
     }
 
     /// Records that the server stops now, whether or not it has waited for a safe moment.
-    func leave() { finish(.overridden) }
+    func interruptWait() { endWait(with: .overridden) }
 
     /// Checks that the shutdown phase is `leaving` if and only if the wait before the shutdown has
     /// ended.
@@ -83,29 +83,29 @@ package final class ShutdownGate {
 
     /// Asks the other servers for their shutdown phases and status reports, and decides whether
     /// this server may stop.
-    private func check() {
+    private func checkWhetherSafe() {
         guard outcome == nil else { return }
         phase = .checking
         let start = context.now.milliseconds
         askForPhases { [self] phases in
             let view = context.view
-            let running = view.others.filter { view.isConnected($0) || view.isRelayed($0) }
+            let running = view.otherServers.filter { view.isConnected($0) || view.isReachableIndirectly($0) }
             guard running.contains(where: { phases[$0, default: .serving] == .serving }) else {
-                return finish(.allStopping)
+                return endWait(with: .allStopping)
             }
             // Fetch the status reports after the shutdown phases: an older report could show a
             // server as in sync although it has restarted since.
-            let servers = phases.keys.sorted() + [view.own]
+            let servers = phases.keys.sorted() + [view.localServer]
             context.gather(StatusReportCall(), from: servers, atMost: Self.responseTimeout) {
                 [self] answers in
                 let reports = answers.mapValues { $0.report }
-                decide(by: ShutdownCheck(context.view, phases: phases, reports: reports), begun: start)
+                handleCheck(ShutdownCheck(context.view, phases: phases, reports: reports), begun: start)
             }
         }
     }
 
     private func askForPhases(then resume: @escaping ([UInt32: ShutdownPhase]) -> Void) {
-        let servers = context.view.reachable
+        let servers = context.view.reachableServers
         context.gatherResults(ShutdownPhaseCall(), from: servers, atMost: Self.responseTimeout) {
             results in
             resume(
@@ -122,49 +122,49 @@ package final class ShutdownGate {
     /// Lets this server stop, or schedules another check if a Raft group still needs the server.
     ///
     /// - Parameter start: When the completed check began.
-    private func decide(by result: ShutdownCheck, begun start: Int64) {
+    private func handleCheck(_ result: ShutdownCheck, begun start: Int64) {
         guard outcome == nil else { return }
-        guard let found = result.obstacle else { return finish(.safe) }
+        guard let found = result.reasonToWait else { return endWait(with: .safe) }
         let now = context.now.milliseconds
-        obstacle = found
+        reasonToWait = found
         controllerLossTime = result.hasController ? nil : controllerLossTime ?? now
         if let controllerLossTime, now - controllerLossTime >= Self.controllerTimeout {
-            return finish(.noController)
+            return endWait(with: .noController)
         }
         phase = .waiting
-        logObstacle(at: now)
+        logReasonToWait(at: now)
         // Wait for a random time, so that two servers that delay each other's shutdown do not check
         // at the same moment again. The longer this check took, the wider the range of the delay.
-        let spread = UInt64(Self.pauseMin + 4 * min(now - start, Self.responseTimeout))
+        let spread = UInt64(Self.checkDelayMin + 4 * min(now - start, Self.responseTimeout))
         context.after(
-            milliseconds: Self.pauseMin + Int64(context.random.next() % spread), then: check)
+            milliseconds: Self.checkDelayMin + Int64(context.random.next() % spread), then: checkWhetherSafe)
     }
 
-    private func logObstacle(at now: Int64) {
+    private func logReasonToWait(at now: Int64) {
         if let logged {
-            let pause = logged.obstacle == obstacle ? Self.logPauses.same : Self.logPauses.changed
+            let pause = logged.reasonToWait == reasonToWait ? Self.logIntervals.same : Self.logIntervals.changed
             guard now - logged.time >= pause else { return }
         }
-        logged = (obstacle, now)
-        context.log(.notice, "shutdown delayed", ["reason": obstacle])
+        logged = (reasonToWait, now)
+        context.log(.notice, "shutdown delayed", ["reason": reasonToWait])
     }
 
     /// Ends the wait before the shutdown and logs the reason, unless the wait has already ended.
-    private func finish(_ result: Outcome) {
+    private func endWait(with result: Outcome) {
         guard outcome == nil else { return }
         let hasWaited = phase != .serving
         phase = .leaving
         outcome = result
-        guard hasWaited, !context.view.others.isEmpty else { return }
+        guard hasWaited, !context.view.otherServers.isEmpty else { return }
         switch result {
         case .safe: context.log(.notice, "shutting down: no majority depends on this server")
         case .allStopping: context.log(.notice, "shutting down: no connected server remains")
         case .noController:
-            context.log(.warning, "shutting down: there is no controller", ["risk": obstacle])
+            context.log(.warning, "shutting down: there is no controller", ["risk": reasonToWait])
         case .timedOut:
-            context.log(.warning, "shutting down: shutdown.wait has expired", ["risk": obstacle])
+            context.log(.warning, "shutting down: shutdown.wait has expired", ["risk": reasonToWait])
         case .overridden:
-            context.log(.warning, "shutting down: the wait was interrupted", ["risk": obstacle])
+            context.log(.warning, "shutting down: the wait was interrupted", ["risk": reasonToWait])
         }
     }
 }

@@ -13,20 +13,20 @@ package enum ViewChange: Sendable {
     case connected(UInt32)
     case disconnected(UInt32)
     /// Another server has sent a one-way message.
-    case note(PeerNotification, from: UInt32)
+    case notification(PeerNotification, from: UInt32)
     /// The local replicas have reported a change.
     case report(ReplicaReport)
     /// A server was refused because it runs on an old copy of its data directory.
-    case oldCopy(UInt32)
+    case oldCopyRefused(UInt32)
 
     // The control node itself publishes the following changes.
 
     case state(ClusterState)
     /// These Raft groups were deleted.
-    case forget([RaftGroupID])
+    case groupsDeleted([RaftGroupID])
     /// The servers that this server cannot reach but another server can, each with the Raft groups
     /// that it leads.
-    case relayed([UInt32: [LeaderAnnouncement]])
+    case relayedLeaders([UInt32: [LeaderAnnouncement]])
     /// A new server has asked to join the cluster.
     ///
     /// `refusal` is the error if the server was refused permanently, and `nil` if it was admitted.
@@ -60,13 +60,13 @@ package struct ClusterView: Sendable {
     }
 
     /// Milliseconds for which a disconnected server is still listed to clients.
-    package static let returnTime: Int64 = 10_000
+    package static let reconnectGracePeriod: Int64 = 10_000
 
     /// This server's number.
-    package let own: UInt32
+    package let localServer: UInt32
     package private(set) var state = ClusterState()
     /// Whether any partition is being reassigned.
-    package private(set) var isMoving = false
+    package private(set) var isReassigning = false
     /// The voters of the metadata log's Raft group, as the local replica knows them.
     package private(set) var controllers: [UInt32] = []
     /// The capacity for replicas that each server has reported, including this server.
@@ -76,20 +76,20 @@ package struct ClusterView: Sendable {
     /// Whether this server has applied all changes that were made before it started.
     package private(set) var hasJoined = false
     /// The servers that were declared permanently lost; their numbers are never reused.
-    package private(set) var lost: Set<UInt32> = []
+    package private(set) var lostServers: Set<UInt32> = []
     /// When a Raft group last lost its leader or a server last disconnected, in milliseconds of the
     /// monotonic clock.
-    package private(set) var lastLoss: Int64?
+    package private(set) var lastLeaderLossTime: Int64?
 
     /// When this view was created, in milliseconds of the monotonic clock.
-    private let start: Int64
+    private let creationTime: Int64
     private var connected: Set<UInt32> = []
     /// The time at which the connection to each server was last lost.
     private var disconnectTimes: [UInt32: Int64] = [:]
     /// The servers that have announced their shutdown, and have not connected again.
-    private var stopped: Set<UInt32> = []
+    private var stoppedServers: Set<UInt32> = []
     /// Servers that refuse records because their disks are full.
-    private var full: Set<UInt32> = []
+    private var fullDiskServers: Set<UInt32> = []
     private var leaders: [RaftGroupID: Leader] = [:]
     /// For each Raft group whose local replica currently knows no leader, the last known leader.
     ///
@@ -100,11 +100,11 @@ package struct ClusterView: Sendable {
     /// The servers that this server cannot reach but another server can.
     private var relayedServers: Set<UInt32> = []
     /// The Raft groups that the `relayedServers` lead, as other servers have reported them.
-    private var relayed: [RaftGroupID: (server: UInt32, note: LeaderAnnouncement)] = [:]
+    private var relayedLeaders: [RaftGroupID: (server: UInt32, note: LeaderAnnouncement)] = [:]
 
-    package init(own: UInt32, at now: Int64) {
-        self.own = own
-        start = now
+    package init(localServer: UInt32, at now: Int64) {
+        self.localServer = localServer
+        creationTime = now
     }
 
     // MARK: Changes
@@ -113,43 +113,43 @@ package struct ClusterView: Sendable {
         switch change {
         case .connected(let server):
             connected.insert(server)
-            stopped.remove(server)
+            stoppedServers.remove(server)
             refusals.forgetOldCopy(of: server)
             if relayedServers.remove(server) != nil {
-                relayed = relayed.filter { $0.value.server != server }
+                relayedLeaders = relayedLeaders.filter { $0.value.server != server }
             }
         case .disconnected(let server):
             if connected.remove(server) != nil { disconnectTimes[server] = now }
             // The disconnected server may have led Raft groups, whose followers now start
             // elections.
-            lastLoss = now
+            lastLeaderLossTime = now
         case .note(let note, let server): apply(note, from: server, at: now)
         case .report(let report): apply(report, at: now)
-        case .oldCopy(let server): refusals.noteOldCopy(of: server, at: now)
+        case .oldCopyRefused(let server): refusals.recordOldCopy(of: server, at: now)
         case .state(let state):
             self.state = state
-            isMoving = state.movingCount > 0
-        case .forget(let groups):
+            isReassigning = state.movingCount > 0
+        case .groupsDeleted(let groups):
             for group in groups {
                 leaders[group] = nil
                 unconfirmedLeaders[group] = nil
                 inSync[group] = nil
             }
-        case .relayed(let notes): relay(notes)
+        case .relayedLeaders(let notes): setRelayedLeaders(notes)
         case .admission(let store, let name, let refusal):
-            refusals.note(store, name, refusal: refusal, at: now)
+            refusals.recordAdmission(store, name, refusal: refusal, at: now)
         case .joined: hasJoined = true
-        case .lost(let servers): lost = servers
+        case .lost(let servers): lostServers = servers
         }
     }
 
     private mutating func apply(_ note: PeerNotification, from server: UInt32, at now: Int64) {
         switch note {
         case .leader(let note):
-            set(Leader(server: server, term: note.term), note.inSync, of: note.group, at: now)
-        case .room(let isFull): setFull(server, isFull)
+            setLeader(Leader(server: server, term: note.term), note.inSync, of: note.group, at: now)
+        case .diskState(let isFull): setDiskFull(server, isFull)
         case .capacity(let capacity): capacities[server] = capacity
-        case .stopping: stopped.insert(server)
+        case .stopping: stoppedServers.insert(server)
         case .clock: break
         }
     }
@@ -165,12 +165,12 @@ package struct ClusterView: Sendable {
             {
                 leaders[group]?.term = term
             }
-            set(Leader(server: server, term: term), nil, of: group, at: now)
+            setLeader(Leader(server: server, term: term), nil, of: group, at: now)
         case .inSync(let group, let term, let servers):
-            set(Leader(server: own, term: term), servers, of: group, at: now)
+            setLeader(Leader(server: localServer, term: term), servers, of: group, at: now)
         case .metadataVoters(let voters): controllers = voters
-        case .diskIsFull(let isFull): setFull(own, isFull)
-        case .capacity(let capacity): capacities[own] = capacity
+        case .diskIsFull(let isFull): setDiskFull(localServer, isFull)
+        case .capacity(let capacity): capacities[localServer] = capacity
         case .elected, .metadataLeadership, .reassignmentsCompleted, .targetsUnconfirmed, .expired, .compactionPlanned, .transferEnded,
             .rebuildsNeeded, .suspectArchives,
             .failed:
@@ -178,22 +178,22 @@ package struct ClusterView: Sendable {
         }
     }
 
-    private mutating func setFull(_ server: UInt32, _ isFull: Bool) {
-        if isFull { full.insert(server) } else { full.remove(server) }
+    private mutating func setDiskFull(_ server: UInt32, _ isFull: Bool) {
+        if isFull { fullDiskServers.insert(server) } else { fullDiskServers.remove(server) }
     }
 
     /// Records the leader of a Raft group, ignoring reports from earlier terms.
     ///
     /// A group's leader may be known before its topic is. Late reports about deleted topics are
     /// dropped, since nothing would ever remove their entries.
-    private mutating func set(
+    private mutating func setLeader(
         _ leader: Leader, _ servers: [UInt32]?, of group: RaftGroupID, at now: Int64
     ) {
         let known = leaders[group]
         if let known, known.term > leader.term {
             // The local replica may have raised its term in an election that no other replica
             // noticed.
-            if known.server == nil, let server = leader.server, server != own,
+            if known.server == nil, let server = leader.server, server != localServer,
                 leader.term >= unconfirmedLeaders[group]?.term ?? .zero
             {
                 unconfirmedLeaders[group] = leader
@@ -203,24 +203,24 @@ package struct ClusterView: Sendable {
         guard known != nil || !state.isDeleted(group.topic) else { return }
         if leader.server != nil {
             unconfirmedLeaders[group] = nil
-        } else if let server = known?.server, server != own {
+        } else if let server = known?.server, server != localServer {
             unconfirmedLeaders[group] = known
         }
         leaders[group] = leader
         if let servers { inSync[group] = servers }
-        if leader.server == nil, known?.server != nil { lastLoss = now }
+        if leader.server == nil, known?.server != nil { lastLeaderLossTime = now }
     }
 
     /// Stores which Raft groups the unreachable servers lead, as other servers have reported it.
     ///
     /// The new reports replace all earlier reports.
-    private mutating func relay(_ notes: [UInt32: [LeaderAnnouncement]]) {
+    private mutating func setRelayedLeaders(_ notes: [UInt32: [LeaderAnnouncement]]) {
         relayedServers = Set(notes.keys).subtracting(connected)
-        relayed = [:]
+        relayedLeaders = [:]
         for server in relayedServers.sorted() {
             for note in notes[server] ?? []
-            where note.term >= relayed[note.group]?.note.term ?? .zero {
-                relayed[note.group] = (server, note)
+            where note.term >= relayedLeaders[note.group]?.note.term ?? .zero {
+                relayedLeaders[note.group] = (server, note)
             }
         }
     }
@@ -229,46 +229,46 @@ package struct ClusterView: Sendable {
 
     /// Whether this server is connected to a server; it can always reach itself.
     package func isConnected(_ server: UInt32) -> Bool {
-        server == own || connected.contains(server)
+        server == localServer || connected.contains(server)
     }
 
     /// Whether a server is unreachable from here but reachable from another server, so that clients
     /// may reach it too.
-    package func isRelayed(_ server: UInt32) -> Bool { relayedServers.contains(server) }
+    package func isReachableIndirectly(_ server: UInt32) -> Bool { relayedServers.contains(server) }
 
     /// The numbers of the other servers, ascending.
-    package var others: [UInt32] { state.servers.map(\.number).filter { $0 != own } }
+    package var otherServers: [UInt32] { state.servers.map(\.number).filter { $0 != localServer } }
 
     /// The other servers that can be reached, ascending.
-    package var reachable: [UInt32] { others.filter(connected.contains) }
+    package var reachableServers: [UInt32] { otherServers.filter(connected.contains) }
 
     /// The connected servers, ascending, including servers that the cluster state does not list
     /// yet.
-    var connections: [UInt32] { connected.sorted() }
+    var connectedServers: [UInt32] { connected.sorted() }
 
     /// The servers that cannot be reached.
-    package var silent: Set<UInt32> { Set(others).subtracting(connected) }
+    package var unreachableServers: Set<UInt32> { Set(otherServers).subtracting(connected) }
 
     /// Whether a server refuses records because its disk is full.
-    package func isFull(_ server: UInt32) -> Bool { full.contains(server) }
+    package func isDiskFull(_ server: UInt32) -> Bool { fullDiskServers.contains(server) }
 
     /// Milliseconds since this server lost its connection to a server; `nil` while they are
     /// connected.
-    package func silence(of server: UInt32, at now: Int64) -> Int64? {
-        isConnected(server) ? nil : now - (disconnectTimes[server] ?? start)
+    package func disconnectedTime(of server: UInt32, at now: Int64) -> Int64? {
+        isConnected(server) ? nil : now - (disconnectTimes[server] ?? creationTime)
     }
 
     /// Whether a server is known to be running, or is expected back soon.
     ///
     /// A server is expected back if it disconnected only recently and did not announce a shutdown.
-    package func isExpected(_ server: UInt32, at now: Int64) -> Bool {
-        guard !isRelayed(server), let silence = silence(of: server, at: now) else { return true }
-        return silence < Self.returnTime && !stopped.contains(server)
+    package func isPresumedAlive(_ server: UInt32, at now: Int64) -> Bool {
+        guard !isReachableIndirectly(server), let silence = disconnectedTime(of: server, at: now) else { return true }
+        return silence < Self.reconnectGracePeriod && !stoppedServers.contains(server)
     }
 
     /// Whether this server reaches a majority of the metadata log's voters; `true` while the voters
     /// are unknown.
-    package var reachesControllers: Bool {
+    package var reachesMetadataQuorum: Bool {
         controllers.isEmpty || 2 * controllers.count(where: isConnected) > controllers.count
     }
 
@@ -278,7 +278,7 @@ package struct ClusterView: Sendable {
     /// have as the founder.
     package var loads: [ServerLoad] {
         guard state.servers.isEmpty else {
-            return state.loads(silent: silent, capacities: capacities)
+            return state.loads(silent: unreachableServers, capacities: capacities)
         }
         let count = state.topics.reduce(0) { $0 + $1.partitionCount }
         return [ServerLoad(number: ClusterState.founder, replicaCount: count)]
@@ -291,7 +291,7 @@ package struct ClusterView: Sendable {
                 grpcAddress: server.start?.grpcAddress ?? "",
                 kafkaAddress: server.start?.kafkaAddress ?? "",
                 isConnected: isConnected(server.number),
-                isReachable: isConnected(server.number) || isRelayed(server.number),
+                isReachable: isConnected(server.number) || isReachableIndirectly(server.number),
                 namedListeners: server.start?.namedListeners ?? [])
         }
     }
@@ -303,7 +303,7 @@ package struct ClusterView: Sendable {
     var leaderPolicy: LeaderPolicy {
         let open = state.servers.filter { $0.mode == .open }.map(\.number)
         return LeaderPolicy(
-            eligible: Set(open.filter { isConnected($0) && !isFull($0) }), isMoving: isMoving)
+            eligible: Set(open.filter { isConnected($0) && !isDiskFull($0) }), isMoving: isReassigning)
     }
 
     // MARK: Leaders
@@ -334,13 +334,13 @@ package struct ClusterView: Sendable {
             leader.server.map(isConnected) == true
         else { return nil }
         let voters = group == .metadata ? controllers : state.placement(of: group)?.wanted.voters
-        return voters?.contains(own) == true ? nil : leader
+        return voters?.contains(localServer) == true ? nil : leader
     }
 
     /// The leader of a Raft group as another server has reported it, unless this server knows a
     /// later term.
     private func relayedLeader(of group: RaftGroupID) -> (server: UInt32, note: LeaderAnnouncement)? {
-        guard !relayed.isEmpty, let found = relayed[group] else { return nil }
+        guard !relayedLeaders.isEmpty, let found = relayedLeaders[group] else { return nil }
         return found.note.term >= leaders[group]?.term ?? .zero ? found : nil
     }
 
@@ -361,7 +361,7 @@ package struct ClusterView: Sendable {
     ///
     /// - Parameter voters: The servers to list as in sync if no leader has reported any. All voters
     ///   of a new partition are in sync, since they have nothing to fetch yet.
-    func note(of group: RaftGroupID, voters: [UInt32]? = nil) -> LeaderAnnouncement {
+    func leaderAnnouncement(of group: RaftGroupID, voters: [UInt32]? = nil) -> LeaderAnnouncement {
         let wanted = { () -> [UInt32] in
             let placements = state.topic(id: group.topic)?.placements ?? []
             let number = Int(group.partition)
@@ -381,7 +381,7 @@ package struct ClusterView: Sendable {
         return PartitionLeadership(
             leader: leader?.server, term: leader?.term ?? .zero, replicas: replicas,
             inSync: replicas.filter { server in
-                (isConnected(server) || isRelayed(server)) && inSync?.contains(server) != false
+                (isConnected(server) || isReachableIndirectly(server)) && inSync?.contains(server) != false
             })
     }
 }

@@ -20,22 +20,22 @@ final class LeaderRelay {
     private var relays: [UInt32] = []
     /// Whether this server is currently asking other servers about the servers that it cannot
     /// reach.
-    private var isAsking = false
+    private var isPolling = false
     /// How often this server has asked about unreachable servers.
     ///
     /// The count selects one more server to ask each time, in rotation.
-    private var round = 0
+    private var pollCount = 0
     /// How many times in a row another metadata voter has reported that it reaches more servers
     /// than this controller.
-    private var roundsWithBetterVoter = 0
+    private var pollsWithBetterVoter = 0
 
     /// Milliseconds for which a server must be unreachable before other servers are asked about it.
     ///
     /// After this delay, the other servers have also noticed if the server has crashed.
-    private static let silenceMin: Int64 = 1000
+    private static let disconnectedTimeMin: Int64 = 1000
     /// How many times in a row another metadata voter must reach more servers before the controller
     /// transfers its role.
-    private static let roundsBeforeHandOver = 3
+    private static let pollsBeforeTransfer = 3
 
     init(_ context: ControlContext, _ metadata: MetadataLog) {
         self.context = context
@@ -45,11 +45,11 @@ final class LeaderRelay {
     func register(in handlers: inout PeerHandlers) {
         handlers.add(UnreachableLeadersCall.self) { [context] call, _, completion in
             let view = context.view
-            var led: [UInt32: [LeaderAnnouncement]] = [:]
+            var leaderships: [UInt32: [LeaderAnnouncement]] = [:]
             for server in Set(call.servers) where view.isConnected(server) {
-                led[server] = view.groups(ledBy: server).map { view.note(of: $0) }
+                leaderships[server] = view.groups(ledBy: server).map { view.leaderAnnouncement(of: $0) }
             }
-            completion(.success(UnreachableLeadersCall.Response(connected: view.reachable, led: led)))
+            completion(.success(UnreachableLeadersCall.Response(connected: view.reachableServers, leaderships: leaderships)))
         }
     }
 
@@ -57,21 +57,21 @@ final class LeaderRelay {
     ///
     /// Each poll asks the servers in `relays`, and one more server in rotation.
     func tick() {
-        guard !isAsking else { return }
+        guard !isPolling else { return }
         let view = context.view
         let now = context.now.milliseconds
-        let silent = view.others.filter { server in
-            guard let silence = view.silence(of: server, at: now) else { return false }
-            return silence >= Self.silenceMin
+        let silent = view.otherServers.filter { server in
+            guard let silence = view.disconnectedTime(of: server, at: now) else { return false }
+            return silence >= Self.disconnectedTimeMin
         }
-        let reachable = view.reachable
+        let reachable = view.reachableServers
         guard !silent.isEmpty, !reachable.isEmpty else { return updateRelays([:]) }
-        round += 1
-        let asked = Set(relays + [reachable[round % reachable.count]]).intersection(reachable)
-        isAsking = true
+        pollCount += 1
+        let asked = Set(relays + [reachable[pollCount % reachable.count]]).intersection(reachable)
+        isPolling = true
         context.gather(UnreachableLeadersCall(servers: silent), from: asked.sorted(), atMost: 900) {
             responses in
-            self.isAsking = false
+            self.isPolling = false
             self.updateRelays(responses)
         }
     }
@@ -80,27 +80,27 @@ final class LeaderRelay {
     /// servers lead.
     private func updateRelays(_ responses: [UInt32: UnreachableLeadersCall.Response]) {
         let hadRelays = !relays.isEmpty
-        var led: [UInt32: [LeaderAnnouncement]] = [:]
+        var leaderships: [UInt32: [LeaderAnnouncement]] = [:]
         relays = []
         // Keep asking a metadata voter that reaches an unreachable server, even if another response
         // has the same information. That voter may become the controller.
         let voters = context.view.controllers
         for (server, response) in responses.sorted(by: { $0.key < $1.key }) {
-            let isNews = response.led.keys.contains { led[$0] == nil }
-            guard isNews || !response.led.isEmpty && voters.contains(server) else { continue }
+            let isNews = response.leaderships.keys.contains { leaderships[$0] == nil }
+            guard isNews || !response.leaderships.isEmpty && voters.contains(server) else { continue }
             relays.append(server)
-            led.merge(response.led) { first, _ in first }
+            leaderships.merge(response.leaderships) { first, _ in first }
         }
-        if hadRelays || !relays.isEmpty { context.publish(.relayed(led)) }
-        handOverToBetterConnectedVoter(by: responses)
+        if hadRelays || !relays.isEmpty { context.publishViewChange(.relayedLeaders(leaderships)) }
+        transferToBetterConnectedVoter(by: responses)
     }
 
     /// Transfers the controller role to a metadata voter that reaches more servers than this one.
     ///
     /// A server that cannot reach the controller learns no changes and gets no producer ids.
-    private func handOverToBetterConnectedVoter(by responses: [UInt32: UnreachableLeadersCall.Response]) {
+    private func transferToBetterConnectedVoter(by responses: [UInt32: UnreachableLeadersCall.Response]) {
         let view = context.view
-        let reached = Set(view.reachable + [view.own])
+        let reached = Set(view.reachableServers + [view.localServer])
         // The successor must reach a strict superset of the servers reached from here, so that the
         // role does not move back and forth.
         let successor = relays.first { server in
@@ -108,14 +108,14 @@ final class LeaderRelay {
                 && reached.isStrictSubset(
                     of: Set(responses[server]?.connected ?? []).union([server]))
         }
-        roundsWithBetterVoter =
-            successor != nil && metadata.isControlling ? roundsWithBetterVoter + 1 : 0
-        guard let successor, roundsWithBetterVoter >= Self.roundsBeforeHandOver else { return }
-        roundsWithBetterVoter = 0
+        pollsWithBetterVoter =
+            successor != nil && metadata.isActiveController ? pollsWithBetterVoter + 1 : 0
+        guard let successor, pollsWithBetterVoter >= Self.pollsBeforeTransfer else { return }
+        pollsWithBetterVoter = 0
         context.log(
             .notice, "transferring the controller role to a server with better connectivity",
             ["server": "\(successor)"])
         // If the transfer fails, a later poll tries again.
-        context.ask(.transfer(.metadata, to: successor)) { _ in }
+        context.askReplicas(.transfer(.metadata, to: successor)) { _ in }
     }
 }

@@ -9,7 +9,7 @@ internal import Faults
 /// of their data directories.
 package struct RefusedServers: Sendable {
     /// The refusal of one new server, and when it happened.
-    private struct Entry {
+    private struct TimedRefusal {
         var refusal: ServerReport.Refusal
         var time: Int64
     }
@@ -22,37 +22,37 @@ package struct RefusedServers: Sendable {
     /// The maximum number of remembered refusals.
     ///
     /// The limit is needed because any host may ask to join.
-    private static let countMax = 16
+    private static let refusalsMax = 16
 
-    private var entries: [StoreID: Entry] = [:]
+    private var newServers: [StoreID: TimedRefusal] = [:]
     /// For each member that runs on an old copy of its data directory, when it was last refused.
-    private var copies: [UInt32: Int64] = [:]
+    private var oldCopyTimes: [UInt32: Int64] = [:]
 
     /// Records that a new server was refused, or forgets its refusal if `refusal` is `nil`.
-    mutating func note(_ store: StoreID, _ name: String, refusal: Fault?, at now: Int64) {
-        entries = entries.filter { now - $0.value.time < Self.retentionTime && $0.key != store }
-        guard let refusal, entries.count < Self.countMax else { return }
-        entries[store] = Entry(refusal: .init(name: name, reason: refusal.message), time: now)
+    mutating func recordAdmission(_ store: StoreID, _ name: String, refusal: Fault?, at now: Int64) {
+        newServers = newServers.filter { now - $0.value.time < Self.retentionTime && $0.key != store }
+        guard let refusal, newServers.count < Self.refusalsMax else { return }
+        newServers[store] = TimedRefusal(refusal: .init(name: name, reason: refusal.message), time: now)
     }
 
     /// Records that a member was refused because it runs on an old copy of its data directory.
-    mutating func noteOldCopy(of server: UInt32, at now: Int64) { copies[server] = now }
+    mutating func recordOldCopy(of server: UInt32, at now: Int64) { oldCopyTimes[server] = now }
 
     /// Forgets the refusal of a member that has connected successfully.
-    mutating func forgetOldCopy(of server: UInt32) { copies[server] = nil }
+    mutating func forgetOldCopy(of server: UInt32) { oldCopyTimes[server] = nil }
 
     /// The members that were recently refused for running on an old copy of their data directory,
     /// ascending.
     package func oldCopies(at now: Int64) -> [UInt32] {
-        copies.filter { now - $0.value < Self.retentionTime }.keys.sorted()
+        oldCopyTimes.filter { now - $0.value < Self.retentionTime }.keys.sorted()
     }
 
     /// The recent refusals of new servers, sorted by name.
     ///
     /// - Parameter members: The data directory ids of the cluster's members, which are left out:
     ///   another server may have admitted a server that was refused here.
-    package func present(at now: Int64, besides members: [StoreID]) -> [ServerReport.Refusal] {
-        entries.filter { now - $0.value.time < Self.retentionTime && !members.contains($0.key) }
+    package func recentRefusals(at now: Int64, besides members: [StoreID]) -> [ServerReport.Refusal] {
+        newServers.filter { now - $0.value.time < Self.retentionTime && !members.contains($0.key) }
             .sorted { ($0.value.refusal.name, $0.key) < ($1.value.refusal.name, $1.key) }
             .map(\.value.refusal)
     }

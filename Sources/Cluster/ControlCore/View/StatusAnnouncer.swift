@@ -16,7 +16,7 @@ final class StatusAnnouncer {
     /// The conditions for leadership transfers, as they were last sent to the local replicas.
     private var policy: LeaderPolicy?
     /// When this server next sends its wall-clock time to the other servers.
-    private var nextClockNote: Int64
+    private var nextClockAnnouncement: Int64
     /// For each server, including this one, its wall-clock time minus the local monotonic time.
     ///
     /// This difference stays the same unless the server's wall clock jumps. See
@@ -31,7 +31,7 @@ final class StatusAnnouncer {
 
     init(_ context: ControlContext) {
         self.context = context
-        nextClockNote = context.now.milliseconds
+        nextClockAnnouncement = context.now.milliseconds
     }
 
     /// Sends other servers the messages that a change of the cluster view calls for.
@@ -39,13 +39,13 @@ final class StatusAnnouncer {
     /// This must be called before the change is applied to the view.
     func announce(_ change: ViewChange) {
         switch change {
-        case .connected(let server): greet(server)
+        case .connected(let server): sendInitialStatus(to: server)
         case .report(let report): announce(report)
         case .note(.clock(let wall), let server):
             // A server whose clock has jumped needs the current time of its peers to check its
             // clock.
             let origin = wall.advanced(by: -context.now.milliseconds)
-            if noteClock(of: server, origin: origin) { tellTime(to: [server]) }
+            if recordClock(of: server, origin: origin) { sendTime(to: [server]) }
         default: break
         }
     }
@@ -56,54 +56,54 @@ final class StatusAnnouncer {
         case .elected(let group, let term, let voters):
             // Keep the previous leader's in-sync set until the new leader has heard from its
             // followers.
-            tell(
+            send(
                 .leader(
                     LeaderAnnouncement(group: group, term: term, inSync: view.inSync(of: group) ?? voters)))
         case .inSync(let group, let term, let servers) where servers != view.inSync(of: group):
-            tell(.leader(LeaderAnnouncement(group: group, term: term, inSync: servers)))
-        case .diskIsFull(let isFull) where isFull != view.isFull(view.own):
-            tell(.room(isFull: isFull))
-        case .capacity(let capacity): tell(.capacity(capacity))
+            send(.leader(LeaderAnnouncement(group: group, term: term, inSync: servers)))
+        case .diskIsFull(let isFull) where isFull != view.isDiskFull(view.localServer):
+            send(.diskState(isFull: isFull))
+        case .capacity(let capacity): send(.capacity(capacity))
         default: break
         }
     }
 
     /// Sends a newly connected server this server's disk state, capacity, time and leaderships.
-    private func greet(_ server: UInt32) {
+    private func sendInitialStatus(to server: UInt32) {
         let view = context.view
-        tell(.room(isFull: view.isFull(view.own)), to: [server])
-        tellCapacityAndTime(to: [server])
-        for group in view.groups(ledBy: view.own) {
-            tell(.leader(view.note(of: group)), to: [server])
+        send(.diskState(isFull: view.isDiskFull(view.localServer)), to: [server])
+        sendCapacityAndTime(to: [server])
+        for group in view.groups(ledBy: view.localServer) {
+            send(.leader(view.leaderAnnouncement(of: group)), to: [server])
         }
     }
 
     /// Periodically sends this server's capacity and time to the other servers.
     func tick() {
-        guard context.now.milliseconds >= nextClockNote else { return }
-        nextClockNote = context.now.milliseconds + Self.clockInterval
+        guard context.now.milliseconds >= nextClockAnnouncement else { return }
+        nextClockAnnouncement = context.now.milliseconds + Self.clockInterval
         // Send the capacity again even if it is unchanged. The last message about it reached only
         // the servers that were known at that time.
-        tellCapacityAndTime(to: context.view.others)
+        sendCapacityAndTime(to: context.view.otherServers)
     }
 
-    private func tellCapacityAndTime(to servers: [UInt32]) {
-        if let capacity = context.view.capacities[context.own] {
-            tell(.capacity(capacity), to: servers)
+    private func sendCapacityAndTime(to servers: [UInt32]) {
+        if let capacity = context.view.capacities[context.localServer] {
+            send(.capacity(capacity), to: servers)
         }
-        tellTime(to: servers)
+        sendTime(to: servers)
     }
 
     /// Sends this server's time to the connected servers at once if the machine's clock has jumped.
-    func announceClockStep() {
-        guard noteClock(of: context.own, origin: context.now.machineOrigin) else { return }
-        tellTime(to: context.view.connections)
+    func announceClockJump() {
+        guard recordClock(of: context.localServer, origin: context.now.machineOrigin) else { return }
+        sendTime(to: context.view.connectedServers)
     }
 
     /// Records the difference between a server's wall clock and the local monotonic clock.
     ///
     /// - Returns: Whether the server's wall clock has jumped since the last call.
-    private func noteClock(of server: UInt32, origin: Timestamp) -> Bool {
+    private func recordClock(of server: UInt32, origin: Timestamp) -> Bool {
         clockOrigins.updateValue(origin, forKey: server).map { PeerClocks.differ($0, origin) }
             ?? false
     }
@@ -112,28 +112,28 @@ final class StatusAnnouncer {
     ///
     /// Each server corrects its time by comparing it with the times of other servers. If servers
     /// sent the corrected time, a majority with a wrong time would keep confirming that time.
-    private func tellTime(to servers: [UInt32]) {
-        tell(.clock(context.now.machineWall), to: servers)
+    private func sendTime(to servers: [UInt32]) {
+        send(.clock(context.now.machineWall), to: servers)
     }
 
     /// Sends a one-way message to other servers.
     ///
     /// By default the message goes to every connected server, even one that the cluster state does
     /// not list yet.
-    private func tell(_ note: PeerNotification, to servers: [UInt32]? = nil) {
-        let servers = servers ?? context.view.connections
-        if !servers.isEmpty { context.outputs.append(.tell(servers, note)) }
+    private func send(_ note: PeerNotification, to servers: [UInt32]? = nil) {
+        let servers = servers ?? context.view.connectedServers
+        if !servers.isEmpty { context.outputs.append(.notify(servers, note)) }
     }
 
     /// Tells the local replicas which servers are eligible to lead partitions, if that has changed.
-    func updatePolicy() {
+    func updateLeaderPolicy() {
         let present = context.view.leaderPolicy
         // A server that is not in its own cluster state yet has no reason to transfer its
         // leaderships.
-        guard present != policy, context.state.server(context.own) != nil || policy != nil else {
+        guard present != policy, context.state.server(context.localServer) != nil || policy != nil else {
             return
         }
         policy = present
-        context.command(.setLeaderPolicy(present))
+        context.tellReplicas(.setLeaderPolicy(present))
     }
 }

@@ -207,7 +207,7 @@ final class NodeCluster: Sendable {
     }
 
     private var removal: Fault {
-        PeerGate.dismissal(because: PeerValidator.removal(of: membership.server).reason)
+        PeerGate.dismissal(because: PeerValidator.removalRefusal(of: membership.server).reason)
     }
 
     /// Repeats a change of the cluster until it has a controller that commits it.

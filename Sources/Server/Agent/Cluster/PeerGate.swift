@@ -13,7 +13,7 @@ internal import Synchronization
 final class PeerGate: PeerNetworkDelegate {
     private struct State {
         var identity: PeerIdentity
-        var judge = PeerValidator()
+        var validator = PeerValidator()
         /// The servers that have accepted this one and are connected.
         var connected: Set<UInt32> = []
         /// `nil` before the broker is open and after it has closed.
@@ -39,8 +39,8 @@ final class PeerGate: PeerNetworkDelegate {
     func setIdentity(_ identity: PeerIdentity) {
         state.withLock { state in
             state.identity = identity
-            state.judge.own = identity.admittedServer
-            state.judge.clusterName = identity.clusterName
+            state.validator.localServer = identity.admittedServer
+            state.validator.clusterName = identity.clusterName
         }
     }
 
@@ -61,8 +61,8 @@ final class PeerGate: PeerNetworkDelegate {
     /// Sets the other members of the cluster, and the highest number that it has given.
     func setMembers(_ members: [PeerServer], lastServer: UInt32) {
         state.withLock { state in
-            let known = state.judge.numbers
-            state.judge.setMembers(members, lastServer: lastServer)
+            let known = state.validator.memberNumbers
+            state.validator.setMembers(members, lastServer: lastServer)
             // The broker tells changes to members only, so one that connected before it was known
             // may have missed some. Under the lock, so that a loss of the connection comes later.
             for member in members
@@ -73,15 +73,15 @@ final class PeerGate: PeerNetworkDelegate {
     }
 
     /// The connected servers that have told their addresses.
-    var introduced: [PeerServer] { state.withLock { $0.judge.introduced } }
+    var connectedPeers: [PeerServer] { state.withLock { $0.validator.connectedPeers } }
 
     /// The copies of members that were refused lately.
     var refusedCopies: [ServerReport.Refusal] {
-        state.withLock { $0.judge.refusedCopies(at: clock.monotonic()) }
+        state.withLock { $0.validator.refusedCopies(at: clock.monotonic()) }
     }
 
     /// Sets the servers that were given up.
-    func setLost(_ lost: Set<UInt32>) { state.withLock { $0.judge.lost = lost } }
+    func setLost(_ lost: Set<UInt32>) { state.withLock { $0.validator.lost = lost } }
 
     /// Sets what stops the node when another server asks for that, or has done so already.
     func setStop(_ stop: @escaping @Sendable (Fault) -> Void) {
@@ -99,19 +99,19 @@ final class PeerGate: PeerNetworkDelegate {
     var identity: PeerIdentity { state.withLock { $0.identity } }
 
     func judge(_ other: PeerIdentity) -> String? {
-        state.withLock { $0.judge.judge(.init(other), at: clock.monotonic()) }?.reason
+        state.withLock { $0.validator.validate(.init(other), at: clock.monotonic()) }?.reason
     }
 
     func opened(to other: PeerIdentity) {
         let (hasRivals, onConnection) = state.withLock { state in
-            (state.judge.opened(to: .init(other)), state.onConnection)
+            (state.validator.connectionOpened(to: .init(other)), state.onConnection)
         }
         onConnection?(hasRivals)
     }
 
     func closed(to other: PeerIdentity) {
         let onConnection = state.withLock { state in
-            state.judge.closed(to: .init(other))
+            state.validator.connectionClosed(to: .init(other))
             return state.onConnection
         }
         onConnection?(false)
@@ -119,7 +119,7 @@ final class PeerGate: PeerNetworkDelegate {
 
     func dismisses(_ other: PeerIdentity) -> Bool {
         let (refusal, isOldCopy) = state.withLock { state in
-            (state.judge.dismissal(of: .init(other)), state.judge.isOldCopy(.init(other)))
+            (state.validator.permanentRefusal(of: .init(other)), state.validator.isOldCopy(.init(other)))
         }
         if isOldCopy { broker?.noteOldCopy(of: other.server) }
         return refusal != nil
@@ -127,7 +127,7 @@ final class PeerGate: PeerNetworkDelegate {
 
     /// The fault with which a server has to stop; `nil` if it may go on.
     private func dismissal(of other: PeerIdentity) -> Fault? {
-        state.withLock { $0.judge.dismissal(of: .init(other)) }.map {
+        state.withLock { $0.validator.permanentRefusal(of: .init(other)) }.map {
             Self.dismissal(because: $0.reason)
         }
     }
@@ -183,7 +183,7 @@ final class PeerGate: PeerNetworkDelegate {
     func connected(_ server: UInt32) {
         let (broker, isAccepted) = state.withLock { state in
             state.connected.insert(server)
-            return (state.broker, state.judge.numbers.isSubset(of: state.connected))
+            return (state.broker, state.validator.memberNumbers.isSubset(of: state.connected))
         }
         broker?.connected(to: server)
         if isAccepted { broker?.release() }

@@ -12,7 +12,7 @@ internal import Synchronization
 /// Any thread may call.
 final class PeerLinks: ClusterLink {
     private struct State {
-        var book = PeerAddressResolver()
+        var resolver = PeerAddressResolver()
         /// The addresses that the network has.
         var present: [PeerAddress] = []
         var isOpen = false
@@ -42,7 +42,7 @@ final class PeerLinks: ClusterLink {
 
     func setPeers(_ peers: [PeerServer], lastServer: UInt32) {
         gate.setMembers(peers, lastServer: lastServer)
-        change { $0.book.setNamed(peers, lastServer: lastServer) }
+        change { $0.resolver.setClusterMembers(peers, lastServer: lastServer) }
         // The state may name a start that a connected server lacks.
         network.judgeAgain()
     }
@@ -53,7 +53,7 @@ final class PeerLinks: ClusterLink {
 
     /// Takes the members that gossip shows.
     func setMembers(_ members: [ClusterMember]) {
-        change { $0.book.setMembers(members) }
+        change { $0.resolver.setGossipMembers(members) }
     }
 
     /// The last addresses of servers that cannot be reached.
@@ -67,8 +67,8 @@ final class PeerLinks: ClusterLink {
             body(&state)
             let own = gate.identity
             guard state.isOpen, let cluster = own.cluster else { return }
-            state.book.introduced = gate.introduced
-            let addresses = state.book.servers(of: StoreID(rawValue: cluster), besides: own.server)
+            state.resolver.connectedPeers = gate.connectedPeers
+            let addresses = state.resolver.servers(of: StoreID(rawValue: cluster), besides: own.server)
                 .compactMap { server in
                     ListenAddress(server.address).map {
                         PeerAddress(

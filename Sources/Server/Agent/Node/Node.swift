@@ -202,7 +202,7 @@ public final class Node: Service, Sendable {
         guard !isAskedToStop else { return }
         logger.critical("the server is shutting down", metadata: ["error": "\(fault)"])
         failure.withLock { $0 = fault }
-        if fault.message == PeerValidator.removal(of: broker.serverNumber).reason {
+        if fault.message == PeerValidator.removalRefusal(of: broker.serverNumber).reason {
             readiness.noteRemoval()
         }
         stop()

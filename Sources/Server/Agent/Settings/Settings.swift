@@ -325,8 +325,8 @@ extension Settings {
         broker.featureLevelMax = featureLevelMax
         broker.memory = memory
         broker.points.interval = remoteValues.pointInterval.milliseconds
-        broker.points.count = remoteValues.pointsKept
-        broker.points.sweepCount = UInt64(remoteValues.sweepPoints)
+        broker.points.retainedCount = remoteValues.pointsKept
+        broker.points.pointsPerSweep = UInt64(remoteValues.sweepPoints)
         broker.points.clusterName = clusterName
         broker.points.location = remoteValues.location
         broker.sharedSettings = SharedSettings(shared)

@@ -244,7 +244,7 @@ public struct AccessAdmin: Sendable {
         }
         guard areAllKnown, number != survey.asker else { return .unknown }
         // A cancelled call refuses the key at once.
-        try? await Task.sleep(for: .milliseconds(ClusterJoiner.partingPause))
+        try? await Task.sleep(for: .milliseconds(ClusterJoiner.removalGracePeriod))
         let name = survey.cluster.server(number)?.name ?? ""
         // Unstructured: a cancelled call waits for the outcome too.
         return await Task { await refuseKey(key, ofRemoved: number, named: name) }.value

@@ -15,7 +15,7 @@ extension ClusterAdmin {
     /// Says what a point brings back, and begins to restore it if that is confirmed.
     package func restore(_ request: RestoreRequest) async throws(Fault) -> RestorePlan {
         let plan = try await control.request { node, completion throws(Fault) in
-            try node.remote.restore(request, then: completion)
+            try node.restores.restore(request, then: completion)
         }
         if request.isConfirmed { await control.awaitEffect() }
         return plan
@@ -24,7 +24,7 @@ extension ClusterAdmin {
     /// Ends the restore that is under way; returns whether there was one.
     package func abortRestore() async throws(Fault) -> Bool {
         let isAborted = try await control.request { node, completion throws(Fault) in
-            try node.remote.abortRestore(then: completion)
+            try node.restores.abortRestore(then: completion)
         }
         await control.awaitEffect()
         return isAborted

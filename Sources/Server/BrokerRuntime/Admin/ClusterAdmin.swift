@@ -176,7 +176,7 @@ public struct ClusterAdmin: Sendable {
     ) async throws(Fault) -> (moves: [ReplicaMove], begunCount: Int) {
         let (state, loads): (ClusterState, [ServerLoad]) = try await control.request {
             node, completion throws(Fault) in
-            try node.servers.checkCluster()
+            try node.servers.checkSupportsReassignment()
             completion(.success((node.view.state, node.view.loads)))
         }
         let sizes = await sizes()
@@ -185,7 +185,7 @@ public struct ClusterAdmin: Sendable {
         }
         let begun =
             dryRun || moves.isEmpty
-            ? 0 : try await control.request { $0.servers.begin(moves, then: $1) }
+            ? 0 : try await control.request { $0.servers.startRebalancing(moves, then: $1) }
         let names = Dictionary(uniqueKeysWithValues: state.topics.map { ($0.id, $0.name) })
         let named = moves.map { move in
             ReplicaMove(

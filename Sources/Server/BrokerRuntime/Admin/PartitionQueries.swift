@@ -48,7 +48,7 @@ public struct PartitionQueries: Sendable {
             (0..<topic.partitionCount).map { RaftGroupID(topic: topic.topicID, partition: $0) }
         }
         let leaders = view.read { view in
-            Set(groups.compactMap { view.leader(of: $0)?.server }).intersection(view.reachable)
+            Set(groups.compactMap { view.leader(of: $0)?.server }).intersection(view.reachableServers)
         }
         await view.awaitElections(of: groups, lost: await endedServers(among: leaders))
     }
@@ -90,7 +90,7 @@ public struct PartitionQueries: Sendable {
     public func describe(_ partitions: [Partition]) async -> [PartitionDescription] {
         var descriptions: [PartitionDescription] = []
         for partition in partitions { descriptions.append(await partition.describe()) }
-        let reachable = view.read { $0.reachable }
+        let reachable = view.read { $0.reachableServers }
         /// The servers that can still be asked about each partition.
         var sources = partitions.map { servers(among: reachable, toAskAbout: $0)[...] }
         while true {

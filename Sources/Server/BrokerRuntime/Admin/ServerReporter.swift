@@ -67,7 +67,7 @@ final class ServerReporter: Sendable {
 
     /// Asks the servers of the cluster for their reports; returns within a second.
     func survey() async -> ClusterSurvey {
-        let (connected, state) = view.read { ($0.reachable + [$0.own], $0.state) }
+        let (connected, state) = view.read { ($0.reachableServers + [$0.localServer], $0.state) }
         let (answers, continuation) = AsyncStream<(UInt32, ClusterSurvey.Answer?)>.makeStream()
         for server in connected {
             // Unstructured: a log thread that waits for its disk may answer much later.
@@ -107,7 +107,7 @@ final class ServerReporter: Sendable {
     func surveyClients() async -> [(server: UInt32, answer: Result<ClientReport, Fault>)] {
         await withTaskGroup(of: (server: UInt32, answer: Result<ClientReport, Fault>).self) {
             group in
-            for server in view.read({ $0.others + [$0.own] }) {
+            for server in view.read({ $0.otherServers + [$0.localServer] }) {
                 group.addTask { (server, await self.clientReport(of: server)) }
             }
             return await group.reduce(into: []) { $0.append($1) }.sorted { $0.server < $1.server }
@@ -140,7 +140,7 @@ final class ServerReporter: Sendable {
             lacksSeeds: gossip?.lacksSeeds ?? false,
             gossipTrouble: gossip?.state == .failed ? gossip?.detail ?? "" : "",
             leaderships: replicas.leaderships, failures: failures(besides: replicas.failures),
-            refusals: refusals.present(at: now, besides: members),
+            refusals: refusals.recentRefusals(at: now, besides: members),
             oldCopies: refusals.oldCopies(at: now),
             plaintext: settings.plaintext, key: access.ownKey ?? [], ruleFiles: access.ruleFiles,
             clientPorts: clientPorts.withLock { $0 })

@@ -212,7 +212,7 @@ extension Broker {
 
     /// Gives a server without a cluster its initial access mode; called before its first change.
     public func prepareAccess() async throws(Fault) {
-        try await control.request { $0.entry.enforceAccessIfNew(then: $1) }
+        try await control.request { $0.joiner.enforceAccessIfNew(then: $1) }
         access.warnIfRulesAreNotEnforced()
     }
 

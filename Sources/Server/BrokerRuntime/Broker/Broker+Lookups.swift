@@ -85,13 +85,13 @@ extension Broker {
     /// Whether a server runs as far as this one knows, or was lost without notice within the last 10 s.
     public func isExpected(_ server: ServerDescription) -> Bool {
         let now = view.now()
-        return view.read { $0.isExpected(server.number, at: now) }
+        return view.read { $0.isPresumedAlive(server.number, at: now) }
     }
 
     /// Whether this server reaches enough others to take part in the cluster.
     ///
     /// Otherwise it is cut off from them, or most of them are down.
-    public var reachesCluster: Bool { view.read { $0.reachesControllers } }
+    public var reachesCluster: Bool { view.read { $0.reachesMetadataQuorum } }
 
     /// The number of partitions whose replicas are not all where they belong yet.
     public var movingPartitionCount: Int { clusterState.movingCount }

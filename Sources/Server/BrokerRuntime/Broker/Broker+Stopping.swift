@@ -17,6 +17,6 @@ extension Broker {
     package func waitUntilDispensable(atMost limit: Duration) async {
         let milliseconds = Int64(min(limit, .seconds(86_400)) / .milliseconds(1))
         // The gate logs the outcome. A control plane that refuses requests must not prevent the stop.
-        _ = try? await control.request { $0.stopping.wait(atMost: milliseconds, then: $1) }
+        _ = try? await control.request { $0.shutdown.wait(atMost: milliseconds, then: $1) }
     }
 }

@@ -133,9 +133,9 @@ public final class Broker: Sendable {
             store: store.id, membership: layout.hasPeers ? store.membership : nil)
         var controlSettings = settings.control(of: identity, layout: layout)
         if layout.hasPeers {
-            controlSettings.holdsGroupLog = try GroupCoordinator.needsMove(in: store.directory)
+            controlSettings.postponesGroupLogMoves = try GroupCoordinator.needsMove(in: store.directory)
         }
-        controlSettings.remote = remote == nil ? nil : settings.points
+        controlSettings.bucket = remote == nil ? nil : settings.points
         let control = ControlPlane()
         let view = SharedView(own: identity.server, control: control, now: clock.monotonic)
         let peers = PeerRouter(own: identity.server, link: link, control: control)
@@ -238,7 +238,7 @@ public final class Broker: Sendable {
         peers.register(RedeemCall.self) { [relayTickets] call in
             RedeemCall.Response(bytes: relayTickets.redeem(call.bytes) ?? [])
         }
-        coordinators.start(areMoving: controlSettings.holdsGroupLog, shares: shares)
+        coordinators.start(areMoving: controlSettings.postponesGroupLogMoves, shares: shares)
         controlThread = DedicatedThread { thread.run() }
         for missing in BatchContent.missingLibraries {
             logger.warning("\(missing)", metadata: ["restart_needed": "false"])

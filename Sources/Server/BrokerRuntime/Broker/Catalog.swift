@@ -81,7 +81,7 @@ final class Catalog: Sendable {
 
     func entry(_ name: String) throws(Fault) -> Entry {
         if let entry = self[name] { return entry }
-        throw view.read { $0.absence(ofTopic: name, hasPeers: hasPeers) }
+        throw view.read { $0.error(forUnknownTopic: name, hasPeers: hasPeers) }
     }
 
     func entry(_ id: TopicID) throws(Fault) -> Entry {

@@ -122,24 +122,24 @@ final class ControlThread: @unchecked Sendable {
             for topic in topics { parts.groups.topicDeleted(topic.id.number) }
         case .replicas(let command): parts.replicas.perform(command)
         case .topicsChanged(let topics): parts.catalog.show(topics, from: parts.replicas)
-        case .ask(let request, let ticket):
-            parts.replicas.request(request) { [queue] in queue.push(.input(.responded(ticket, $0)))
+        case .askReplicas(let request, let ticket):
+            parts.replicas.request(request) { [queue] in queue.push(.input(.replicaResponse(ticket, $0)))
             }
         case .metadata(let command): perform(command)
         case .call(let server, let kind, let payload, let timeout, let ticket):
             // Unstructured: this thread never waits for another server.
             Task { [queue, peers = parts.peers] in
                 let result = await peers.call(server, kind, payload, timeout: timeout)
-                queue.push(.input(.called(ticket, result)))
+                queue.push(.input(.peerResponse(ticket, result)))
             }
         case .bucket(let task, let ticket):
             guard let remote = parts.replicas.disk.remote else {
                 preconditionFailure("a task for a bucket that the server lacks")
             }
             remote.controllers.submit { [queue] in
-                queue.push(.input(.stored(ticket, task(remote.access.prompt))))
+                queue.push(.input(.bucketResponse(ticket, task(remote.access.prompt))))
             }
-        case .tell(let servers, let note):
+        case .notify(let servers, let note):
             let (kind, payload) = note.encoded
             for server in servers { parts.peers.link.tell(server, kind: kind, payload: payload) }
         case .peers(let peers, let lost, let lastServer):
@@ -157,11 +157,11 @@ final class ControlThread: @unchecked Sendable {
         case .append(let batch, let term, let ticket):
             log.append(batch, inTerm: term) { [queue] result in
                 let end = result.map { $0.baseOffset.advanced(by: $0.recordCount) }
-                queue.push(.input(.committed(ticket, end)))
+                queue.push(.input(.metadataResponse(ticket, end)))
             }
         case .confirm(let ticket):
             log.confirmLeadership { [queue] result in
-                queue.push(.input(.committed(ticket, result.map { log.highWatermark })))
+                queue.push(.input(.metadataResponse(ticket, result.map { log.highWatermark })))
             }
         case .deleteRecords(let offset): log.deleteRecords(before: offset) { _ in }
         case .rebuildIndex(let segment): log.rebuildIndex(of: segment)

@@ -28,7 +28,7 @@ final class SharedView: Sendable {
         self.own = own
         self.control = control
         self.now = now
-        state = Mutex(State(view: ClusterView(own: own, at: now())))
+        state = Mutex(State(view: ClusterView(localServer: own, at: now())))
     }
 
     /// Reads the view; a copy that outlives the call would make the next change expensive.
@@ -53,7 +53,7 @@ final class SharedView: Sendable {
                 if let group = change.ledGroup { woken += state.elections.take(group) }
             }
             inOrder()
-            if let loss = state.view.lastLoss, loss > state.elections.lossTime {
+            if let loss = state.view.lastLeaderLossTime, loss > state.elections.lossTime {
                 state.elections.noteLoss(at: loss)
             }
             return woken
@@ -78,7 +78,7 @@ final class SharedView: Sendable {
                 let view = state.view
                 groups = groups.drop { group in
                     guard let leader = view.leader(of: group)?.server else { return false }
-                    return view.isRelayed(leader)
+                    return view.isReachableIndirectly(leader)
                         || view.isConnected(leader) && !lost.contains(leader)
                 }
                 if let group = groups.first { state.elections.add(waiter, for: group) }

@@ -42,7 +42,7 @@ final class GroupProtocolGate: Sendable {
             }
             try await control.request {
                 (node: ControlNode, reply: @escaping Completion<Void>) throws(Fault) in
-                try node.groups.enable(name, level: level)
+                try node.groups.enableProtocol(name, level: level)
                 reply(.success(()))
             }
         } catch {

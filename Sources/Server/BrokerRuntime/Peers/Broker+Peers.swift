@@ -50,7 +50,7 @@ extension Broker {
     }
 
     /// Notes that a server was refused because it runs on an old copy of its data directory.
-    public func noteOldCopy(of server: UInt32) { view.observe([.oldCopy(server)]) }
+    public func noteOldCopy(of server: UInt32) { view.observe([.oldCopyRefused(server)]) }
 
     /// After a start, returns once the other servers have confirmed this one's clock or outvoted it.
     ///
@@ -63,7 +63,7 @@ extension Broker {
             !verdict.isCompared || verdict.spread > 0
         {
             let limit: Duration =
-                view.read { $0.reachable.isEmpty } ? .milliseconds(500) : .seconds(2)
+                view.read { $0.reachableServers.isEmpty } ? .milliseconds(500) : .seconds(2)
             guard ContinuousClock.now - start < limit else { break }
             // The sleep fails if the caller is cancelled; other callers still have to wait.
             guard (try? await Task.sleep(for: .milliseconds(5))) != nil else { return }
@@ -89,14 +89,14 @@ extension Broker {
     ///
     /// Returns once this server has the cluster's state, and the others know of the start.
     public func join(_ start: ServerStart) async throws(Fault) {
-        try await control.request { $0.entry.join(start, then: $1) }
+        try await control.request { $0.joiner.join(start, then: $1) }
         access.warnIfRulesAreNotEnforced()
         guard serverNumber == ClusterState.founder else { return }
         // A former standalone server brings its consumer groups.
         let partitions = try catalog.entry(GroupsTopic.name).partitions
         try await groups.moveFacts(to: partitions)
         try await control.request { (node, completion: Completion<Void>) in
-            node.releaseGroupLog()
+            node.allowGroupLogMoves()
             completion(.success(()))
         }
         // Clients of a lone server expect groups from the start. Others have to find a leader anyway.

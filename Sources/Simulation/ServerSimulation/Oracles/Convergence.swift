@@ -291,7 +291,7 @@ struct Convergence {
                 guard let view = process.control.node?.view else { continue }
                 let leader = view.leader(of: group)?.server
                 try expect(
-                    leader.map { view.isConnected($0) || view.isRelayed($0) } == true
+                    leader.map { view.isConnected($0) || view.isReachableIndirectly($0) } == true
                         && replicas(of: group).contains { $0.isReady && $0.id.server == leader },
                     "\(process.name) names no leader of \(topic.name)-\(group.partition)")
             }

@@ -60,7 +60,7 @@ final class StopProbe {
             process.after(world.random.time(0...spread)) { [self] in
                 process.trace("is asked to stop")
                 process.control.request("wait to stop") { node, done in
-                    node.stopping.wait(atMost: Self.limit, then: done)
+                    node.shutdown.wait(atMost: Self.limit, then: done)
                 } reply: { [self] (result: Result<ShutdownGate.Outcome, Fault>) in
                     guard case .success(let outcome) = result else { return }
                     pendingCount -= 1

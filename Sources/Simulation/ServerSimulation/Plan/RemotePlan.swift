@@ -25,8 +25,8 @@ struct RemotePlan {
     ///   - losesObjects: `nil` to draw it.
     init(_ random: inout SplitMix64, duration: Int64, isCopied: Bool, losesObjects: Bool?) {
         points.interval = random.pick([700, 700, 1900])
-        points.count = isCopied ? 4 : random.pick([1, 2, 4])
-        points.sweepCount = random.pick([1, 1, 2])
+        points.retainedCount = isCopied ? 4 : random.pick([1, 2, 4])
+        points.pointsPerSweep = random.pick([1, 1, 2])
         points.timeoutMin = random.pick([400, 4000])
         pageCount = random.pick([2, 2, 256])
         retryTime = random.pick([0, 0, 1000, 4000])

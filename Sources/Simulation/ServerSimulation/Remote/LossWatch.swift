@@ -41,7 +41,7 @@ final class LossWatch {
 
     /// The most milliseconds from a loss to the end of the next audit, which comes as often as a sweep.
     private var sweepTime: Int64 {
-        Int64(points.sweepCount) * points.interval + Self.tick + Self.workTime
+        Int64(points.pointsPerSweep) * points.interval + Self.tick + Self.workTime
     }
 
     private func tick() {

@@ -68,7 +68,7 @@ final class RestoreDrill {
         var request = RestoreRequest(cluster, point: nil, isConfirmed: true)
         request.skipsMissing = hasMetLoss && loss?.skipsMissing == true
         world.request("restore", &random) { [request] node, done throws(Fault) in
-            try node.remote.restore(request, then: done)
+            try node.restores.restore(request, then: done)
         } reply: { [self] (result: Result<RestorePlan, Fault>) in
             guard case .failure(let fault) = result, fault.code == .dataLoss else { return }
             world.timeline.mark(.restoreRefused)
@@ -84,7 +84,7 @@ final class RestoreDrill {
         // Nothing can be left out of a point that is lost itself.
         guard loss?.skipsMissing != true || loss?.kind == .point else { return restore() }
         world.request("abort the restore", &random) { node, done throws(Fault) in
-            try node.remote.abortRestore(then: done)
+            try node.restores.abortRestore(then: done)
         }
     }
 

@@ -151,7 +151,7 @@ final class ControlThread {
 
     private func perform(_ output: ControlOutput) {
         switch output {
-        case .view(.relayed(let led)): if !led.isEmpty { process.timeline.mark(.leaderRelayed) }
+        case .view(.relayedLeaders(let led)): if !led.isEmpty { process.timeline.mark(.leaderRelayed) }
         case .view(.state(let state)):
             process.clocks.hasOthers = state.servers.count > 1
             if !state.mirrors.isEmpty { process.mirrors?.submit { _ in } }
@@ -165,12 +165,12 @@ final class ControlThread {
             isBlocked = true
             process.shards.open(specs, areNew: areNew) { [self] in resume() }
         case .replicas(let command): process.shards.perform(command)
-        case .ask(let request, let ticket):
-            process.shards.ask(request) { [self] in receive(.responded(ticket, $0)) }
+        case .askReplicas(let request, let ticket):
+            process.shards.ask(request) { [self] in receive(.replicaResponse(ticket, $0)) }
         case .metadata(let command): perform(command)
         case .call(let server, let kind, let payload, let timeout, let ticket):
             process.peers.call(server, kind.rawValue, payload, timeout: timeout) { [self] in
-                receive(.called(ticket, $0))
+                receive(.peerResponse(ticket, $0))
             }
         case .bucket(let task, let ticket):
             guard let bucket = process.bucket else {
@@ -182,9 +182,9 @@ final class ControlThread {
                 if case .success(let inventory as ArchiveInventory) = result {
                     inventory.checkInvariants()
                 }
-                receive(.stored(ticket, result))
+                receive(.bucketResponse(ticket, result))
             }
-        case .tell(let servers, let note): process.peers.tell(servers, note)
+        case .notify(let servers, let note): process.peers.tell(servers, note)
         case .peers(let servers, let lost, let lastServer):
             process.policy.setLost(lost)
             process.policy.setMembers(servers, lastServer: lastServer)
@@ -203,11 +203,11 @@ final class ControlThread {
         case .append(let batch, let term, let ticket):
             process.shards.thread(of: .metadata).append(batch, to: .metadata, inTerm: term) {
                 [self] result in
-                receive(.committed(ticket, result.map(\.offsets.upperBound)))
+                receive(.metadataResponse(ticket, result.map(\.offsets.upperBound)))
             }
         case .confirm(let ticket):
             process.shards.thread(of: .metadata).confirmLeadership(of: .metadata) { [self] in
-                receive(.committed(ticket, $0))
+                receive(.metadataResponse(ticket, $0))
             }
         case .deleteRecords(let offset):
             process.shards.thread(of: .metadata).deleteRecords(of: .metadata, before: offset)

@@ -317,7 +317,7 @@ final class CoordinatorHost {
         guard (try? folder.remove()) != nil else { return moveLater() }
         isMoving = false
         process.timeline.mark(.groupsMoved)
-        process.control.submit { $0.releaseGroupLog() }
+        process.control.submit { $0.allowGroupLogMoves() }
         for group in terms.keys.sorted() { note(group, leading: terms[group]) }
     }
 }

@@ -96,7 +96,7 @@ final class PeerPort {
         let (number, network) = (callCount, process.world.network)
         calls.append(Call(number: number, connection: connection, completion: completion))
         network.send(over: connection, from: process) { receiver in
-            let dismissal = receiver.policy.judge.dismissal(
+            let dismissal = receiver.policy.validator.permanentRefusal(
                 of: connection.introduction(to: receiver))
             let caller = PeerCaller { dismissal.map { Fault(.dataDirectoryUnusable, $0.reason) } }
             let respond: Completion<[UInt8]> = { result in

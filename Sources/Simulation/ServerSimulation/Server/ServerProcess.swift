@@ -142,9 +142,9 @@ final class ServerProcess {
         settings.replaceAfterMilliseconds = plan.replaceAfter
         settings.metadataSnapshotBytes = plan.metadataSnapshotBytes
         settings.featureLevelMax = machine.featureLevelMax
-        settings.holdsGroupLog = coordinators.isMoving
-        settings.remote = bucket == nil ? nil : plan.remote?.points
-        if bucket !== world.store?.bucket { settings.remote?.location = "another bucket" }
+        settings.postponesGroupLogMoves = coordinators.isMoving
+        settings.bucket = bucket == nil ? nil : plan.remote?.points
+        if bucket !== world.store?.bucket { settings.bucket?.location = "another bucket" }
         let metadata = try shards.thread(of: .metadata).openInternal(
             .metadata(of: identity, segmentSize: plan.metadataSnapshotBytes * 2, hasPeers: hasPeers)
         )
@@ -167,7 +167,7 @@ final class ServerProcess {
         }
         let start = machine.announcement(membership.start)
         control.request("join") { node, done in
-            node.entry.join(start, then: done)
+            node.joiner.join(start, then: done)
         } reply: { [self] (result: Result<Void, Fault>) in
             guard case .success = result else { return after(200) { [self] in join() } }
             isReady = true

@@ -51,9 +51,9 @@ final class ClusterOperator {
 
     func balance(_ random: inout SplitMix64) {
         world.request("balance", &random) { node, done throws(Fault) in
-            try node.servers.checkCluster()
+            try node.servers.checkSupportsReassignment()
             let moves = BalancePlan.moves(of: node.view.state, on: node.view.loads) { _, _ in 0 }
-            node.servers.begin(moves, then: done)
+            node.servers.startRebalancing(moves, then: done)
         } reply: { [timeline] (result: Result<Int, Fault>) in
             if case .success(1...) = result { timeline.mark(.balanced) }
         }
@@ -321,7 +321,7 @@ final class ClusterOperator {
     /// Ends the restore of a recovery whose point has lost objects, and goes on without the bucket.
     private func abortRestore() {
         world.request("abort the restore", &random) { node, done throws(Fault) in
-            try node.remote.abortRestore(then: done)
+            try node.restores.abortRestore(then: done)
         } reply: { [self] (result: Result<Bool, Fault>) in
             if case .success = result { setUsesBucket(false) }
         }

@@ -6,17 +6,17 @@ internal import HostCore
 
 /// Decides with which servers one server keeps a connection, by the production book and judge.
 struct LinkPolicy {
-    private(set) var judge = PeerValidator()
+    private(set) var validator = PeerValidator()
 
-    private var book = PeerAddressResolver()
+    private var resolver = PeerAddressResolver()
     private let cluster: StoreID?
     /// The servers to dial, with their addresses.
     private var wanted: [PeerServer] = []
 
     init(_ membership: StoreMembership?, clusterName: String) {
         cluster = membership?.cluster
-        judge.own = membership?.server
-        judge.clusterName = clusterName
+        validator.localServer = membership?.server
+        validator.clusterName = clusterName
     }
 
     /// Whether the server dials a process: it has the right address for it.
@@ -27,35 +27,35 @@ struct LinkPolicy {
 
     /// Returns why to refuse a server; `nil` accepts it.
     mutating func refusal(of other: PeerValidator.Peer, at now: Int64) -> PeerValidator.Refusal? {
-        judge.judge(other, at: now).map { judge.dismissal(of: other) ?? $0 }
+        validator.validate(other, at: now).map { validator.permanentRefusal(of: other) ?? $0 }
     }
 
     mutating func setMembers(_ members: [PeerServer], lastServer: UInt32) {
-        judge.setMembers(members, lastServer: lastServer)
-        book.setNamed(members, lastServer: lastServer)
+        validator.setMembers(members, lastServer: lastServer)
+        resolver.setClusterMembers(members, lastServer: lastServer)
         update()
     }
 
-    mutating func setLost(_ lost: Set<UInt32>) { judge.lost = lost }
+    mutating func setLost(_ lost: Set<UInt32>) { validator.lost = lost }
 
     mutating func setGossip(_ members: [ClusterMember]) {
-        book.setMembers(members)
+        resolver.setGossipMembers(members)
         update()
     }
 
     mutating func opened(to other: PeerValidator.Peer) {
-        judge.opened(to: other)
+        validator.connectionOpened(to: other)
         update()
     }
 
     mutating func closed(to other: PeerValidator.Peer) {
-        judge.closed(to: other)
+        validator.connectionClosed(to: other)
         update()
     }
 
     private mutating func update() {
-        book.introduced = judge.introduced
-        wanted = cluster.map { book.servers(of: $0, besides: judge.own) } ?? []
+        resolver.connectedPeers = validator.connectedPeers
+        wanted = cluster.map { resolver.servers(of: $0, besides: validator.localServer) } ?? []
     }
 }
 

@@ -48,20 +48,20 @@ struct UnopenedLogSearchTests {
             let store = StoreID(rawValue: other)
             state.apply(.server(.admit(store: store, name: "s\(other)", silent: nil)))
         }
-        context.observe(.state(state))
+        context.updateView(.state(state))
 
         let search = UnopenedLogSearch(context)
         var handlers = PeerHandlers()
         search.register(in: &handlers)
-        var result: Result<[UnopenedLogSearch.Finding], Fault>?
+        var result: Result<[UnopenedLogSearch.FoundLog], Fault>?
         search.search([.metadata], on: [1, 2], besides: [.metadata: open]) { result = $0 }
         for case .call(2, let kind, let payload, _, let ticket) in context.outputs {
             handlers.answer(kind.rawValue, payload, from: PeerCaller()) { response in
-                context.complete(.called(ticket, fault.map { .failure($0) } ?? response))
+                context.deliverResponse(.peerResponse(ticket, fault.map { .failure($0) } ?? response))
             }
         }
         let findings = try #require(result).get()
-        return findings.map { "\($0.server) \($0.log.name)\($0.isCertain ? "" : "?")" }
+        return findings.map { "\($0.server) \($0.log.name)\($0.isConfirmed ? "" : "?")" }
     }
 
     private let aside = ["/meta.damaged", "/meta.damaged/log", "/meta.damaged/log/file"]

@@ -50,11 +50,11 @@ final class StandaloneServer {
 
         var points = RestorePointSettings()
         points.interval = 2000
-        points.count = 2
-        points.sweepCount = 1
+        points.retainedCount = 2
+        points.pointsPerSweep = 1
         var settings = ControlSettings(
             name: "s1", identity: NodeIdentity(store: Self.cluster), layout: .standalone)
-        settings.remote = hasBucket ? points : nil
+        settings.bucket = hasBucket ? points : nil
         node = try ControlNode(
             settings, directory: try DataDirectory("/data", on: disk, newID: Self.cluster),
             metadata: log.snapshot, now: now, seed: 1)
@@ -130,20 +130,20 @@ final class StandaloneServer {
     private func perform(_ output: ControlOutput) {
         switch output {
         case .metadata(.append(let batch, _, let ticket)):
-            inputs.append(.committed(ticket, append(batch)))
+            inputs.append(.metadataResponse(ticket, append(batch)))
         case .metadata(.confirm(let ticket)):
-            inputs.append(.committed(ticket, .success(log.nextOffset)))
+            inputs.append(.metadataResponse(ticket, .success(log.nextOffset)))
         case .call(_, let kind, let payload, _, let ticket):
             node.answer(kind: kind.rawValue, payload: payload, from: PeerCaller()) { [weak self] in
-                self?.inputs.append(.called(ticket, $0))
+                self?.inputs.append(.peerResponse(ticket, $0))
             }
-        case .ask(_, let ticket): inputs.append(.responded(ticket, .success(HostResponse())))
+        case .askReplicas(_, let ticket): inputs.append(.replicaResponse(ticket, .success(HostResponse())))
         case .bucket where tasksBeforeHold == 0:
             tasksBeforeHold = nil
             heldTask = output
         case .bucket(let task, let ticket):
             tasksBeforeHold? -= 1
-            inputs.append(.stored(ticket, task(bucket)))
+            inputs.append(.bucketResponse(ticket, task(bucket)))
         case .replicas(.host(.permitArchiving(let permit))): self.permit = permit
         case .reply(let reply): reply()
         default: break

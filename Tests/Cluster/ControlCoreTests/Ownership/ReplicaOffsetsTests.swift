@@ -42,7 +42,7 @@ struct ReplicaOffsetsTests {
         let holdings = ReplicaOffsets([
             holding(start: 1, localStart: 4), holding(start: 2, localStart: 6),
         ])
-        #expect(try holdings.evicted(of: state).map(\.offsets) == [2..<4])
-        #expect(throws: Fault.self) { try ReplicaOffsets([]).evicted(of: state) }
+        #expect(try holdings.offsetsOnlyInBucket(of: state).map(\.offsets) == [2..<4])
+        #expect(throws: Fault.self) { try ReplicaOffsets([]).offsetsOnlyInBucket(of: state) }
     }
 }

@@ -200,7 +200,7 @@ struct PeerBytesTests {
 
     @Test("the call that transfers the leadership of a partition keeps its wire format")
     func transfer() {
-        check(TransferLeadershipCall(group: group, heir: 4), narrowGroup + "00000004")
+        check(TransferLeadershipCall(group: group, newLeader: 4), narrowGroup + "00000004")
         check(TransferLeadershipCall.Response(), "")
     }
 
@@ -212,8 +212,8 @@ struct PeerBytesTests {
 
     @Test("the call that lists a surviving server's replicas for a recovery keeps its wire format")
     func remains() {
-        check(ListReplicasCall(lost: [3, 2], isFinal: true), "01 00000002 00000003")
-        check(ListReplicasCall(lost: [], isFinal: false), "00")
+        check(ListReplicasCall(lost: [3, 2], fencesLostServers: true), "01 00000002 00000003")
+        check(ListReplicasCall(lost: [], fencesLostServers: false), "00")
         #expect(ListReplicasCall(decoding: [2]) == nil && ListReplicasCall(decoding: []) == nil)
         let id = ReplicaID(node: 3, incarnation: .max)
         let members = Configuration(
@@ -268,12 +268,12 @@ struct PeerBytesTests {
             group: group, lastIndex: LogIndex(9), lastTerm: Term(2), term: Term(1004),
             learners: [ReplicaID(node: 3, incarnation: .max)])
         check(
-            RestoreQuorumCall(orders: [order]),
+            RestoreQuorumCall(restorations: [order]),
             """
             \(wideGroup) 0000000000000009 0000000000000002 00000000000003ec
             0000000000000001 0000000000000003 ffffffffffffffff
             """)
-        #expect(RestoreQuorumCall(decoding: RestoreQuorumCall(orders: [order]).encoded)?.orders == [order])
+        #expect(RestoreQuorumCall(decoding: RestoreQuorumCall(restorations: [order]).encoded)?.restorations == [order])
         check(RestoreQuorumCall.Response(), "")
     }
 
@@ -296,7 +296,7 @@ struct PeerBytesTests {
         check(UnreachableLeadersCall(servers: [1, 4]), "00000002 00000001 00000004")
         let note = LeaderAnnouncement(group: group, term: Term(5), inSync: [1])
         check(
-            UnreachableLeadersCall.Response(connected: [1, 2], led: [1: [note]]),
+            UnreachableLeadersCall.Response(connected: [1, 2], leaderships: [1: [note]]),
             """
             00000002 00000001 00000002
             00000001 00000001 00000001 00000020 \(narrowGroup) 0000000000000005 00000001
@@ -315,7 +315,7 @@ struct PeerBytesTests {
                 .leader(LeaderAnnouncement(group: group, term: Term(5), inSync: [])), 1,
                 narrowGroup + "0000000000000005"
             ),
-            (.room(isFull: true), 2, "00"), (.room(isFull: false), 2, "01"),
+            (.diskState(isFull: true), 2, "00"), (.diskState(isFull: false), 2, "01"),
             (
                 .capacity(capacity), 3,
                 "0000000000000001 0000000000000002 0000000000000003 0000000000000004"

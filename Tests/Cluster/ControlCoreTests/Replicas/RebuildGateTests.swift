@@ -52,8 +52,8 @@ struct RebuildGateTests {
                 let store = StoreID(rawValue: other)
                 state.apply(.server(.admit(store: store, name: "s\(other)", silent: nil)))
             }
-            context.observe(.state(state))
-            for other in UInt32(1)...3 where other != number { context.observe(.connected(other)) }
+            context.updateView(.state(state))
+            for other in UInt32(1)...3 where other != number { context.updateView(.connected(other)) }
         }
 
         /// Reports the replica once a second; returns the first order and its second.
@@ -66,11 +66,11 @@ struct RebuildGateTests {
                 ])
                 for case .call(let server, _, _, _, let ticket) in context.outputs
                 where !silent.contains(server) {
-                    context.complete(.called(ticket, .success(report(of: server).encoded)))
+                    context.deliverResponse(.peerResponse(ticket, .success(report(of: server).encoded)))
                 }
                 for case .call(1, .stopPermit, _, _, let ticket) in context.outputs {
                     let response = permits.map { StopPermitCall.Response(permits: $0).encoded }
-                    context.complete(.called(ticket, response))
+                    context.deliverResponse(.peerResponse(ticket, response))
                 }
                 for case .replicas(.host(let command)) in context.outputs {
                     if case .stopForRebuild = command { return (.stop, second) }

@@ -21,7 +21,7 @@ struct ShutdownGateTests {
     func absentVoter() throws {
         let server = try StoppingServer(down: [3])
         #expect(server.stop(seconds: 20) == nil)
-        server.context.observe(.connected(3))
+        server.context.updateView(.connected(3))
         server.lagging = [3]
         #expect(server.pass() == nil)
         server.lagging = []
@@ -110,9 +110,9 @@ struct ShutdownGateTests {
         server.phases = [2: .success(.waiting), 4: .success(.checking)]
         #expect(server.stop() == nil)
         server.phases[5] = .success(.leaving)
-        server.context.observe(.relayed([3: []]))
+        server.context.updateView(.relayedLeaders([3: []]))
         #expect(server.pass() == nil)
-        server.context.observe(.relayed([:]))
+        server.context.updateView(.relayedLeaders([:]))
         #expect(server.pass() == .allStopping)
     }
 

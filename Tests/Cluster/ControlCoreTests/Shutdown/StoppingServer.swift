@@ -49,12 +49,12 @@ final class StoppingServer {
         for other in UInt32(2)...5 {
             let store = StoreID(rawValue: UInt128(other))
             state.apply(.server(.admit(store: store, name: "s\(other)", silent: nil)))
-            if !down.contains(other) { context.observe(.connected(other)) }
+            if !down.contains(other) { context.updateView(.connected(other)) }
         }
         let partitions = [ReplicaSet(voters: voters)]
         state.apply(.topic(.create(id: topic, name: "logs", partitions: partitions, settings: [])))
-        context.observe(.state(state))
-        context.observe(.report(.metadataVoters([1, 2, 3, 4, 5])))
+        context.updateView(.state(state))
+        context.updateView(.report(.metadataVoters([1, 2, 3, 4, 5])))
     }
 
     /// The phase that the server tells the others.
@@ -79,7 +79,7 @@ final class StoppingServer {
             context.outputs = []
             for case .log(let notice) in outputs { reasons += notice.fields.map { $0.value } }
             for case .call(let server, let kind, _, _, let ticket) in outputs {
-                context.complete(.called(ticket, answer(kind, of: server)))
+                context.deliverResponse(.peerResponse(ticket, answer(kind, of: server)))
             }
             while context.resumeWaits() {}
         }

@@ -30,7 +30,7 @@ struct ClusterViewTests {
 
     /// The view of server 1, in which server 2 leads the group and server 3 is connected too.
     private func view(at now: Int64 = 0, after changes: ViewChange...) -> ClusterView {
-        var view = ClusterView(own: 1, at: now)
+        var view = ClusterView(localServer: 1, at: now)
         let first: [ViewChange] = [
             .state(state), .connected(2), .connected(3), .note(.leader(note(1)), from: 2),
         ]
@@ -45,7 +45,7 @@ struct ClusterViewTests {
         var cluster = state
         cluster.apply(.topicCreated(id: group.topic, name: "logs", partitionCount: 1, settings: []))
         cluster.apply(.topicDeleted(id: group.topic))
-        let view = view(after: .state(cluster), .forget([group]), .note(.leader(note(2)), from: 2))
+        let view = view(after: .state(cluster), .groupsDeleted([group]), .note(.leader(note(2)), from: 2))
         #expect(view.leader(of: group) == nil)
         #expect(view.inSync(of: group) == nil)
     }
@@ -75,36 +75,36 @@ struct ClusterViewTests {
         "a server that disconnects without notice is expected to return, but only for a short time")
     func expected() {
         var view = view()
-        #expect((1...3).allSatisfy { view.isExpected($0, at: 50_000) })
+        #expect((1...3).allSatisfy { view.isPresumedAlive($0, at: 50_000) })
         view.apply(.disconnected(2), at: 50_000)
-        let end = 50_000 + ClusterView.returnTime
-        #expect(view.isExpected(2, at: end - 1))
-        #expect(!view.isExpected(2, at: end))
-        #expect(view.isExpected(3, at: end))
+        let end = 50_000 + ClusterView.reconnectGracePeriod
+        #expect(view.isPresumedAlive(2, at: end - 1))
+        #expect(!view.isPresumedAlive(2, at: end))
+        #expect(view.isPresumedAlive(3, at: end))
     }
 
     @Test("a server that announces its shutdown and then disconnects is not expected to return")
     func stopped() {
         var view = view(after: .note(.stopping, from: 2))
-        #expect(view.isExpected(2, at: 0))
+        #expect(view.isPresumedAlive(2, at: 0))
         view.apply(.disconnected(2), at: 0)
-        #expect(!view.isExpected(2, at: 0))
+        #expect(!view.isPresumedAlive(2, at: 0))
         view.apply(.connected(2), at: 1)
         view.apply(.disconnected(2), at: 2)
-        #expect(view.isExpected(2, at: 2))
+        #expect(view.isPresumedAlive(2, at: 2))
     }
 
     @Test(
         "a server's unreachable time counts from its first disconnect, and ends when it reconnects")
     func silence() {
         var view = view(at: 5)
-        #expect(view.silence(of: 1, at: 10) == nil && view.silence(of: 2, at: 10) == nil)
-        #expect(view.silence(of: 4, at: 10) == 5, "it was never there")
+        #expect(view.disconnectedTime(of: 1, at: 10) == nil && view.disconnectedTime(of: 2, at: 10) == nil)
+        #expect(view.disconnectedTime(of: 4, at: 10) == 5, "it was never there")
         view.apply(.disconnected(2), at: 10)
         view.apply(.disconnected(2), at: 30)
-        #expect(view.silence(of: 2, at: 30) == 20)
+        #expect(view.disconnectedTime(of: 2, at: 30) == 20)
         view.apply(.connected(2), at: 30)
-        #expect(view.silence(of: 2, at: 30) == nil)
+        #expect(view.disconnectedTime(of: 2, at: 30) == nil)
     }
 
     @Test("a server may not lead while it is disconnected, out of disk space or in maintenance")
@@ -112,7 +112,7 @@ struct ClusterViewTests {
         #expect(view().leaderPolicy == LeaderPolicy(eligible: [1, 2, 3], isMoving: false))
         #expect(view(after: .disconnected(3)).leaderPolicy.eligible == [1, 2])
         #expect(view(after: .report(.diskIsFull(true))).leaderPolicy.eligible == [2, 3])
-        #expect(view(after: .note(.room(isFull: true), from: 2)).leaderPolicy.eligible == [1, 3])
+        #expect(view(after: .note(.diskState(isFull: true), from: 2)).leaderPolicy.eligible == [1, 3])
         var cluster = state
         cluster.apply(.server(.setMode(2, .maintenance)))
         #expect(view(after: .state(cluster)).leaderPolicy.eligible == [1, 3])
@@ -122,20 +122,20 @@ struct ClusterViewTests {
         cluster.apply(.topic(.create(id: group.topic, name: "a", partitions: [here], settings: [])))
         cluster.apply(.topic(.place(id: group.topic, partition: 0, assignment: 1, there)))
         #expect(view(after: .state(cluster)).leaderPolicy.isMoving)
-        let capacity = ViewChange.note(.capacity(ServerCapacity()), from: 2)
+        let capacity = ViewChange.notification(.capacity(ServerCapacity()), from: 2)
         #expect(view(after: capacity).leaderPolicy == view().leaderPolicy)
     }
 
     @Test("a server learns from other servers which partitions an unreachable server leads")
     func relayed() {
-        var view = view(after: .disconnected(3), .relayed([3: [note(2, inSync: [2, 3])]]))
+        var view = view(after: .disconnected(3), .relayedLeaders([3: [note(2, inSync: [2, 3])]]))
         #expect(view.leader(of: group)?.server == 3 && view.inSync(of: group) == [2, 3])
-        #expect(view.isExpected(3, at: 2 * ClusterView.returnTime))
+        #expect(view.isPresumedAlive(3, at: 2 * ClusterView.reconnectGracePeriod))
         var later = view
         later.apply(.note(.leader(note(3)), from: 2), at: 0)
         #expect(later.leader(of: group)?.server == 2)
         view.apply(.connected(3), at: 0)
-        #expect(!view.isRelayed(3))
+        #expect(!view.isReachableIndirectly(3))
     }
 
     @Test("a server that has joined the cluster is no longer listed among the refused servers")

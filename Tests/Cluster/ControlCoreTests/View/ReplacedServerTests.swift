@@ -7,14 +7,15 @@ import Testing
 
 @Suite("Replaced servers")
 struct ReplacedServerTests {
-    /// The view of server 1 after server 3 has taken the name of server 2, and some further changes.
+    /// The view of server 1 after server 3 has taken the name of server 2, and some further
+    /// changes.
     private func makeView(_ changes: [ServerChange] = []) -> ClusterView {
         var state = ClusterState()
         state.apply(.server(.found(store: StoreID(rawValue: 100), name: "a")))
         state.apply(.server(.admit(store: StoreID(rawValue: 200), name: "b", silent: nil)))
         state.apply(.server(.admit(store: StoreID(rawValue: 300), name: "b", silent: 2)))
         for change in changes { state.apply(.server(change)) }
-        var view = ClusterView(own: 1, at: 0)
+        var view = ClusterView(localServer: 1, at: 0)
         view.apply(.state(state), at: 0)
         return view
     }
@@ -39,7 +40,7 @@ struct ReplacedServerTests {
         view.apply(.disconnected(2), at: 100_000)
         #expect(replaced(in: view, at: 129_999) == [])
         #expect(replaced(in: view, at: 130_000) == [2])
-        view.apply(.relayed([2: []]), at: 130_000)
+        view.apply(.relayedLeaders([2: []]), at: 130_000)
         #expect(replaced(in: view, at: 130_000) == [])
     }
 }

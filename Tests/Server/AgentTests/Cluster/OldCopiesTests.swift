@@ -103,7 +103,7 @@ struct OldCopiesTests {
             directories[index].lineage.add(directories[index].present)
             var controller = Judge()
             controller.learn(recorded, upTo: recorded.count - 1)
-            guard controller.judge.judge(directories[index].identity) == nil else { return }
+            guard controller.judge.validate(directories[index].identity) == nil else { return }
             // Some requests are lost.
             guard tells || Bool.random(using: &random) else { return }
             let last = recorded[recorded.count - 1].incarnation
@@ -122,10 +122,10 @@ struct OldCopiesTests {
                     let known = recorded[judges[index].known]
                     let isOld = !directory.starts.contains(known)
                     let other = directory.identity
-                    let isDismissed = judges[index].judge.dismissal(of: other) != nil
+                    let isDismissed = judges[index].judge.permanentRefusal(of: other) != nil
                     check(isDismissed || !isOld, "an old copy is not told to stop")
                     check(!isDismissed || isOld, "a directory with all starts is told to stop")
-                    let refusal = judges[index].judge.judge(other)
+                    let refusal = judges[index].judge.validate(other)
                     check(refusal != nil || !isOld, "an old copy may connect")
                     if isOld { refusalCount += 1 }
                     let isLatest = directory.starts.contains(recorded[recorded.count - 1])
@@ -136,8 +136,8 @@ struct OldCopiesTests {
                         "the latest directory may not connect")
                     guard refusal == nil else { continue }
                     judges[index].accepted.insert(directory.copy)
-                    judges[index].judge.opened(to: other)
-                    judges[index].judge.closed(to: other)
+                    judges[index].judge.connectionOpened(to: other)
+                    judges[index].judge.connectionClosed(to: other)
                 }
             }
         }

@@ -28,15 +28,15 @@ struct PeerAddressResolverTests {
     private func address(_ members: [ClusterMember], stated: String?, told: String? = nil)
         -> String?
     {
-        var book = PeerAddressResolver()
-        book.setMembers(members)
+        var resolver = PeerAddressResolver()
+        resolver.setGossipMembers(members)
         if let stated {
             let start = StartID(incarnation: 5, mark: 5)
-            book.setNamed(
+            resolver.setClusterMembers(
                 [PeerServer(number: 2, store: 2, address: stated, start: start)], lastServer: 2)
         }
-        if let told { book.introduced = [PeerServer(number: 2, store: 2, address: told)] }
-        return book.servers(of: Self.cluster, besides: 1).last?.address
+        if let told { resolver.connectedPeers = [PeerServer(number: 2, store: 2, address: told)] }
+        return resolver.servers(of: Self.cluster, besides: 1).last?.address
     }
 
     @Test("are reached where they say, then where gossip sees them, then where they started")
@@ -66,14 +66,14 @@ struct PeerAddressResolverTests {
 
     @Test("include servers that are newer than the state, but no removed or foreign ones")
     func newerServers() {
-        var book = PeerAddressResolver()
-        book.setNamed([PeerServer(number: 2, store: 2, address: "two")], lastServer: 3)
-        book.setMembers([
+        var resolver = PeerAddressResolver()
+        resolver.setClusterMembers([PeerServer(number: 2, store: 2, address: "two")], lastServer: 3)
+        resolver.setGossipMembers([
             member(5, at: "five"), member(1, at: "own"), member(3, at: "removed"),
             member(6, at: "foreign", of: StoreID(rawValue: 8)),
         ])
-        book.introduced = [PeerServer(number: 4, store: 4, address: "four")]
+        resolver.connectedPeers = [PeerServer(number: 4, store: 4, address: "four")]
         #expect(
-            book.servers(of: Self.cluster, besides: 1).map(\.address) == ["two", "four", "five"])
+            resolver.servers(of: Self.cluster, besides: 1).map(\.address) == ["two", "four", "five"])
     }
 }
