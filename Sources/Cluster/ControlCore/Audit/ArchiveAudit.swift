@@ -9,14 +9,14 @@ internal import Records
 internal import Replication
 
 /// Schedules the checks for objects that are missing from the bucket.
+/// The audit also tells the local replicas about the lost objects that the metadata log records.
 ///
-/// It also tells this server's replicas about the losses that the metadata log has recorded.
-///
-/// The controller checks all logs as often as it deletes unreferenced objects, and after any sign
-/// that the bucket has lost many objects. It rechecks a log with a recorded loss until the loss is
-/// repaired. Every server also checks the logs in which its replicas have found a lost object.
+/// The controller checks all logs periodically, at the same interval as the deletion of
+/// unreferenced objects. It also checks all logs after any sign that the bucket has lost many
+/// objects. It rechecks a log with a recorded loss until the loss is repaired. Every server also
+/// checks the logs in which its replicas have found a lost object.
 final class ArchiveAudit {
-    /// The parts of the cluster state whose change triggers an audit of all archives.
+    /// The parts of the cluster state that trigger a check of all logs when they change.
     private struct AuditTriggers {
         /// The random number that identifies the cluster's bucket.
         let token: UInt64?

@@ -10,7 +10,8 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// Checks the archives of logs against the bucket, and records the findings in the metadata log.
+/// Checks that the bucket still has the objects that logs have uploaded, and records lost objects
+/// in the metadata log.
 ///
 /// ```
 /// ask the replicas for their archive states ─▶ inspect the objects of the leader's state
@@ -46,7 +47,7 @@ final class ArchiveChecks {
 
     private let context: ControlContext
     private let proposals: Proposals
-    /// Tells which features all servers of the cluster support.
+    /// Tells which features the cluster's feature level allows.
     private let gate: FeatureGate
 
     init(_ context: ControlContext, _ proposals: Proposals, _ gate: FeatureGate) {
@@ -155,8 +156,7 @@ final class ArchiveChecks {
     }
 
     /// Confirms that objects are really lost, and were not deleted on purpose during the check.
-    ///
-    /// It asks the log's leader for its archive state again. If that state has changed since the
+    /// The log's leader is asked for its archive state again. If that state has changed since the
     /// inspection, the log is inspected again.
     private func confirmLoss(
         _ inventory: ArchiveInventory, for earlier: Verdict, pass: Int,

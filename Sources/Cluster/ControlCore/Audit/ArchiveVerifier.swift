@@ -90,7 +90,7 @@ package final class ArchiveVerifier {
         .run(then: completion)
     }
 
-    /// Sums up the results for single logs in the report for the operator.
+    /// Combines the results of the checked logs into a report for the operator.
     private func report(of verdicts: [ArchiveChecks.Verdict]) -> Report {
         var report = Report()
         for verdict in verdicts {

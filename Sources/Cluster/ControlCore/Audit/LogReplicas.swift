@@ -6,7 +6,7 @@ internal import CommitLog
 internal import HostCore
 internal import Records
 
-/// The replicas of one log, as their servers have described them.
+/// The offsets and archive states that the replicas of one log have reported.
 struct LogReplicas {
     /// The servers with a replica, ascending.
     let servers: [UInt32]

@@ -11,8 +11,9 @@ internal import Replication
 /// Decides whether this server may write to its bucket, and tracks the failures of bucket
 /// operations.
 ///
-/// The cluster's identity object, by which it recognizes its bucket, must be in the bucket. Also,
-/// no other cluster may have written to or claimed this cluster's folder in the bucket.
+/// Writing has two conditions. The bucket must contain the cluster's identity object, which proves
+/// that it is the right bucket. And no other cluster may have written to or claimed this cluster's
+/// folder (key prefix) in the bucket.
 final class BucketMonitor {
     /// The kinds of bucket operations whose failures are tracked separately.
     ///
@@ -30,7 +31,7 @@ final class BucketMonitor {
         var token: UInt64?
         /// Whether another cluster has written to or claimed this cluster's folder.
         var isDisputed: Bool
-        /// The restore that filled this cluster, if any.
+        /// The restore point from which this cluster was restored, if any.
         var origin: Ownership.Origin?
     }
 
@@ -42,12 +43,12 @@ final class BucketMonitor {
     let identity: BucketIdentity
     private let context: ControlContext
     private let metadata: MetadataLog
-    /// Tells which features all servers of the cluster support.
+    /// Tells which features the cluster's feature level allows.
     private let gate: FeatureGate
     private let disputeDetector: FolderDisputeDetector
     private let maintenance: BucketFolderMaintenance
-    /// The token (random id) of the bucket in which this server last found that no other cluster
-    /// uses this cluster's folder.
+    /// The bucket's token (random id) at the last check that found no other cluster in this
+    /// cluster's folder.
     private var checkedToken: UInt64?
     /// The folder's status at the last call of `updateUploadPermit()`, for detecting changes.
     private var lastStatus: FolderStatus?
@@ -191,9 +192,9 @@ final class BucketMonitor {
 
     /// Checks whether another cluster uses this cluster's bucket folder, if that check is due.
     ///
-    /// Normally the controller checks before each restore point. This method covers the other
-    /// cases: a server checks before its first upload, and the controller keeps checking while it
-    /// makes no restore points because of a restore or a dispute over the folder.
+    /// Normally the controller checks before each restore point. This method covers two other
+    /// cases. Every server checks before its first upload. And the controller checks while a
+    /// restore or a conflict with another cluster suspends restore points.
     private func checkForDisputeIfDue(then completion: @escaping Completion<Void>) {
         recordOutcome(nil, of: .identity)
         let arePointsSuspended = remote.isDisputed || remote.restoration != nil

@@ -9,7 +9,7 @@ internal import Faults
 internal import HostCore
 internal import Replication
 
-/// Runs sweeps, which delete unreferenced objects from the bucket.
+/// Collects the bucket's garbage: each run, called a sweep, deletes unreferenced objects.
 ///
 /// A sweep first chooses what to delete; no restore point is made during that time. It then deletes
 /// log by log. A deposed controller may continue deleting, since an unreferenced object never
@@ -27,8 +27,8 @@ final class BucketSweeper {
     private enum Listing {
         /// These clusters use objects in the folder, so nothing may be deleted.
         case usedByOthers([StoreID])
-        /// The logs that have objects in the folder, and the `BucketSweep` with the retained
-        /// restore points loaded.
+        /// The logs that have objects in the folder, and the sweep, which has read the retained
+        /// restore points.
         case logs([LogID], BucketSweep)
     }
 
@@ -40,8 +40,8 @@ final class BucketSweeper {
     ///
     /// A blocked sweep is retried after the next restore point.
     private(set) var isBlockedByOtherClusters = false
-    /// For each log, its oldest retained archive state when its unreferenced objects were last
-    /// deleted.
+    /// For each log, the archive state of the oldest retained restore point at the log's last
+    /// sweep.
     ///
     /// A log is skipped while that state is unchanged, so an idle log causes no bucket requests.
     private var lastSweptStates: [LogID: ArchiveState] = [:]
@@ -50,8 +50,8 @@ final class BucketSweeper {
     /// The logs that had objects in the bucket during the last sweep, but belonged to no known
     /// topic.
     ///
-    /// Their objects are deleted one sweep later. A running copy of this cluster may have uploaded
-    /// them, and the delay gives that copy time to reveal itself with a restore point.
+    /// Their objects are deleted one sweep later. A running clone of this cluster may have uploaded
+    /// the objects. During the delay, the clone writes a restore point, which stops all deletions.
     private var orphans: Set<LogID> = []
     /// For each log that has recently lost objects, the number of the last restore point that may
     /// still refer to the lost objects.
@@ -216,7 +216,7 @@ final class BucketSweeper {
 
     /// Whether deletions are suspended for a log because it has recently lost objects.
     ///
-    /// They resume once a restore point is new enough to refer to the replacement objects.
+    /// Deletions resume once a restore point refers to the objects that replace the lost ones.
     private func isSuspendedAfterLoss(_ log: LogID, from sweep: BucketSweep) -> Bool {
         lastPointWithLoss[log].map { !sweep.knowsPoint(after: $0) } ?? false
     }

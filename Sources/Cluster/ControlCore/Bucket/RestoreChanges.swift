@@ -19,7 +19,7 @@ package final class RestoreChanges {
     private let context: ControlContext
     private let proposals: Proposals
     private let monitor: BucketMonitor
-    /// Tells which features all servers of the cluster support.
+    /// Tells which features the cluster's feature level allows.
     private let gate: FeatureGate
 
     init(
@@ -90,8 +90,8 @@ package final class RestoreChanges {
 
     /// Tells other clusters that this cluster no longer needs their objects for an aborted restore.
     ///
-    /// A restore writes a marker object (an heir marker) into each bucket folder that it reads
-    /// from. The marker keeps that folder's cluster from deleting objects. This method removes the
+    /// A restore writes a marker object into each bucket folder that it reads from. While the
+    /// marker exists, the cluster that owns the folder deletes no objects. This method removes the
     /// markers from all folders whose objects this cluster does not need.
     private func removeHeirMarkers(then completion: @escaping Completion<Void>) {
         guard monitor.isVerified else { return completion(.success(())) }
@@ -181,10 +181,11 @@ package final class RestoreChanges {
         }
     }
 
-    /// Protects the objects of a restore point from deletion, on behalf of the cluster `heir`.
+    /// Protects the objects of a restore point from deletion, because the cluster `heir` restores
+    /// it.
     ///
-    /// It writes a marker into every bucket folder with such objects, and then checks that the
-    /// restore point still exists. Garbage collection (a sweep) works in the opposite order: it
+    /// This method writes a marker into every bucket folder with such objects, and then checks that
+    /// the restore point still exists. Garbage collection (a sweep) works in the opposite order: it
     /// deletes expired restore points, and then looks for markers. So every sweep either sees the
     /// markers or keeps the restore point's objects.
     private static func protectObjects(_ source: RestoreSource, for heir: StoreID, in bucket: any Bucket)
@@ -226,8 +227,9 @@ package final class RestoreChanges {
                 let log = LogID(topic: topic.id, partition: UInt32(number))
                 let known = max(
                     Term(topic.initialTerm), context.view.leader(of: log.group)?.term ?? .zero)
-                // Exceed the assignment number that an earlier restore attempt chose: aborting that
-                // attempt gives the partition that number.
+                // An earlier restore attempt may have chosen an assignment number for the
+                // partition. Aborting that attempt makes its number current, so choose a higher
+                // one.
                 let last = max(placement.assignment, earlier[log] ?? 0)
                 seeds.append(
                     source.seed(

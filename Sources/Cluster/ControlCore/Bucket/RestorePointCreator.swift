@@ -10,10 +10,10 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// Makes restore points on the controller; the work for one restore point is called a round.
+/// Creates restore points periodically while this server is the controller.
 ///
-/// In a round, the controller asks each log's leader for the log's archive state, which tells what
-/// is in the bucket. It asks in three passes:
+/// For each restore point, the controller asks each log's leader for the log's archive state, which
+/// tells what is in the bucket. It asks in three passes:
 ///
 /// ```
 /// check the bucket ─▶ pass 1: consumer group logs, for committed offsets
@@ -22,9 +22,9 @@ internal import Replication
 ///                  ─▶ add the cluster state ─▶ commit the number ─▶ upload ─▶ commit as retained
 /// ```
 ///
-/// Each step sees everything that was committed before the step began. So if a restore brings back
-/// an offset that was committed in a transaction, it also brings back the transaction's outcome
-/// (its decision or its markers) and the records written before that offset commit.
+/// Each step sees everything that was committed before the step began. Suppose that a restore
+/// brings back an offset that was committed in a transaction. The restore then also brings back the
+/// transaction's outcome, and the records that were written before the offset commit.
 final class RestorePointCreator {
     private enum Phase {
         case idle
@@ -47,8 +47,8 @@ final class RestorePointCreator {
     /// The number of restore points that a server makes after startup without deleting any
     /// unreferenced objects.
     ///
-    /// The delay protects against a cloned cluster: the clone notices a restore point of the
-    /// running original before it deletes anything.
+    /// The delay matters if this cluster is a clone and the original still runs. The clone then
+    /// notices a restore point of the original before it deletes anything.
     private static let pointsBeforeSweep = 3
 
     private static let groupsMoving = Fault(.unreachable, "the consumer groups are being moved")
@@ -234,9 +234,9 @@ final class RestorePointCreator {
         }
     }
 
-    /// The values that stay the same while one restore point is made.
+    /// One attempt to create a restore point, with its term and its time limit.
     private struct Attempt {
-        /// The controller's term; a change of term fails the restore point.
+        /// The controller's term; the attempt fails if the term changes.
         let term: Term
         /// The time of the restore point.
         let time: Timestamp
@@ -252,7 +252,7 @@ final class RestorePointCreator {
     private struct Pass {
         /// A random number by which the leaders recognize repeated requests of this pass.
         let id: UInt64
-        /// The values that all three passes of the restore point share.
+        /// The attempt to which this pass belongs.
         let attempt: Attempt
         /// When this pass began, in milliseconds of the monotonic clock.
         let began: Int64
@@ -319,7 +319,8 @@ final class RestorePointCreator {
             ? pass.deadline : pass.began + Self.untieredLogTimeout
         guard !missing.isEmpty, now < deadline || !pass.hasPolled else {
             // Fail if the consumer groups have moved to the groups topic since the previous restore
-            // point. That restore point has no state to reuse for a silent leader of the new topic.
+            // point. If a leader of that topic has not responded, the previous restore point has no
+            // state to use instead.
             let hasMoved = earlier.contains { $0.log.group == .consumerGroups }
             guard !hasMoved || !missing.contains(where: { $0.log.topic == GroupsTopic.id }) else {
                 return completion(.failure(Self.groupsMoving))
@@ -334,7 +335,7 @@ final class RestorePointCreator {
 
     /// Asks the leaders once for the log states that are still missing.
     ///
-    /// It then waits for the backoff delay, unless all `totalCount` states have arrived.
+    /// This method then waits for the backoff delay, unless all `totalCount` states have arrived.
     private func requestRows(
         of missing: [IncludedLog], for pass: Pass, totalCount: Int,
         then resume: @escaping (Pass) -> Void

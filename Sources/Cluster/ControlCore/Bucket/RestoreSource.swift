@@ -13,18 +13,19 @@ internal import Records
 struct RestoreSource: Sendable {
     /// The amount that is added to a partition's assignment number for its restored replica.
     ///
-    /// The gap keeps the number ahead even if the partition is reassigned during the restore.
+    /// With this gap, the restored replica has the highest number even if the partition is
+    /// reassigned during the restore.
     private static let assignmentGap: UInt32 = 32
 
     let point: RestorePoint
     /// The state of each log in the restore point.
     ///
-    /// Consumer group logs appear twice in a restore point; this holds their later state.
+    /// A restore point has two states of each consumer group log. The later state is used here.
     let rows: [LogID: RestorePointRow]
 
     /// For each log, the serial (upload number) of its manifest in the previous restore point.
     ///
-    /// It is empty unless that restore point was read.
+    /// The dictionary is empty unless that restore point was read.
     var earlierManifests: [LogID: ObjectReference.Serial] = [:]
     /// The missing records of the logs that a recovery has checked.
     var losses: [LogID: RestorePlan.Loss] = [:]
@@ -89,8 +90,8 @@ struct RestoreSource: Sendable {
     /// Whether objects in a replica's latest manifest may already have been deleted from the
     /// bucket.
     ///
-    /// Deletion spares the objects of a log's oldest manifest among the retained restore points. It
-    /// also spares the objects of all later manifests.
+    /// Garbage collection keeps the objects of the oldest manifest that a retained restore point
+    /// has for the log. It also keeps the objects of all later manifests.
     func mayHaveDeletedObjects(of replica: SurvivingReplica) -> Bool {
         let log = LogID(replica.group)
         guard let upload = replica.latestUpload, let newest = rows[log]?.state?.manifest.serial else {

@@ -14,9 +14,9 @@ internal import TransactionCore
 
 /// The records that a restore copies into one partition of the internal groups topic.
 ///
-/// These are committed offsets, the start offsets of share groups, and transactions that are being
-/// committed or aborted. Group members, pending offsets and other transactional ids are left out,
-/// because they belong to clients of the lost cluster.
+/// The records hold committed offsets, the start offsets of share groups, and transactions that are
+/// being committed or aborted. Group members, pending offsets and other transactional ids are left
+/// out, because they belong to clients of the lost cluster.
 struct RestoredGroupRecords {
     private typealias KeyValue = (key: [UInt8], value: [UInt8]?)
 

@@ -13,8 +13,8 @@ internal import Replication
 
 /// Builds the initial log (the seed) of one restored partition from a restore point.
 ///
-/// It runs before any replica opens the log. Uploaded segments stay in the bucket; only the later
-/// entries, which are in tail objects, are copied to the disk.
+/// The builder runs before any replica opens the log. Uploaded segments stay in the bucket; only
+/// the later entries, which are in tail objects, are copied to the disk.
 ///
 /// ```
 /// reset to the end of the segment objects ─▶ append the entries of the tail objects
@@ -22,8 +22,8 @@ internal import Replication
 /// ```
 ///
 /// Entries keep their indexes, so the new log can use the restore point's manifest, and nothing is
-/// uploaded again. If objects are lost, the builder writes a new manifest in which their offsets
-/// have no records.
+/// uploaded again. If objects are lost, the builder writes a new manifest, which has a gap at the
+/// lost offsets.
 struct RestoredLogBuilder: Sendable {
     /// The partition to build, with the assignment number and the term of its first replica.
     let seed: Restoration.Seed
@@ -161,8 +161,9 @@ struct RestoredLogBuilder: Sendable {
 
     /// Writes a manifest of the objects that still exist, and returns the new archive state.
     ///
-    /// Tail objects hold the entries after the last uploaded segment. If one is lost, the manifest
-    /// lists none of them, and the replica's first upload writes those entries again.
+    /// Tail objects hold the entries after the last uploaded segment. If one tail object is lost,
+    /// the manifest lists no tail objects, and the replica's first upload writes those entries
+    /// again.
     private func writeManifestWithoutLostObjects(_ inventory: ArchiveInventory, in bucket: any Bucket) throws(Fault)
         -> ArchiveState
     {

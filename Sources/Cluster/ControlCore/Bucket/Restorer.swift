@@ -36,7 +36,7 @@ final class Restorer {
     private let metadata: MetadataLog
     private let monitor: BucketMonitor
     private let reconciler: ReplicaReconciler
-    /// Tells which features all servers of the cluster support.
+    /// Tells which features the cluster's feature level allows.
     private let gate: FeatureGate
     private var phase = Phase.ready
     /// The restore point of the running restore, once it has been read from the bucket.

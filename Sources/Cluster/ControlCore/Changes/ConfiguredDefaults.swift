@@ -60,7 +60,7 @@ final class ConfiguredDefaults {
         beginCommittingOverrides()
     }
 
-    /// Delays each new topic default that must not apply to existing topics.
+    /// Keeps each old topic default in effect if its new value must not apply to existing topics.
     ///
     /// Also logs a warning if the new defaults shorten the retention of existing topics.
     private func beginChange(from last: TopicDefaults, to configured: TopicDefaults) throws(Fault) {

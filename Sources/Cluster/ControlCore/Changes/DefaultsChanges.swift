@@ -7,9 +7,9 @@ internal import Records
 
 /// Changes the topic defaults of a cluster.
 ///
-/// The metadata event replaces all defaults at once. So that concurrent changes of different
-/// defaults are all kept, only the controller proposes the event. It does so for one change at a
-/// time, from its latest state.
+/// The metadata event replaces all defaults at once. Two concurrent events would overwrite each
+/// other, so only the controller proposes the event. The controller handles one change at a time,
+/// and starts from its latest state.
 ///
 /// No other event is committed between computing the change and committing it. A topic therefore
 /// either exists before the change, or is created after it. An existing topic keeps the old values

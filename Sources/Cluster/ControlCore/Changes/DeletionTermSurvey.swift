@@ -84,9 +84,9 @@ struct DeletionTermSurvey {
     ///
     /// The bound need not cover the terms of known leaders, which the caller adds.
     ///
-    /// A majority of the voters knows each leader's term. If fewer voters have reported, a majority
-    /// recovery may have raised the term unnoticed. The bound then leaves room for one such
-    /// recovery.
+    /// A majority of the voters knows each leader's term. If fewer voters have reported, this
+    /// server may not know of a recovery that has raised the term. The bound is then high enough to
+    /// cover one such recovery.
     private func highestTerm(of topic: ClusterState.Topic, _ reportedTerms: TermsByGroup) -> Term {
         topic.placements.enumerated().flatMap { number, placement -> [Term] in
             let group = RaftGroupID(topic: topic.id, partition: number)

@@ -5,8 +5,7 @@ package import Completions
 internal import Faults
 internal import HostCore
 
-/// Sets replication throttles, and tells this server's replicas the resulting limit on their copy
-/// rate.
+/// Sets replication throttles, and tells the local replicas how fast they may copy records.
 package final class ThrottleChanges {
     /// The range to which a throttle is clamped, in bytes a second.
     ///

@@ -4,7 +4,7 @@ package import ClusterCore
 package import Faults
 internal import HostCore
 
-/// The checks of new and changed topics that depend on the cluster's servers.
+/// Validates new and changed topics against the cluster's servers and their limits.
 struct TopicChecks {
     private let context: ControlContext
 
@@ -118,7 +118,7 @@ struct TopicChecks {
     /// Whether the controller must validate a change of topic settings again before committing it.
     ///
     /// The validity of some settings depends on the topic's other settings. The proposing server
-    /// may have missed a change of those.
+    /// may have missed a change of those other settings.
     static func needsRevalidation(_ event: ClusterEvent) -> Bool {
         guard case .topic(.configure(_, let set, let reset)) = event else { return false }
         return (set.map(\.name) + reset).contains(where: SettingsVerdict.dependsOnOthers)
@@ -166,8 +166,8 @@ struct TopicChecks {
 extension ClusterState {
     /// Throws if a topic with this name exists.
     ///
-    /// Tools that create a topic if it is missing rely on this error taking precedence over any
-    /// other.
+    /// This error must take precedence over all others, because tools that create a missing topic
+    /// rely on it.
     package func checkIsNew(_ name: String) throws(Fault) {
         guard topic(name)?.name.utf8.elementsEqual(name.utf8) == true else { return }
         throw Fault(.topicExists, "topic \(name) already exists")

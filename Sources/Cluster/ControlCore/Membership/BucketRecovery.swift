@@ -84,8 +84,8 @@ struct BucketRecovery {
     /// These topics were created after the last metadata change that the remaining servers know.
     func unknownTopics(in source: RestoreSource?) -> [String] {
         let state = context.state
-        // If the cluster state knows this restore point, any topic that the state lacks was deleted
-        // after the restore point.
+        // If the cluster state lists this restore point, the state is the newer of the two. A topic
+        // that the state lacks was then deleted on purpose.
         guard let point = source?.point, state.remote.isForeign(point.name) else { return [] }
         return point.state.topics.filter { state.topic(id: $0.id) == nil }.map(\.name)
             .filter { !TopicName.isInternal($0) }
@@ -116,8 +116,8 @@ struct BucketRecovery {
             // replica may have downloaded them all, so recover from the replica.
             return !row.isTiered && row.start == row.end ? nil : row
         case .loss, .restoration:
-            // A replica whose term is later than the restore point's is not behind. Either it has
-            // all log entries of the restore point, or a later recovery has restored it.
+            // A replica is not behind if its last entry has a later term than the restore point.
+            // That replica has all entries of the restore point, or comes from a later recovery.
             let areBehind = survivors.allSatisfy {
                 $0.lastTerm < row.lastTerm
                     || $0.lastTerm <= row.term && $0.lastIndex < end.index.previous

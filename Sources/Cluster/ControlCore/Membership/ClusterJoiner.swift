@@ -16,8 +16,7 @@ package final class ClusterJoiner {
     private let gate: FeatureGate
     private let defaults: ConfiguredDefaults
     /// The addresses, named listeners and other properties with which this server has started.
-    ///
-    /// It is `nil` until the metadata log has the `start` event of this process.
+    /// The value is `nil` until the metadata log has the `start` event of this process.
     private var joinedStart: ServerStart?
     /// Whether a proposal that registers the named listeners is in progress.
     private var isRegisteringListeners = false
@@ -180,10 +179,11 @@ package final class ClusterJoiner {
         defaults.finishChange(then: completion)
     }
 
-    /// Gives a cluster of one server its feature level and topic defaults.
+    /// Commits the feature level and the topic defaults of a cluster that has only one server.
     ///
-    /// Raising the level at once may exclude servers on older releases. They could not join anyway,
-    /// since a former standalone server's metadata log may begin with a snapshot.
+    /// Raising the level at once may exclude servers on older releases. Such servers could not join
+    /// anyway: a former standalone server's metadata log may begin with a snapshot, which they
+    /// cannot read.
     private func initializeSingleServerCluster(then completion: @escaping Completion<Void>) {
         guard context.state.servers.count == 1 else { return completion(.success(())) }
         let defaults = context.settings.topicDefaults.entries

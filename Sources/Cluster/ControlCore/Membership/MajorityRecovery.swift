@@ -36,11 +36,10 @@ package final class MajorityRecovery {
         /// The newest restore point, if there is one.
         var point: RestoreSource?
 
-        /// The unopened logs that block a recovery from its beginning, while the servers' metadata
-        /// may still differ.
+        /// The unopened logs that make a recovery fail before it has restored the metadata log.
         ///
-        /// An unconfirmed finding about a partition is left out. The server may lack an open
-        /// replica only because it has not heard of the partition yet.
+        /// A partition's log is left out unless its server has confirmed that the files exist.
+        /// That server's metadata may be too old to include the partition.
         var blockingLogs: [UnopenedLogSearch.FoundLog] {
             unopenedLogs.filter { $0.isConfirmed || $0.log.group == .metadata }
         }
@@ -228,8 +227,7 @@ package final class MajorityRecovery {
 
     /// Searches for unopened log files and reads the newest restore point.
     ///
-    /// - Parameter completion: Receives these results together with the open replicas in
-    ///   `openReplicas`.
+    /// - Parameter completion: Receives these results together with `openReplicas`.
     private func findFilesAndRestorePoint(
         _ openReplicas: ReplicasByGroup, without lost: Set<UInt32>,
         then completion: @escaping Completion<SurvivingData>
@@ -297,7 +295,7 @@ package final class MajorityRecovery {
     /// The restored controller may admit new servers during the recovery, and those need time to
     /// connect.
     ///
-    /// A server that does not connect in time is no error here; `listReplicas` reports it.
+    /// This method succeeds even after a timeout; `listReplicas` reports the missing server.
     private func awaitConnections(
         without lost: Set<UInt32>, then completion: @escaping Completion<Void>
     ) {
@@ -500,7 +498,7 @@ package final class MajorityRecovery {
 }
 
 extension ClusterLosses {
-    /// Corrects this report of losses with a report that was computed later in the recovery.
+    /// Returns this report of losses, corrected by a report from a later step of the recovery.
     ///
     /// A partition is marked as damaged if its newest replica failed between the two reports, so
     /// that it was not restored. A partition is marked as empty if a reassignment removed its last

@@ -6,9 +6,8 @@ internal import HostCore
 internal import Replication
 
 /// Tracks which servers this server connects to or refuses.
-///
-/// It also stores the ids of this server's recent startups, which prove to other servers that the
-/// data directory is not an old copy.
+/// The tracker also stores the ids of this server's recent startups. These ids prove to other
+/// servers that the data directory is not an old copy.
 final class PeerTracker {
     /// Milliseconds for which a removed server stays connected, so that it learns of its removal.
     ///

@@ -16,7 +16,7 @@ package import ClusterCore
 ///
 /// Times are milliseconds of a clock that never jumps.
 package struct PeerValidator: Sendable {
-    /// Another server, as it introduces itself on one connection.
+    /// The identity that another server sends in the handshake of one connection.
     package struct Peer: Sendable, Equatable {
         /// The peer's number; `nil` before its admission.
         package var server: UInt32?
@@ -24,8 +24,8 @@ package struct PeerValidator: Sendable {
         package var store: UInt128
         /// The id of the peer's current startup, which changes with each restart.
         package var start: StartID
-        /// The ids of the peer's recent startups; the cluster state may have any of them as the
-        /// latest.
+        /// The ids of the peer's recent startups; any of them may be the latest in the cluster
+        /// state.
         ///
         /// The list is empty if the peer runs an earlier release.
         package var lineage: [StartID] = []
@@ -73,10 +73,8 @@ package struct PeerValidator: Sendable {
     /// process counts as a copy.
     ///
     /// A shorter overlap may be a restart, since the connections of a dead server take time to
-    /// close. The limit is twice that time.
-    ///
-    /// The connections that the dead server opened close last, after three times
-    /// `PeerSettings.silenceMax`.
+    /// close. They take at most three times `PeerSettings.silenceMax`, and this limit is twice as
+    /// long.
     package static let overlapMax: Int64 = 30_000
     /// Milliseconds for which a refused copy of a data directory is reported.
     package static let copyReportTime: Int64 = 600_000
@@ -126,8 +124,8 @@ package struct PeerValidator: Sendable {
         connections.append(peer)
         if members[number] != nil, genuineProcess(of: peer)?.start == peer.start {
             lastConnected[number] = peer
-            // If this process was refused as a copy, it was in fact a restart. It had only come
-            // before the connections of the previous process closed.
+            // If this process was refused as a copy, it was in fact a restart. The process had
+            // tried to connect while the connections of its predecessor were still open.
             copies.removeAll { $0.peer.server == peer.server && $0.peer.start == peer.start }
         }
         return connections.contains { $0.server == peer.server && $0.start != peer.start }
@@ -170,7 +168,7 @@ package struct PeerValidator: Sendable {
     /// The member that has the peer's server number, if there is one.
     private func member(for peer: Peer) -> PeerServer? { peer.server.flatMap { members[$0] } }
 
-    // MARK: Verdicts
+    // MARK: Accepting and refusing
 
     /// Returns the reason to refuse a peer's connection; `nil` if the peer may connect.
     package mutating func validate(_ peer: Peer, at now: Int64) -> Refusal? {
@@ -243,7 +241,7 @@ package struct PeerValidator: Sendable {
 
     /// Whether a peer runs on an old copy of its data directory.
     ///
-    /// An old copy does not know the server's latest startup that the cluster state records.
+    /// An old copy lacks the id of the server's latest startup, which the cluster state records.
     package func isOldCopy(_ peer: Peer) -> Bool {
         guard !hasAnotherClusterName(peer), let member = member(for: peer),
             member.store == peer.store, let recorded = member.start, peer.start != recorded
@@ -273,7 +271,7 @@ package struct PeerValidator: Sendable {
         }
     }
 
-    /// The record of the peer as a refused copy, if there is one.
+    /// The peer's entry in the list of refused copies, if there is one.
     private func refusedCopy(_ peer: Peer) -> RefusedCopy? {
         copies.first { $0.peer.server == peer.server && $0.peer.start == peer.start }
     }

@@ -10,7 +10,7 @@ internal import Replication
 
 /// During a majority recovery, finds log files on the remaining servers that are not open.
 ///
-/// Such files may have newer records than the open replicas, among which the recovery chooses.
+/// The recovery chooses among the open replicas, but such files may have newer records.
 ///
 /// A server reports only open replicas. An unreported replica may have any records, unless its
 /// server confirms that the replica has no files.
@@ -25,7 +25,7 @@ final class UnopenedLogSearch {
         var log: UnopenedLog
         /// Whether the server has confirmed that the files exist.
         ///
-        /// It is `false` for a server on an earlier release, which cannot be asked.
+        /// The value is `false` for a server on an earlier release, which cannot be asked.
         var isConfirmed = true
     }
 

@@ -44,8 +44,8 @@ final class Controller {
     private var isProposingMaintenance = false
     /// Whether a proposal that records completed reassignments is in progress.
     private var isCompletingReassignments = false
-    /// Whether this server is catching up with the controller's metadata, so that local leaders may
-    /// then change the members of their Raft groups.
+    /// Whether this server is fetching the latest metadata before it lets its partition leaders
+    /// change the members of their Raft groups.
     private var isConfirmingMemberChanges = false
 
     init(
@@ -211,8 +211,8 @@ extension ClusterView {
         let namesakes = state.servers.filter { $0.name == server.name }
         // A server that has replaced its damaged data directory never returns with the old one.
         if namesakes.contains(where: { $0.store == server.store.successor }) { return true }
-        // Otherwise be cautious: the old server may have returned, and be restarting under a new
-        // name.
+        // Otherwise the old server may have come back, and may be restarting under a new name. So
+        // it must also be draining, and must have been unreachable for some time.
         return server.mode == .draining && namesakes.contains { $0.number > server.number }
             && silence >= ServerAdmission.nameTakeoverDelay && !isReachableIndirectly(server.number)
     }

@@ -15,8 +15,8 @@ final class MetadataLog {
     private var replay: ClusterReplay
     /// The local replica's leadership of the metadata log; `nil` while the replica does not lead.
     ///
-    /// `term` is the term in which it leads. `end` is the offset after the records that were
-    /// committed in earlier terms.
+    /// `term` is the term in which the replica leads. `end` is the offset after the records that
+    /// were committed in earlier terms.
     var leadership: (term: Term, end: Offset)?
     private var logStartOffset = Offset.zero
     /// The number of appends that are uncommitted, or committed but not applied yet.
@@ -57,8 +57,8 @@ final class MetadataLog {
 
     /// Whether this server appends changes itself, instead of forwarding them to another server.
     ///
-    /// If this server is the only voter of the metadata log, it need not wait to be elected. Its
-    /// replica queues the appends, or fails them with a reason.
+    /// The only voter of the metadata log need not wait for its election. Its replica queues the
+    /// appends until then, or fails them with an error.
     var appendsLocally: Bool {
         isActiveController || leadership == nil && context.view.controllers == [context.localServer]
     }
@@ -69,7 +69,7 @@ final class MetadataLog {
     /// log.
     var changeRefusal: Fault? { context.failure ?? (leadership == nil ? nil : readFailure) }
 
-    // MARK: Following
+    // MARK: Applying committed records
 
     /// Applies the newly committed records, stopping at the first failure, and publishes the
     /// resulting state.

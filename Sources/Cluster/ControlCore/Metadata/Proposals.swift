@@ -29,7 +29,7 @@ package final class Proposals {
     /// refuse the request.
     typealias Decision = (ClusterState) throws(Fault) -> [ClusterEvent]
 
-    /// A requested metadata change that waits for its turn.
+    /// A requested metadata change that waits in the queue.
     private struct Proposal {
         var decide: Decision
         /// The time until which the proposal waits for a controller.
@@ -51,9 +51,8 @@ package final class Proposals {
     /// commit.
     static let timeout: Int64 = 10_000
     /// Milliseconds by which a queued proposal may exceed its deadline before it is dropped.
-    ///
-    /// By then the caller has given up. A topic that the proposal names may also have been deleted
-    /// and recreated.
+    /// After that time, the caller has timed out. A topic that the proposal names may also have
+    /// been deleted and recreated.
     private static let queueTimeout: Int64 = 20_000
     /// Milliseconds that a controller with a full disk needs to transfer its role to another
     /// server.
@@ -76,7 +75,7 @@ package final class Proposals {
 
     private let context: ControlContext
     private let metadata: MetadataLog
-    /// Knows the servers that were declared lost, and stores the ids of this server's startups.
+    /// Lists the servers that were declared lost, and stores the ids of this server's startups.
     private let peers: PeerTracker
     private var queue: Deque<Proposal> = []
     /// Whether a proposal is being committed; the next proposal waits in the queue.
@@ -354,7 +353,8 @@ package final class Proposals {
     /// Calls `completion` once this server has applied every change that was acknowledged before
     /// the call.
     ///
-    /// Writes nothing, so it works on a full disk.
+    /// This is a read barrier, like Raft's ReadIndex. It needs no append, so it works on a full
+    /// disk.
     package func catchUp(then completion: @escaping (Result<Void, Fault>) -> Void) {
         context.call(context.view.controller ?? context.localServer, CommittedOffsetCall()) { [self] result in
             switch result {
@@ -437,9 +437,9 @@ package final class Proposals {
         _ call: CommitEventCall, of caller: PeerCaller,
         then completion: @escaping Completion<CommitEventCall.Response>
     ) throws(Fault) {
-        // Only the controller commits changes for other servers, so no two servers wait for each
-        // other. The controller also knows the id of the caller's latest recorded startup. It can
-        // therefore detect a caller that runs on an old copy of its data directory.
+        // Only the controller accepts a forwarded change. If other servers forwarded it again, two
+        // servers could wait for each other. The controller also has the latest cluster state, so
+        // it can detect a caller that runs on an old copy of its data directory.
         guard metadata.isActiveController || metadata.changeRefusal != nil && metadata.appendsLocally else {
             throw Fault(.notLeader, "server \(context.localServer) is not the controller")
         }

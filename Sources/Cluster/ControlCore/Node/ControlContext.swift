@@ -40,9 +40,11 @@ final class ControlContext {
     var termAtStart = Term.zero
     /// The topic defaults from before a configuration change; `nil` if no change is pending.
     ///
-    /// They stay in effect until the existing topics have overrides that keep the old values.
+    /// These defaults stay in effect until the existing topics have overrides that keep the old
+    /// values.
     var previousDefaults: TopicDefaults?
-    /// Tracks the terms of deleted topics, so that a recreated topic gets a higher leader epoch.
+    /// Tracks the Raft terms of deleted topics, so that a recreated topic gets a higher leader
+    /// epoch.
     lazy var deletedTerms = DeletedTopicTerms(in: directory, isStandalone: !settings.layout.hasPeers)
 
     /// The callbacks that wait for a condition or a deadline.
@@ -264,7 +266,7 @@ final class ControlContext {
         }
     }
 
-    /// Runs the callback that waits for this response, found by its correlation id.
+    /// Passes a response to the callback that has the response's correlation id.
     func deliverResponse(_ input: ControlInput) {
         switch input {
         case .peerResponse(let correlationID, let result): peerCallbacks.removeValue(forKey: correlationID)?(result)

@@ -14,7 +14,7 @@ package import Replication
 ///                        ┌───────── ControlNode ─────────┐
 ///  requests, peer calls ─▶│ proposals, controller,        │──▶ appends to the metadata log
 ///  committed events ─────▶│ reconciler, admission,        │──▶ commands to replicas, catalog updates
-///  connections, reports ─▶│ recovery                      │──▶ peer calls and notes, replies
+///  connections, reports ─▶│ recovery                      │──▶ peer calls, notifications, replies
 ///                        └───────────────────────────────┘
 /// ```
 ///
@@ -80,15 +80,15 @@ package final class ControlNode {
     private let configuredDefaults: ConfiguredDefaults
     /// Opens, configures and removes local replicas so that they match the cluster state.
     private let reconciler: ReplicaReconciler
-    /// Runs periodic cluster maintenance; most of it only while this server is the controller.
+    /// Runs the cluster's periodic maintenance; most tasks run only on the controller.
     private let controller: Controller
-    /// Delays retention and compaction until the topic settings are confirmed as current.
+    /// Delays retention and compaction until this server has the latest topic settings.
     private let retention: RetentionGate
     /// Decides when a damaged replica may be stopped and rebuilt.
     private let rebuilds: RebuildGate
     /// Tells other servers of this server's leaderships, disk space and clock.
     private let announcer: StatusAnnouncer
-    /// Learns through other servers which partitions an unreachable server leads.
+    /// Asks other servers which partitions an unreachable server leads.
     private let relay: LeaderRelay
     /// Decides whether this server may write to its bucket.
     private let bucketMonitor: BucketMonitor
@@ -212,7 +212,7 @@ package final class ControlNode {
     /// state is incomplete until the next snapshot.
     package var lacksEvents: Bool { metadata.lacksEvents }
 
-    /// Whether this is the only server, so that no peer can know of newer data.
+    /// Whether this server is the only server, so that no peer can have newer data.
     package var isAlone: Bool { context.state.servers.count < 2 && !metadata.lacksEvents }
 
     /// Milliseconds from ``now`` until the next timer is due.
@@ -266,7 +266,7 @@ package final class ControlNode {
 
     /// Runs an operation for a client or another server, and tracks it until it completes.
     ///
-    /// - Parameter reply: Called once, through a ``ControlOutput/reply(_:)``.
+    /// - Parameter reply: Called once, when the runtime performs a ``ControlOutput/reply(_:)``.
     package func request<Value>(
         _ operation: (ControlNode, @escaping Completion<Value>) throws(Fault) -> Void,
         reply: @escaping Completion<Value>
@@ -321,7 +321,7 @@ package final class ControlNode {
     /// then checks callers against the latest list of servers.
     ///
     /// Performing the outputs can be slow, so the runtime also passes in the inputs that arrive
-    /// meanwhile. Otherwise a request could time out although its response has arrived.
+    /// during that work. Otherwise a request could time out although its response has arrived.
     package func beginTurn(following snapshot: LogSnapshot) -> [ControlOutput] {
         applyCommittedEvents(snapshot)
         return takeOutputs()

@@ -31,13 +31,13 @@ package enum ControlOutput {
     /// Run a task on a thread that may block on the bucket, and return the result as
     /// ``ControlInput/bucketResponse(_:_:)``.
     case bucket(BucketTask, CorrelationID)
-    /// Send a one-way message to the listed servers.
+    /// Send a notification, which gets no response, to the listed servers.
     case notify([UInt32], PeerNotification)
     /// Connect to the listed servers, and refuse the `lost` servers.
-    ///
-    /// Every other server number up to `lastServer` belongs to a removed server.
+    /// A server number up to `lastServer` that is in neither list, and is not this server's
+    /// number, belongs to a removed server.
     case peers([PeerServer], lost: Set<UInt32>, lastServer: UInt32)
-    /// The membership file of the data directory was rewritten.
+    /// Take note of the new contents of the data directory's membership file.
     case membership(StoreMembership)
     case log(ControlLogLine)
     /// Run the callback that answers a request.
@@ -81,8 +81,7 @@ package enum ControlInput: Sendable {
 }
 
 /// Work that blocks on the bucket.
-///
-/// It runs on another thread, and so must share no state with the control node.
+/// The task runs on another thread, and so must share no state with the control node.
 package typealias BucketTask = @Sendable (any Bucket) -> Result<any Sendable, Fault>
 
 /// An id that pairs an output of the control node with the input that answers it.

@@ -22,12 +22,12 @@ package struct ControlSettings: Sendable {
     package var metadataSnapshotBytes = 1 << 20
     /// The highest feature level that this server allows its cluster to use.
     package var featureLevelMax = UInt16.max
-    /// Whether a new data directory begins with enforced access rules.
+    /// Whether a server with a new data directory enforces access rules from the start.
     package var enforcesAccessIfNew = false
     /// Whether to postpone reassignments of the consumer groups' internal log until
     /// ``ControlNode/allowGroupLogMoves()`` is called.
     package var postponesGroupLogMoves = false
-    /// The settings of restore points; `nil` for a server without a bucket.
+    /// The bucket's location and restore point settings; `nil` for a server without a bucket.
     package var bucket: RestorePointSettings?
 
     package init(name: String, identity: NodeIdentity, layout: StoreLayout) {
@@ -37,7 +37,7 @@ package struct ControlSettings: Sendable {
     }
 }
 
-/// The settings of restore points.
+/// The settings that control restore points and the deletion of unreferenced bucket objects.
 package struct RestorePointSettings: Sendable, Equatable {
     /// Milliseconds between two restore points, from `remote.point.interval`.
     package var interval: Int64 = 300_000

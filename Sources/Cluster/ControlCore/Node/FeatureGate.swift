@@ -50,7 +50,7 @@ final class FeatureGate {
         }
     }
 
-    /// Throws if the usable feature level is below `needed`; the error message names `feature`.
+    /// Throws if this server may not use the feature level `needed`; the error names `feature`.
     func require(_ needed: UInt16, for feature: String, else code: ErrorCode) throws(Fault) {
         guard level < needed else { return }
         throw Fault(

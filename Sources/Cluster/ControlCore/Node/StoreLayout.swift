@@ -40,7 +40,7 @@ package enum StoreLayout: Sendable {
     /// Translates the outcome of an event in its stored format into the outcome that the proposer
     /// expects.
     ///
-    /// The two differ only when a standalone server reserves producer ids.
+    /// The two outcomes differ only when a standalone server reserves producer ids.
     func outcome(
         of event: ClusterEvent, stored: ClusterEvent, _ outcome: ClusterOutcome
     ) -> ClusterOutcome {

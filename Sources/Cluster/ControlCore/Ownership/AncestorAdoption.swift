@@ -23,8 +23,8 @@ struct AncestorAdoption {
 
     /// Takes over the bucket folders of the clusters that this cluster was restored from.
     ///
-    /// It first waits until those clusters have stopped. It also waits for any other cluster that
-    /// uses their objects, unless the operator has already declared that cluster gone.
+    /// The takeover first waits until those clusters have stopped. It also waits for any other
+    /// cluster that uses their objects, unless the operator has already declared that cluster gone.
     func run(then completion: @escaping Completion<BucketPlan>) {
         let ancestors = remote.ancestors
         let known = ancestors + [context.clusterID] + remote.ownership.releases.map(\.cluster)
@@ -63,13 +63,14 @@ struct AncestorAdoption {
             .run(then: completion)
     }
 
-    /// Returns the records that were left behind by the restores that led to this cluster.
+    /// Returns the records of this cluster's ancestors that no restore has brought into this
+    /// cluster.
     ///
     /// Each restore used a restore point of an earlier cluster. That cluster's records after the
     /// restore point were left behind.
     ///
-    /// - Parameter ownEnds: The offsets up to which this cluster has uploaded its logs. They stand
-    ///   in for a restore point that is unknown.
+    /// - Parameter ownEnds: The offsets up to which this cluster has uploaded its logs. These
+    ///   offsets are used if the restore point of a restore is unknown.
     private static func losses(
         of remote: RemoteState, _ ownEnds: [LogID: Offset], in bucket: any Bucket
     ) throws(BucketError) -> [BucketPlan.Loss] {
@@ -89,7 +90,9 @@ struct AncestorAdoption {
     }
 
     /// Builds the preview for the operator, and takes over the bucket folders if the operator has
-    /// confirmed it, including any loss of records.
+    /// confirmed the takeover.
+    ///
+    /// Throws if records would be lost and the operator has not accepted the loss.
     private func previewOrCommit(
         _ observation: ClusterActivityMonitor.Observation, _ losses: [BucketPlan.Loss],
         then completion: @escaping Completion<BucketPlan>

@@ -39,8 +39,8 @@ package final class BucketChanges {
 
     /// Replaces the cluster's lost bucket with the empty bucket that is configured on this server.
     ///
-    /// Offsets whose records existed only in the old bucket stay in their logs. They are reported
-    /// as lost until the caller deletes them.
+    /// The log start offsets do not change. Records that existed only in the old bucket are
+    /// reported as lost until the caller deletes those records.
     package func replace(_ consent: OperatorConsent, then completion: @escaping Completion<BucketPlan>)
         throws(Fault)
     {
@@ -85,9 +85,9 @@ package final class BucketChanges {
         .run(then: completion)
     }
 
-    // MARK: Giving up
+    // MARK: Abandoning
 
-    /// Ends the tiering of all topics, and forgets the bucket.
+    /// Disables tiered storage for all topics, and removes the bucket from the cluster state.
     package func abandon(_ consent: OperatorConsent, then completion: @escaping Completion<BucketPlan>)
         throws(Fault)
     {

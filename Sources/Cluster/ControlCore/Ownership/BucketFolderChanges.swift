@@ -14,8 +14,8 @@ package import Faults
 ///   ─▶ write a claim into their folders ─▶ commit ─▶ wait for some restore points ─▶ delete
 /// ```
 ///
-/// If one of the other clusters restarts before the deletion, it finds the claim and contests it.
-/// The deletion is then called off, so that cluster loses nothing.
+/// If one of the other clusters restarts before the deletion, it finds the claim and objects. The
+/// deletion is then canceled, so that cluster loses nothing.
 package final class BucketFolderChanges {
     private let context: ControlContext
     private let monitor: BucketMonitor
@@ -84,7 +84,8 @@ package final class BucketFolderChanges {
     }
 }
 
-/// The context that the steps of one `cordwood remote adopt` or `cordwood remote release` share.
+/// The state that all steps of one `cordwood remote adopt` or `cordwood remote release` command
+/// share.
 struct BucketFolderRequest {
     /// Whether the operator wants a preview, has confirmed, or also accepts a loss of records.
     let consent: OperatorConsent

@@ -8,9 +8,10 @@ internal import Faults
 
 /// The controller's background work on the cluster folders in the bucket.
 ///
-/// It has three jobs. It publishes this cluster's name and restore point interval. It protects the
-/// objects that this cluster was restored from. And it carries out each pending
-/// `cordwood remote release` once its delay has passed.
+/// - It publishes this cluster's name and restore point interval.
+/// - It deletes the empty restore points from before this cluster was restored.
+/// - It protects the objects that this cluster was restored from.
+/// - It carries out each pending `cordwood remote release` once its delay has passed.
 final class BucketFolderMaintenance {
     /// The outcome of an attempt to carry out a pending `cordwood remote release`.
     ///
@@ -121,8 +122,8 @@ final class BucketFolderMaintenance {
 
     /// Stops keeping objects for a cluster that the operator has declared gone.
     ///
-    /// It also deletes that cluster's bucket folder if the release says so. It does nothing if the
-    /// cluster turns out to be running.
+    /// That cluster's bucket folder is deleted too if the release asks for it. Nothing changes if
+    /// the cluster turns out to be running.
     private func carryOut(_ release: Ownership.Release, then completion: @escaping Completion<Void>)
     {
         let cluster = context.clusterID
@@ -140,10 +141,8 @@ final class BucketFolderMaintenance {
         .run(then: completion)
     }
 
-    /// Removes a pending `cordwood remote release` from the cluster state once it is settled.
-    ///
-    /// It is settled if it has taken effect, or if the released cluster has turned out to be
-    /// running.
+    /// Removes a pending `cordwood remote release` from the cluster state if the release has taken
+    /// effect, or if the released cluster is still running.
     private func commitOutcome(
         _ outcome: ReleaseOutcome, of release: Ownership.Release,
         then completion: @escaping Completion<Void>

@@ -8,7 +8,7 @@ internal import Completions
 internal import Faults
 internal import HostCore
 
-/// Writes and checks the identity object, by which a cluster recognizes its bucket.
+/// Writes and checks the identity object, which proves that a bucket belongs to this cluster.
 ///
 /// The object's key contains a random number, the token. If the object is missing, there are two
 /// cases.
@@ -30,8 +30,8 @@ final class BucketIdentity {
     private let ownership: OwnershipProposals
     /// The result of the last check; `nil` before the first check.
     private var lastCheck: CheckResult?
-    /// Where this server last saw the cluster's identity object, and the token in that object's
-    /// key.
+    /// The bucket location at which this server last found the identity object, and that object's
+    /// token.
     private var sighting: BucketIdentityFile.TokenLocation?
     /// The content of the local `cluster.bucket` file, which remembers `sighting` across restarts.
     private var savedFile: BucketIdentityFile?

@@ -4,7 +4,7 @@ internal import ArchiveCore
 internal import Buckets
 internal import ClusterCore
 
-/// The signs in a cluster's bucket folder that show whether the cluster is still running.
+/// The time of a cluster's newest restore point, which shows whether the cluster is still running.
 struct ClusterActivity: Sendable, Equatable {
     /// The shortest time without a new restore point after which a cluster counts as stopped, in
     /// milliseconds.
@@ -58,8 +58,8 @@ struct ClusterActivity: Sendable, Equatable {
 
     /// Whether the cluster counts as stopped without being watched.
     ///
-    /// That is so if its bucket folder is gone, or if its newest restore point is too old for clock
-    /// skew to explain.
+    /// A cluster counts as stopped if its bucket folder is gone. It also counts as stopped if its
+    /// newest restore point is older than `inactivityTimeout` plus the largest clock skew.
     func hasLongStopped(at wallTime: Int64) -> Bool {
         time.map { $0 < wallTime - inactivityTimeout - Self.skewMax } ?? !exists
     }

@@ -69,7 +69,8 @@ struct ClusterRelease {
         .run(then: completion)
     }
 
-    /// Throws if it is unsafe to release a cluster that uses none of this cluster's objects.
+    /// Throws if the released cluster uses none of this cluster's objects, and releasing it is
+    /// unsafe.
     ///
     /// Releasing such a cluster deletes its bucket folder. So no other cluster may need that
     /// folder, and the operator must accept the loss.
@@ -154,8 +155,8 @@ struct ClusterRelease {
         let released = observation.activities[0]
         let isLossless = dependencies.isHeir && losses.isEmpty
         let deletesFolder = isLossless || request.consent == .acceptingLoss
-        // While a restore drill awaits its release, this cluster can delete no unreferenced
-        // objects. So use a short delay, unless the release deletes records.
+        // This cluster deletes no unreferenced objects until the release of an heir takes effect.
+        // So use a short delay, unless the release deletes records.
         let briefCount = min(settings.retainedCount, Int(clamping: settings.pointsPerSweep))
         let shortHold = observation.deletionDelay(atLeast: briefCount, settings)
         let longHold = observation.deletionDelay(atLeast: settings.retainedCount, settings)

@@ -8,10 +8,10 @@ internal import Faults
 
 /// Detects whether another cluster uses this cluster's bucket folder.
 ///
-/// There are two signs. The first is a restore point that the cluster state does not know: it comes
-/// from a copy of this cluster, or from before a rollback. The second is an ownership claim, which
-/// another cluster writes if it considers this cluster lost. Either sign is recorded as a dispute,
-/// which stops uploads.
+/// The detector looks for two kinds of object. The first is a restore point that the cluster state
+/// does not list. Such a restore point comes from a clone of this cluster, or from before a
+/// rollback. The second is an ownership claim, which another cluster writes if it considers this
+/// cluster lost. Either object causes a dispute event in the metadata log, which stops uploads.
 struct FolderDisputeDetector {
     /// The restore points and the latest ownership claim in this cluster's bucket folder.
     private struct Listing: Sendable {

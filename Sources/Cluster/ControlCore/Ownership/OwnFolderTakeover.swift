@@ -61,7 +61,9 @@ struct OwnFolderTakeover {
     }
 
     /// Builds the preview for the operator, and takes the bucket folder back if the operator has
-    /// confirmed it, including any loss of records.
+    /// confirmed the takeover.
+    ///
+    /// Throws if records would be lost and the operator has not accepted the loss.
     private func previewOrCommit(
         _ observation: ClusterActivityMonitor.Observation, _ losses: [BucketPlan.Loss],
         then completion: @escaping Completion<BucketPlan>
@@ -105,8 +107,8 @@ struct OwnFolderTakeover {
     /// Removes other clusters' claims on the folder, and commits that this cluster owns the folder
     /// again.
     ///
-    /// During the dispute, a marker in the bucket folder forbids deletions. That marker is removed
-    /// last, because only the committed change delays deletions from then on.
+    /// During the dispute, a marker in the bucket folder forbids deletions. The committed change
+    /// delays deletions too, so the marker may be removed only after the commit.
     private func commitTakeover(_ change: OwnershipChange, then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         let isDisputed = remote.isDisputed

@@ -7,7 +7,7 @@ internal import Faults
 /// Commits changes to the ownership of bucket folders, if the feature level allows them.
 struct OwnershipProposals {
     let proposals: Proposals
-    /// Tells which features all servers of the cluster support.
+    /// Tells which features the cluster's feature level allows.
     let gate: FeatureGate
 
     /// Whether all servers can apply ownership changes.

@@ -33,9 +33,9 @@ struct ReplicaOffsets {
 
     /// The offset up to which this cluster has uploaded each log.
     ///
-    /// These offsets bound what this cluster has in common with a copy of itself. A cluster stops
-    /// uploading when it finds the copy's restore point, so both have the same records before these
-    /// offsets. At later offsets, their records can differ.
+    /// This cluster and a clone of it have the same records before these offsets, because this
+    /// cluster stops uploading when it finds the clone's restore point. At later offsets, the
+    /// records of the two clusters can differ.
     var uploadedEnds: [LogID: Offset] {
         logs.compactMapValues { $0.compactMap(\.state?.tailEnd.offset).max() }
     }

@@ -6,7 +6,7 @@ internal import Completions
 package import Records
 package import Replication
 
-/// A one-way message between servers; later releases may append fields.
+/// A message between servers that gets no response; later releases may append fields.
 package enum PeerNotification: Sendable, Equatable {
     /// The sender leads a Raft group.
     case leader(LeaderAnnouncement)

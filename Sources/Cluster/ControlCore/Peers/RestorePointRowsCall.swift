@@ -5,13 +5,14 @@ package import Bytes
 internal import ClusterCore
 package import Completions
 
-/// Asks a server to describe the logs that it leads, for a new restore point.
+/// Asks a server which records of the logs that it leads are in the bucket, for a new restore
+/// point.
 ///
 /// The response has one restore point entry for each log that is ready.
 ///
 /// The controller repeats the call until it has an entry for every log. The request has:
 ///
-/// - `round` (u64)
+/// - `round`, the id of the request (u64)
 /// - for each log, its topic id and partition (u32)
 package struct RestorePointRowsCall: PeerCall {
     /// The new restore point's entries for the logs that are ready, encoded as in the restore point

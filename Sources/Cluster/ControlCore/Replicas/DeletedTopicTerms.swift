@@ -10,8 +10,8 @@ internal import Records
 /// This type covers the cases where the metadata log does not record the terms of a deleted topic.
 ///
 /// The term is Kafka's leader epoch. Kafka's clients ignore a leader epoch below the last epoch
-/// that they saw for a topic name. With an equal epoch, they keep their position in the deleted
-/// topic.
+/// that they saw for a topic name. With an equal epoch, they do not notice the new topic, and keep
+/// their old offsets.
 ///
 /// Three values set a lower bound for new terms, and each is part of a stored format:
 /// ``ClusterCore/ClusterState/termFloor``, the term of the metadata log, and the `termFloor` in a
@@ -47,7 +47,7 @@ struct DeletedTopicTerms {
         try deletions.write(in: directory)
     }
 
-    /// Makes new partitions start above the last term of a deleted partition.
+    /// Records a deleted partition's last term, so that new partitions start at a higher term.
     ///
     /// Counting deletions is not enough. A log that was reopened while the server ran has had extra
     /// elections, so its term has risen by more than one per restart.

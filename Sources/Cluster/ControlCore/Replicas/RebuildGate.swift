@@ -17,8 +17,8 @@ internal import Replication
 /// a majority as in sync. Two replicas that fail together therefore do not rely on each other.
 ///
 /// A replica stops without permission if its storage fails, or if its server runs an earlier
-/// release. To allow for that, servers that see other failures in the same Raft group ask for
-/// permission one after another. They take turns in the order of their server numbers.
+/// release. The leader needs time to notice such a stop. So if a Raft group has several damaged
+/// replicas, their servers ask for permission one after another, in the order of their numbers.
 ///
 /// If a leader cannot read a log entry, followers that lack the entry never get in sync. A damaged
 /// leader that cannot commit therefore stops once the healthy replicas form a majority. That
@@ -28,8 +28,7 @@ final class RebuildGate {
     /// Milliseconds after which a damaged replica counts as healthy, unless its damage is reported
     /// again.
     private static let reportLifetime: Int64 = 3000
-    /// Milliseconds between the turns in which servers ask to stop their damaged replicas of one
-    /// Raft group.
+    /// Milliseconds between the requests of two servers to stop damaged replicas of one Raft group.
     ///
     /// This is long enough for the leader to notice that a replica has stopped.
     private static let stopRequestSpacing: Int64 = 4000
@@ -37,14 +36,14 @@ final class RebuildGate {
     /// up.
     private static let stallTimeout: Int64 = 10_000
 
-    /// The history of the reports on one damaged replica.
+    /// A damaged local replica, and the times at which its damage was reported.
     private struct DamagedReplica {
         var isStopped: Bool
         /// When the replica was last reported as damaged.
         var time: Int64
         /// When the replica was first reported as damaged.
         var since: Int64
-        /// Since when the replica has been a leader that cannot commit; `nil` if it is not one.
+        /// When the replica, as the leader, became unable to commit; `nil` if it is not stalled.
         var stalledSince: Int64?
     }
 

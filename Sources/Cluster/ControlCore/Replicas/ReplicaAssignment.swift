@@ -52,12 +52,11 @@ struct ReplicaAssignment {
     }
 
     /// The Raft term that a partition has before its first election.
+    /// The value ensures that the first leader's term is above the terms of deleted topics.
     ///
-    /// It is chosen so that the first leader's term is above the terms of deleted topics.
-    ///
-    /// On a standalone server, ``DeletedTopicTerms`` gives a lower bound for this term. After the
-    /// server has founded a cluster, the bound still applies to partitions that are added to its
-    /// earlier topics.
+    /// On a standalone server, ``DeletedTopicTerms`` gives a lower bound for this term. If the
+    /// server later founds a cluster, the bound also applies to new partitions of the topics that
+    /// it had before.
     private func initialTerm(of folder: ReplicaFolder, _ topic: ClusterState.Topic) -> UInt64 {
         let mayPredateCluster =
             folder.assignment == 1 && topic.placements[0].first.servers == [ClusterState.founder]

@@ -43,7 +43,8 @@ final class ReplicaReconciler {
     private var defaults: TopicDefaults?
     /// The replica directories that were found at startup or built by a restore, and are not open.
     ///
-    /// They are kept on disk because this server's cluster state may be older than the directories.
+    /// The directories stay on disk because this server's cluster state may be older than the
+    /// directories.
     private var unopenedFolders: [ReplicaFolder] = []
     /// Whether reassignments of the consumer groups' internal log are postponed until
     /// ``allowGroupLogMoves()`` is called.
@@ -243,8 +244,8 @@ final class ReplicaReconciler {
             }
             guard entry.folders.indices.contains(folder.partition) else { return false }
             if entry.folders[folder.partition] == folder { return true }
-            // A cluster member that was started as a standalone server does not know its own server
-            // number, and so keeps the directory.
+            // A standalone server keeps the directory. It may be running on the data directory of a
+            // cluster member, whose server number it does not know.
             guard context.settings.layout.hasPeers,
                 folder.assignment <= entry.applied.topic.placements[folder.partition].assignment
             else { return false }

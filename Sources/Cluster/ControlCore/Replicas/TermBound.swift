@@ -9,7 +9,7 @@ internal import Records
 ///
 /// The bound grows with the partition's assignment number, which counts the changes of its
 /// replicas. Each recovery from a lost majority raises that number. The recovered partition resumes
-/// at a term that is at most slightly above the bound for the earlier assignments.
+/// just above the bound of its earlier assignments, or at a lower term.
 ///
 /// A restore into a new cluster keeps the terms but resets the assignment number. The bound
 /// therefore does not cover recoveries before such a restore.

@@ -11,14 +11,15 @@ struct ShutdownCheck {
     private let phases: [UInt32: ShutdownPhase]
     /// The servers that have sent a status report.
     private let reportingServers: Set<UInt32>
-    /// The leader with the highest reported term in each Raft group, with its report on the group.
+    /// For each Raft group, the leader that has reported the highest term, and that leader's
+    /// report.
     private var leaders: [RaftGroupID: (server: UInt32, report: ServerReport.Leadership)] = [:]
     /// For each Raft group, the servers that report a failed or damaged replica.
     private var failures: [RaftGroupID: Set<UInt32>] = [:]
 
     /// Creates the check from the servers' shutdown phases and status reports.
     ///
-    /// No Raft group may rely on another server that has not sent its shutdown phase.
+    /// A server that has not sent its shutdown phase counts as unavailable.
     init(_ view: ClusterView, phases: [UInt32: ShutdownPhase], reports: [UInt32: ServerReport]) {
         self.view = view
         self.phases = phases

@@ -45,7 +45,7 @@ package final class ShutdownGate {
     private var reasonToWait = "the other servers have not responded yet"
     /// The last logged reason for delaying the shutdown, and when it was logged.
     private var logged: (reasonToWait: String, time: Int64)?
-    /// Since when the cluster has had no controller; `nil` if the latest shutdown check found one.
+    /// When a shutdown check first found no controller; `nil` if the latest check found one.
     private var controllerLossTime: Int64?
 
     init(_ context: ControlContext) { self.context = context }

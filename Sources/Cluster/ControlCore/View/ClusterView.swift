@@ -71,7 +71,7 @@ package struct ClusterView: Sendable {
     package private(set) var controllers: [UInt32] = []
     /// The capacity for replicas that each server has reported, including this server.
     package private(set) var capacities: [UInt32: ServerCapacity] = [:]
-    /// The servers that were recently refused as members or as new servers.
+    /// The servers whose connection or request to join was recently refused.
     package private(set) var refusals = RefusedServers()
     /// Whether this server has applied all changes that were made before it started.
     package private(set) var hasJoined = false
@@ -157,9 +157,9 @@ package struct ClusterView: Sendable {
     private mutating func apply(_ report: ReplicaReport, at now: Int64) {
         switch report {
         case .leader(let group, let server, let term):
-            // An earlier local replica of the Raft group may have stored a higher term in
-            // `leaders`, which no other replica knows. Lower that term, so that the new leader is
-            // not ignored.
+            // This server may have had an earlier replica of the Raft group, which raised its term
+            // in failed elections. `leaders` still has that term. Lower it, or the report of the
+            // new leader would be ignored as stale.
             if server != nil, leaders[group]?.server == nil,
                 term >= unconfirmedLeaders[group]?.term ?? .zero
             {
@@ -184,8 +184,8 @@ package struct ClusterView: Sendable {
 
     /// Records the leader of a Raft group, ignoring reports from earlier terms.
     ///
-    /// A group's leader may be known before its topic is. Late reports about deleted topics are
-    /// dropped, since nothing would ever remove their entries.
+    /// A report may arrive before the event that creates the group's topic. Late reports about
+    /// deleted topics are dropped, since nothing would ever remove their entries.
     private mutating func setLeader(
         _ leader: Leader, _ servers: [UInt32]?, of group: RaftGroupID, at now: Int64
     ) {
@@ -211,7 +211,7 @@ package struct ClusterView: Sendable {
         if leader.server == nil, known?.server != nil { lastLeaderLossTime = now }
     }
 
-    /// Stores which Raft groups the unreachable servers lead, as other servers have reported it.
+    /// Stores other servers' reports of which Raft groups the unreachable servers lead.
     ///
     /// The new reports replace all earlier reports.
     private mutating func setRelayedLeaders(_ notes: [UInt32: [LeaderAnnouncement]]) {
@@ -232,8 +232,9 @@ package struct ClusterView: Sendable {
         server == localServer || connected.contains(server)
     }
 
-    /// Whether a server is unreachable from here but reachable from another server, so that clients
-    /// may reach it too.
+    /// Whether this server cannot reach a server, but a third server can.
+    ///
+    /// Clients may be able to reach such a server too.
     package func isReachableIndirectly(_ server: UInt32) -> Bool { relayedServers.contains(server) }
 
     /// The numbers of the other servers, ascending.
@@ -274,8 +275,8 @@ package struct ClusterView: Sendable {
 
     /// The load of each server.
     ///
-    /// Before a cluster is founded, the list has only this server, under the number that it will
-    /// have as the founder.
+    /// On a standalone server, the list has only this server. Its number is the number of a
+    /// cluster's first server.
     package var loads: [ServerLoad] {
         guard state.servers.isEmpty else {
             return state.loads(silent: unreachableServers, capacities: capacities)
@@ -298,8 +299,8 @@ package struct ClusterView: Sendable {
 
     /// The current conditions for leadership transfers.
     ///
-    /// They say which servers may lead partitions, and whether a running reassignment delays
-    /// transfers to preferred leaders.
+    /// The conditions say which servers may lead partitions, and whether a running reassignment
+    /// delays transfers to preferred leaders.
     var leaderPolicy: LeaderPolicy {
         let open = state.servers.filter { $0.mode == .open }.map(\.number)
         return LeaderPolicy(
@@ -352,7 +353,7 @@ package struct ClusterView: Sendable {
         relayedLeader(of: group)?.note.inSync ?? inSync[group]
     }
 
-    /// The Raft groups that a server is known first-hand to lead, ascending.
+    /// The Raft groups that a server leads, ascending; reports of third servers are ignored.
     package func groups(ledBy server: UInt32) -> [RaftGroupID] {
         leaders.keys.filter { directLeader(of: $0)?.server == server }.sorted()
     }

@@ -10,13 +10,13 @@ internal import Replication
 ///
 /// ```
 ///   1 ──✕── 2      Server 2 asks server 3 which partitions server 1 leads, and sends clients to 1.
-///    ╲     ╱       If server 1 is the controller, it transfers that role to 3, which reaches both.
+///    ╲     ╱       If server 1 is the controller, it transfers that role to 3, which reaches 1 and 2.
 ///       3
 /// ```
 final class LeaderRelay {
     private let context: ControlContext
     private let metadata: MetadataLog
-    /// The servers that, when last asked, could reach a server that is unreachable from here.
+    /// The servers that reported in the last poll that they reach a server that this server cannot.
     private var relays: [UInt32] = []
     /// Whether this server is currently asking other servers about the servers that it cannot
     /// reach.
@@ -31,7 +31,7 @@ final class LeaderRelay {
 
     /// Milliseconds for which a server must be unreachable before other servers are asked about it.
     ///
-    /// After this delay, the other servers have also noticed if the server has crashed.
+    /// If the server has crashed, the other servers have lost their connections too by then.
     private static let disconnectedTimeMin: Int64 = 1000
     /// How many times in a row another metadata voter must reach more servers before the controller
     /// transfers its role.

@@ -16,8 +16,8 @@ package struct RefusedServers: Sendable {
 
     /// Milliseconds for which a refusal is reported.
     ///
-    /// A server that was refused because its name is taken is excluded from gossip too. It cannot
-    /// ask again, so nothing renews the record of its refusal.
+    /// A server that was refused because its name is taken is excluded from gossip too. That server
+    /// cannot ask again, so its refusal must be remembered for a long time.
     private static let retentionTime: Int64 = 600_000
     /// The maximum number of remembered refusals.
     ///

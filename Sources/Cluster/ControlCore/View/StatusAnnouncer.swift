@@ -6,8 +6,7 @@ internal import Records
 internal import Replication
 
 /// Tells other servers of this server's leaderships, disk space and clock.
-///
-/// It also tells the local replicas which servers are eligible to lead partitions.
+/// The announcer also tells the local replicas which servers are eligible to lead partitions.
 ///
 /// A new leader announces itself to all servers, since a server without a replica cannot learn the
 /// leader from Raft.
@@ -34,7 +33,7 @@ final class StatusAnnouncer {
         nextClockAnnouncement = context.now.milliseconds
     }
 
-    /// Sends other servers the messages that a change of the cluster view calls for.
+    /// Notifies other servers if a change of the cluster view concerns them.
     ///
     /// This must be called before the change is applied to the view.
     func announce(_ change: ViewChange) {
@@ -82,7 +81,7 @@ final class StatusAnnouncer {
     func tick() {
         guard context.now.milliseconds >= nextClockAnnouncement else { return }
         nextClockAnnouncement = context.now.milliseconds + Self.clockInterval
-        // Send the capacity again even if it is unchanged. The last message about it reached only
+        // Send the capacity again even if it is unchanged. The previous notification reached only
         // the servers that were known at that time.
         sendCapacityAndTime(to: context.view.otherServers)
     }
@@ -128,8 +127,8 @@ final class StatusAnnouncer {
     /// Tells the local replicas which servers are eligible to lead partitions, if that has changed.
     func updateLeaderPolicy() {
         let present = context.view.leaderPolicy
-        // A server that is not in its own cluster state yet has no reason to transfer its
-        // leaderships.
+        // Send no policy before the cluster state lists this server. The server would not count as
+        // eligible, and would transfer its leaderships for no reason.
         guard present != policy, context.state.server(context.localServer) != nil || policy != nil else {
             return
         }

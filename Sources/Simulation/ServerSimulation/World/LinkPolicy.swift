@@ -4,7 +4,7 @@ internal import ClusterCore
 internal import ControlCore
 internal import HostCore
 
-/// Decides with which servers one server keeps a connection, by the production book and judge.
+/// Decides with which servers one server keeps a connection, with the production code.
 struct LinkPolicy {
     private(set) var validator = PeerValidator()
 

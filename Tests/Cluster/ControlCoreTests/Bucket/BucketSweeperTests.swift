@@ -24,7 +24,7 @@ struct BucketSweeperTests {
         server.bucket[orphan] = [1]
     }
 
-    @Test("after a server starts, it deletes no expired restore points until it has made four more")
+    @Test("a server deletes no expired restore point until it has made four since its startup")
     func firstSweep() throws {
         try server.pass(untilPoint: 3)
         #expect(try server.storedPoints == [1, 2, 3])

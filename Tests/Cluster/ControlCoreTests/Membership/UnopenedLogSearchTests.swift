@@ -29,7 +29,7 @@ struct UnopenedLogSearchTests {
     ///
     /// - Parameters:
     ///   - paths: The directories of the second server, each after its parent.
-    ///   - fault: The response of the second server, if it gives no other.
+    ///   - fault: The error with which the second server responds; `nil` if it responds normally.
     private func search(
         besides open: [SurvivingReplica], paths: [String], fault: Fault? = nil
     ) throws -> [String] {
@@ -75,7 +75,7 @@ struct UnopenedLogSearchTests {
     }
 
     @Test(
-        "a recovery reports the files that a rebuild set aside only if they may hold newer entries")
+        "a recovery reports a rebuilt replica's old files only if they may hold newer entries")
     func rebuild() throws {
         let ahead = replica(2, term: 6, votes: false)
         let level = replica(2, term: 5, votes: false)

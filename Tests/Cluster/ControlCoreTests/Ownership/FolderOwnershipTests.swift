@@ -52,7 +52,7 @@ struct FolderOwnershipTests {
         #expect(try server.storedPoints == [1, 9])
     }
 
-    @Test("a dry run of taking a bucket folder back from a cloned cluster only lists the effects")
+    @Test("an unconfirmed `remote adopt` lists its effects and changes nothing")
     func preview() throws {
         try addForeignPoint()
         #expect(try !adopt(.preview).effects.isEmpty)
@@ -68,7 +68,7 @@ struct FolderOwnershipTests {
     }
 
     @Test(
-        "a slow ownership check cannot undo a cluster's later takeover of its bucket folder",
+        "a cluster that takes its bucket folder back keeps it, even if an earlier check ends late",
         arguments: 0..<6)
     func overlappingInspection(tasksBeforeHold: Int) throws {
         try server.folder.add(.init(owner: StoreID(rawValue: 2), lastNumber: 1))
@@ -97,7 +97,7 @@ struct FolderOwnershipTests {
         #expect(result.failure?.message == "the cluster's bucket is not lost: server 1 uses it")
     }
 
-    @Test("a cluster refuses the command to declare itself permanently gone")
+    @Test("a cluster refuses `remote release` for its own cluster id")
     func releaseItself() throws {
         let result = try server.request { node, completion throws(Fault) in
             try node.folders.release(cluster, .acceptingLoss, then: completion)

@@ -37,7 +37,7 @@ struct ReplicaOffsetsTests {
         #expect([false, true].map { BucketUseCall.Response(isInUse: $0).encoded } == [[0], [1]])
     }
 
-    @Test("an offset counts as evicted to the bucket if no responding replica has it on disk")
+    @Test("a record exists only in the bucket if no responding replica has it on disk")
     func evicted() throws {
         let holdings = ReplicaOffsets([
             holding(start: 1, localStart: 4), holding(start: 2, localStart: 6),

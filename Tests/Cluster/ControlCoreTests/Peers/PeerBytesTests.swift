@@ -237,7 +237,7 @@ struct PeerBytesTests {
         var archived = replicas
         archived[0].latestUpload = .inLastTerm(sequence: 7)
         let bytes = ListReplicasCall.Response(replicas: archived).encoded
-        // Only the flags differ, of which earlier releases read three bits.
+        // Only the upload count and the flags differ. Earlier releases read just three flag bits.
         var expected = response.encoded
         expected.replaceSubrange(64..<72, with: [0, 0, 0, 7, 0, 0, 0, 9])
         #expect(bytes == expected)

@@ -15,7 +15,7 @@ import Testing
 
 @Suite("Stopping and rebuilding damaged replicas")
 struct RebuildGateTests {
-    /// One of three servers, whose replica of the metadata log is unsound; server 1 leads.
+    /// A server whose replica of the metadata log is damaged; server 1 leads the three servers.
     private struct Server {
         enum Order { case stop, rebuild }
 
@@ -24,7 +24,8 @@ struct RebuildGateTests {
         /// The followers that are in sync.
         var inSync: Set<UInt32> = [2, 3]
         var isStopped = false
-        /// The sets of voters, if the replica leads and cannot commit.
+        /// The sets of voters whose majorities the replica needs, if it is a leader that cannot
+        /// commit.
         var stalled: [[UInt32]] = []
         /// The servers that do not respond.
         var silent: Set<UInt32> = []
@@ -56,7 +57,8 @@ struct RebuildGateTests {
             for other in UInt32(1)...3 where other != number { context.updateView(.connected(other)) }
         }
 
-        /// Reports the replica once a second; returns the first order and its second.
+        /// Reports the damage once a second; returns the first command to the replica, and its
+        /// time.
         func firstOrder(in seconds: Range<Int64>) -> (order: Order, second: Int64)? {
             for second in seconds {
                 context.now = NodeTime(wall: .none, milliseconds: second * 1000)

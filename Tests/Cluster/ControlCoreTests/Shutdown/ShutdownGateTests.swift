@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Delaying a server's shutdown until it is safe")
 struct ShutdownGateTests {
-    @Test("a server marks itself as about to shut down before it checks that shutting down is safe")
+    @Test("a server tells its peers that it may stop before it checks whether stopping is safe")
     func phases() throws {
         let server = try StoppingServer()
         #expect(server.phase == .serving)
@@ -85,7 +85,7 @@ struct ShutdownGateTests {
     }
 
     @Test(
-        "a shutdown waits for a partition's election, unless the partition has no majority anyway")
+        "a shutdown waits until a partition has a leader, unless its majority is already lost")
     func leaderless() throws {
         let server = try StoppingServer(down: [3])
         server.leader = nil

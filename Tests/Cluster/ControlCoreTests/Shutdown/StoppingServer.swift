@@ -16,7 +16,7 @@ import SimulatedDisk
 ///
 /// All five servers vote on the metadata log, which server 5 leads.
 final class StoppingServer {
-    /// The answers to calls for the phase; `serving` by default.
+    /// The shutdown phase that each other server reports; `serving` by default.
     var phases: [UInt32: Result<ShutdownPhase, Fault>] = [:]
     var controller: UInt32? = 5
     /// The partition's leader and present voters, and its replicas that lag or have failed.
@@ -25,7 +25,7 @@ final class StoppingServer {
     var lagging: Set<UInt32> = []
     var failed: Set<UInt32> = []
     private(set) var outcome: ShutdownGate.Outcome?
-    /// The reasons in the log.
+    /// The logged reasons for delaying the shutdown.
     private(set) var reasons: [String] = []
 
     let context: ControlContext
@@ -57,7 +57,7 @@ final class StoppingServer {
         context.updateView(.report(.metadataVoters([1, 2, 3, 4, 5])))
     }
 
-    /// The phase that the server tells the others.
+    /// The shutdown phase that this server reports to other servers.
     var phase: ShutdownPhase? {
         var told: ShutdownPhase?
         handlers.answer(ShutdownPhaseCall.kind.rawValue, [], from: PeerCaller()) { result in

@@ -13,7 +13,7 @@ import Testing
 struct ClusterViewTests {
     private let group = RaftGroupID(high: 1, low: 2, partition: 0)
 
-    /// Three servers.
+    /// The state of a cluster of three servers.
     private var state: ClusterState {
         var state = ClusterState()
         state.apply(.server(.found(store: StoreID(rawValue: 1), name: "s1")))
@@ -39,7 +39,7 @@ struct ClusterViewTests {
     }
 
     @Test(
-        "a server records the leader of a partition of an unknown topic, but not of a deleted one")
+        "a server records a partition's leader if the topic is unknown, but not if it is deleted")
     func deletedTopics() {
         #expect(view().leader(of: group)?.server == 2)
         var cluster = state
@@ -59,7 +59,7 @@ struct ClusterViewTests {
     }
 
     @Test(
-        "a server believes its new replica about the leader, even if its old one saw a later term")
+        "a server accepts the leader that a new replica reports, despite a removed one's later term")
     func returningReplica() {
         var cluster = state
         let replicas = [ReplicaSet(voters: [2, 1, 3])]
@@ -72,7 +72,7 @@ struct ClusterViewTests {
     }
 
     @Test(
-        "a server that disconnects without notice is expected to return, but only for a short time")
+        "a server that disconnects without notice is presumed alive for a short time")
     func expected() {
         var view = view()
         #expect((1...3).allSatisfy { view.isPresumedAlive($0, at: 50_000) })
@@ -83,7 +83,7 @@ struct ClusterViewTests {
         #expect(view.isPresumedAlive(3, at: end))
     }
 
-    @Test("a server that announces its shutdown and then disconnects is not expected to return")
+    @Test("a server that announces its shutdown and then disconnects is not presumed alive")
     func stopped() {
         var view = view(after: .note(.stopping, from: 2))
         #expect(view.isPresumedAlive(2, at: 0))
@@ -99,7 +99,7 @@ struct ClusterViewTests {
     func silence() {
         var view = view(at: 5)
         #expect(view.disconnectedTime(of: 1, at: 10) == nil && view.disconnectedTime(of: 2, at: 10) == nil)
-        #expect(view.disconnectedTime(of: 4, at: 10) == 5, "it was never there")
+        #expect(view.disconnectedTime(of: 4, at: 10) == 5, "server 4 has never connected")
         view.apply(.disconnected(2), at: 10)
         view.apply(.disconnected(2), at: 30)
         #expect(view.disconnectedTime(of: 2, at: 30) == 20)
