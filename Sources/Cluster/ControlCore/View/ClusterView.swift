@@ -123,7 +123,7 @@ package struct ClusterView: Sendable {
             // The disconnected server may have led Raft groups, whose followers now start
             // elections.
             lastLeaderLossTime = now
-        case .note(let note, let server): apply(note, from: server, at: now)
+        case .notification(let note, let server): apply(note, from: server, at: now)
         case .report(let report): apply(report, at: now)
         case .oldCopyRefused(let server): refusals.recordOldCopy(of: server, at: now)
         case .state(let state):

@@ -40,7 +40,7 @@ final class StatusAnnouncer {
         switch change {
         case .connected(let server): sendInitialStatus(to: server)
         case .report(let report): announce(report)
-        case .note(.clock(let wall), let server):
+        case .notification(.clock(let wall), let server):
             // A server whose clock has jumped needs the current time of its peers to check its
             // clock.
             let origin = wall.advanced(by: -context.now.milliseconds)

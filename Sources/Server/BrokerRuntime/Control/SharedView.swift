@@ -113,7 +113,7 @@ extension ViewChange {
     /// The group of which the change names a leader.
     fileprivate var ledGroup: RaftGroupID? {
         switch self {
-        case .note(.leader(let note), _): note.group
+        case .notification(.leader(let note), _): note.group
         case .report(.leader(let group, .some, _)): group
         default: nil
         }

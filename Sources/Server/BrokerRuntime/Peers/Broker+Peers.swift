@@ -25,7 +25,7 @@ extension Broker {
     public func receive(kind: UInt16, payload: [UInt8], from server: UInt32) {
         guard let note = PeerNotification(kind: kind, payload: payload) else { return }
         if case .clock(let wall) = note { replicas.disk.clock.note(wall, of: server) }
-        observe(.note(note, from: server))
+        observe(.notification(note, from: server))
     }
 
     /// Answers a call of another server.

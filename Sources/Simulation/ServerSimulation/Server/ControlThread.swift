@@ -56,7 +56,7 @@ final class ControlThread {
 
     func receive(_ input: ControlInput) {
         submit { $0.receive(input) }
-        if case .observed(.note(.clock(let wall), let server)) = input {
+        if case .observed(.notification(.clock(let wall), let server)) = input {
             let now = process.machineTime
             process.clocks.note(wall, of: server, at: now)
         }

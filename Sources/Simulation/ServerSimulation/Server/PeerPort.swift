@@ -76,7 +76,7 @@ final class PeerPort {
                 guard let note = PeerNotification(kind: kind, payload: payload) else {
                     return receiver.timeline.fail("\(receiver.name) cannot decode a note")
                 }
-                receiver.control.receive(.observed(.note(note, from: sender)))
+                receiver.control.receive(.observed(.notification(note, from: sender)))
             }
         }
     }

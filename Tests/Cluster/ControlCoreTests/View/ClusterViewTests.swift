@@ -32,7 +32,7 @@ struct ClusterViewTests {
     private func view(at now: Int64 = 0, after changes: ViewChange...) -> ClusterView {
         var view = ClusterView(localServer: 1, at: now)
         let first: [ViewChange] = [
-            .state(state), .connected(2), .connected(3), .note(.leader(note(1)), from: 2),
+            .state(state), .connected(2), .connected(3), .notification(.leader(note(1)), from: 2),
         ]
         for change in first + changes { view.apply(change, at: now) }
         return view
@@ -45,7 +45,7 @@ struct ClusterViewTests {
         var cluster = state
         cluster.apply(.topicCreated(id: group.topic, name: "logs", partitionCount: 1, settings: []))
         cluster.apply(.topicDeleted(id: group.topic))
-        let view = view(after: .state(cluster), .groupsDeleted([group]), .note(.leader(note(2)), from: 2))
+        let view = view(after: .state(cluster), .groupsDeleted([group]), .notification(.leader(note(2)), from: 2))
         #expect(view.leader(of: group) == nil)
         #expect(view.inSync(of: group) == nil)
     }
@@ -53,7 +53,7 @@ struct ClusterViewTests {
     @Test("a server ignores a leader's announcement if it already knows a leader of a later term")
     func earlierTerm() {
         let view = view(
-            after: .note(.leader(note(3, inSync: [3])), from: 3), .note(.leader(note(2)), from: 2))
+            after: .notification(.leader(note(3, inSync: [3])), from: 3), .notification(.leader(note(2)), from: 2))
         #expect(view.leader(of: group) == ClusterView.Leader(server: 3, term: Term(3)))
         #expect(view.inSync(of: group) == [3])
     }
@@ -85,7 +85,7 @@ struct ClusterViewTests {
 
     @Test("a server that announces its shutdown and then disconnects is not presumed alive")
     func stopped() {
-        var view = view(after: .note(.stopping, from: 2))
+        var view = view(after: .notification(.stopping, from: 2))
         #expect(view.isPresumedAlive(2, at: 0))
         view.apply(.disconnected(2), at: 0)
         #expect(!view.isPresumedAlive(2, at: 0))
@@ -112,7 +112,7 @@ struct ClusterViewTests {
         #expect(view().leaderPolicy == LeaderPolicy(eligible: [1, 2, 3], isMoving: false))
         #expect(view(after: .disconnected(3)).leaderPolicy.eligible == [1, 2])
         #expect(view(after: .report(.diskIsFull(true))).leaderPolicy.eligible == [2, 3])
-        #expect(view(after: .note(.diskState(isFull: true), from: 2)).leaderPolicy.eligible == [1, 3])
+        #expect(view(after: .notification(.diskState(isFull: true), from: 2)).leaderPolicy.eligible == [1, 3])
         var cluster = state
         cluster.apply(.server(.setMode(2, .maintenance)))
         #expect(view(after: .state(cluster)).leaderPolicy.eligible == [1, 3])
@@ -132,7 +132,7 @@ struct ClusterViewTests {
         #expect(view.leader(of: group)?.server == 3 && view.inSync(of: group) == [2, 3])
         #expect(view.isPresumedAlive(3, at: 2 * ClusterView.reconnectGracePeriod))
         var later = view
-        later.apply(.note(.leader(note(3)), from: 2), at: 0)
+        later.apply(.notification(.leader(note(3)), from: 2), at: 0)
         #expect(later.leader(of: group)?.server == 2)
         view.apply(.connected(3), at: 0)
         #expect(!view.isReachableIndirectly(3))
