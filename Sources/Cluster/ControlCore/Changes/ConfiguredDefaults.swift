@@ -45,7 +45,7 @@ final class ConfiguredDefaults {
 
     /// Compares the configured topic defaults with those that were in effect before the restart.
     ///
-    /// This runs before any replica is opened.
+    /// Call this method before any replica is opened.
     func start() throws(Fault) {
         guard usesConfiguredDefaults else { return }
         let configured = context.settings.topicDefaults

@@ -7,7 +7,7 @@ package import Faults
 
 /// Adds, changes and removes mirrors, which copy topics from other clusters.
 ///
-/// It also changes the phase of a mirrored topic, for example to promote the topic.
+/// This type also changes the phase of a mirrored topic, for example to promote the topic.
 ///
 /// ``TopicChanges`` creates mirrored topics and adds their partitions.
 package final class MirrorChanges {

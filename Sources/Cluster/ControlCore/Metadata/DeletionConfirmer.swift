@@ -33,7 +33,7 @@ final class DeletionConfirmer {
     /// Returns the event that lists the deleted topics whose files are gone from this server, if
     /// there are any.
     ///
-    /// This is called once a second.
+    /// Every server calls this method once a second.
     func confirmationEvents(in state: ClusterState) throws(Fault) -> [ClusterEvent] {
         // A standalone server writes metadata format version 1 until it needs a snapshot. That
         // version has no event to confirm a deletion.

@@ -353,8 +353,8 @@ package final class Proposals {
     /// Calls `completion` once this server has applied every change that was acknowledged before
     /// the call.
     ///
-    /// This is a read barrier, like Raft's ReadIndex. It needs no append, so it works on a full
-    /// disk.
+    /// The method is a read barrier, like Raft's ReadIndex. It needs no append, so it works on a
+    /// full disk.
     package func catchUp(then completion: @escaping (Result<Void, Fault>) -> Void) {
         context.call(context.view.controller ?? context.localServer, CommittedOffsetCall()) { [self] result in
             switch result {

@@ -107,7 +107,7 @@ final class BucketIdentity {
 
     /// Writes an identity object with a new random token to the configured bucket.
     ///
-    /// It then commits that the new token replaces the token `old`.
+    /// The method then commits that the new token replaces the token `old`.
     func replaceToken(_ old: UInt64, then completion: @escaping Completion<Void>) {
         let new = context.random.next()
         // Delay the deletion of unreferenced objects. A storage gateway may have hidden the old

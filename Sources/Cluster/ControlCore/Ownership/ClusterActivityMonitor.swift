@@ -31,7 +31,7 @@ final class ClusterActivityMonitor {
 
     /// The longest time for which one request waits for other clusters to stop, in milliseconds.
     ///
-    /// It is shorter than the caller's timeout.
+    /// This limit is shorter than the timeout of the operator's command.
     private static let timeout: Int64 = 10_000
     /// The longest time between two listings of the bucket, in milliseconds.
     private static let pollInterval: Int64 = 1000

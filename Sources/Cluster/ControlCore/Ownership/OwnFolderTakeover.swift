@@ -39,8 +39,8 @@ struct OwnFolderTakeover {
     /// Finds the records that taking the bucket folder back would lose, then calls
     /// `previewOrCommit`.
     ///
-    /// These are the records that only a copy of this cluster has, according to the copy's newest
-    /// restore point.
+    /// Only a copy of this cluster has these records. They are listed in the copy's newest restore
+    /// point.
     private func findLostRecords(
         after observation: ClusterActivityMonitor.Observation, then completion: @escaping Completion<BucketPlan>
     ) {

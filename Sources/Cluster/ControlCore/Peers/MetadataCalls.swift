@@ -117,7 +117,7 @@ extension TopicDefaultsCall {
 package struct AdmitCall: PeerCall {
     /// The cluster's state after the admission, which includes the new server's number.
     ///
-    /// It is encoded as a snapshot event.
+    /// The state is encoded as a snapshot event.
     package struct Response: ByteCodable {
         package var state: ClusterState
     }
@@ -125,7 +125,7 @@ package struct AdmitCall: PeerCall {
     package static let kind = PeerCallKind.admit
     /// The timeout of the call.
     ///
-    /// It exceeds the time for which the called member waits for a controller.
+    /// The timeout exceeds the time for which the called member waits for a controller.
     package static let timeout = Duration.seconds(15)
 
     /// The id of the new server's data directory.

@@ -30,7 +30,7 @@ final class RebuildGate {
     private static let reportLifetime: Int64 = 3000
     /// Milliseconds between the requests of two servers to stop damaged replicas of one Raft group.
     ///
-    /// This is long enough for the leader to notice that a replica has stopped.
+    /// The delay is long enough for the leader to notice that a replica has stopped.
     private static let stopRequestSpacing: Int64 = 4000
     /// Milliseconds for which a damaged leader that cannot commit waits for its followers to catch
     /// up.

@@ -14,7 +14,7 @@ struct ReplicaAssignment {
     private let hasPeers: Bool
     /// The Raft term of a new partition's first leader.
     ///
-    /// It is above the terms of all deleted topics that this server knows.
+    /// This term is above the terms of all deleted topics that this server knows.
     private let firstTerm: UInt64
 
     init(_ context: ControlContext) {

@@ -38,8 +38,8 @@ struct ShutdownCheck {
 
     /// Whether the cluster seems to have a controller.
     ///
-    /// This is true if a server reports that it is the controller. It is also true if the last
-    /// known controller is running but has sent no status report.
+    /// Either a server reports that it is the controller, or the last known controller is running
+    /// but has sent no status report.
     var hasController: Bool {
         if leaders[.metadata] != nil { return true }
         guard let known = view.controller else { return false }

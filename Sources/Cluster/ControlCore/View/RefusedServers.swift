@@ -5,8 +5,8 @@ internal import Faults
 
 /// The servers that this server has recently refused.
 ///
-/// They are new servers whose admission was refused permanently, and members that run on old copies
-/// of their data directories.
+/// Two kinds are listed: new servers whose admission was refused permanently, and members that run
+/// on old copies of their data directories.
 package struct RefusedServers: Sendable {
     /// The refusal of one new server, and when it happened.
     private struct TimedRefusal {
