@@ -61,7 +61,7 @@ final class ArchiveChecks {
     func register(in handlers: inout PeerHandlers) {
         handlers.add(ArchiveStatesCall.self) { [context] call, _, completion in
             context.askReplicas(.listArchives(call.logs.map(\.group))) {
-                completion($0.map { ArchiveStatesCall.Response(holdings: $0.archiveStatuses) })
+                completion($0.map { ArchiveStatesCall.Response(statuses: $0.archiveStatuses) })
             }
         }
     }
@@ -113,10 +113,10 @@ final class ArchiveChecks {
             responses in
             resume(
                 zip(logs, servers).map { log, servers in
-                    let holdings = responses.compactMapValues {
-                        $0.holdings.first { $0.log == log }
+                    let statuses = responses.compactMapValues {
+                        $0.statuses.first { $0.log == log }
                     }
-                    return LogReplicas(servers: servers, holdings: holdings)
+                    return LogReplicas(servers: servers, statuses: statuses)
                 })
         }
     }
@@ -138,7 +138,7 @@ final class ArchiveChecks {
     ) {
         var verdict = earlier
         verdict.finding = copies.leader == nil && !copies.servers.isEmpty ? .noLeader : .intact
-        guard let state = copies.leader?.holding.state else { return completion(.success(verdict)) }
+        guard let state = copies.leader?.status.state else { return completion(.success(verdict)) }
         var inspection = ArchiveInspection(
             of: verdict.log, state, in: context.state.remote.ancestors + [context.clusterID],
             now: context.now.wall)
@@ -163,7 +163,7 @@ final class ArchiveChecks {
         then completion: @escaping Completion<Verdict>
     ) {
         askForArchiveStates([inventory.log]) { [self] copies in
-            let state = copies[0].leader?.holding.state
+            let state = copies[0].leader?.status.state
             let isCurrent = state == inventory.state || state != nil && pass == Self.inspectionsMax
             guard isCurrent, let loss = copies[0].loss(in: inventory) else {
                 return inspect(

@@ -11,19 +11,19 @@ struct LogReplicas {
     /// The servers with a replica, ascending.
     let servers: [UInt32]
     /// The offsets that each responding replica has on its disk and in the bucket, by server.
-    var holdings: [UInt32: ReplicaArchiveStatus] = [:]
+    var statuses: [UInt32: ReplicaArchiveStatus] = [:]
 
     /// The leading replica; if two replicas claim to lead, the replica with the later manifest.
-    var leader: (server: UInt32, holding: ReplicaArchiveStatus)? {
-        responses.filter(\.holding.leads).max { first, second in
-            guard let later = second.holding.state?.manifest.serial else { return false }
-            guard let earlier = first.holding.state?.manifest.serial else { return true }
+    var leader: (server: UInt32, status: ReplicaArchiveStatus)? {
+        responses.filter(\.status.leads).max { first, second in
+            guard let later = second.status.state?.manifest.serial else { return false }
+            guard let earlier = first.status.state?.manifest.serial else { return true }
             return earlier < later
         }
     }
 
-    private var responses: [(server: UInt32, holding: ReplicaArchiveStatus)] {
-        servers.compactMap { server in holdings[server].map { (server, $0) } }
+    private var responses: [(server: UInt32, status: ReplicaArchiveStatus)] {
+        servers.compactMap { server in statuses[server].map { (server, $0) } }
     }
 
     /// Describes the lost objects that an inspection found; `nil` if the archive is intact.
@@ -35,14 +35,14 @@ struct LogReplicas {
         loss.damaged = Array(inventory.damaged.prefix(ArchiveLoss.damagedMax))
 
         var lost = inventory.segmentGaps.map(\.offsets).filter { !$0.isEmpty }
-        for (server, holding) in [leader] + responses {
-            let kept = lost.first { $0.overlaps(holding.offsets) }?.clamped(to: holding.offsets)
+        for (server, status) in [leader] + responses {
+            let kept = lost.first { $0.overlaps(status.offsets) }?.clamped(to: status.offsets)
             loss.keeper = loss.keeper ?? kept.map { .init(server: server, offsets: $0.rawValues) }
-            lost = lost.flatMap { $0.subtracting(holding.offsets) }
+            lost = lost.flatMap { $0.subtracting(status.offsets) }
         }
         if let first = lost.first, let last = lost.last {
             loss.unreadable = (first.lowerBound..<max(first.upperBound, last.upperBound)).rawValues
-            loss.silentServers = servers.filter { holdings[$0] == nil }
+            loss.silentServers = servers.filter { statuses[$0] == nil }
         }
         return loss
     }

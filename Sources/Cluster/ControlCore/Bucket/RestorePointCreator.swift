@@ -220,9 +220,9 @@ final class RestorePointCreator {
         /// The random part of the restore point's name.
         let random: UInt64
         let time: Timestamp
-        var offsets: [PointRow] = []
-        var transactions: [PointRow] = []
-        var partitions: [PointRow] = []
+        var offsets: [RestorePointRow] = []
+        var transactions: [RestorePointRow] = []
+        var partitions: [RestorePointRow] = []
 
         func restorePoint(number: UInt64) -> RestorePoint {
             var point = RestorePoint(

@@ -52,7 +52,7 @@ struct AncestorAdoption {
     ) {
         let remote = remote
         Steps { next in ReplicaOffsets.gather(context, then: next) }
-            .map { holdings in holdings.uploadedEnds }
+            .map { offsets in offsets.uploadedEnds }
             .then { ends, next in
                 context.withBucket { bucket throws(BucketError) in
                     try Self.losses(of: remote, ends, in: bucket)

@@ -51,12 +51,12 @@ package final class BucketChanges {
         }
         Steps(checkBucketIsEmpty)
             .then { [self] _, next in collectOffsetsIfBucketIsLost(then: next) }
-            .then { [self] holdings, next throws(Fault) in
+            .then { [self] offsets, next throws(Fault) in
                 let effect =
                     "The cluster gives up its bucket with all restore points, and uploads the records on "
                     + "its disks to the one that is configured now. Nothing is deleted in the old bucket."
                 let plan = BucketPlan(
-                    effects: [effect], losses: try holdings.offsetsOnlyInBucket(of: context.state))
+                    effects: [effect], losses: try offsets.offsetsOnlyInBucket(of: context.state))
                 guard try plan.isApproved(by: consent, alternative: Self.lossAvoidanceHint) else {
                     return next(.success(plan))
                 }
@@ -96,25 +96,25 @@ package final class BucketChanges {
             return completion(.success(BucketPlan()))
         }
         Steps(collectOffsetsIfBucketIsLost)
-            .then { [self] holdings, next throws(Fault) in
+            .then { [self] offsets, next throws(Fault) in
                 let effect =
                     "The cluster gives up its bucket with all restore points. All topics stop tiering, "
                     + "and keep the records on the disks. Remove the remote.* settings of the servers."
-                let losses = try holdings.offsetsOnlyInBucket(of: context.state)
+                let losses = try offsets.offsetsOnlyInBucket(of: context.state)
                 let plan = BucketPlan(effects: [effect], losses: losses)
                 guard try plan.isApproved(by: consent, alternative: Self.lossAvoidanceHint) else {
                     return next(.success(plan))
                 }
-                commitAbandonment(of: token, holdings) { next($0.map { plan }) }
+                commitAbandonment(of: token, offsets) { next($0.map { plan }) }
             }
             .run(then: completion)
     }
 
     /// Disables tiering everywhere, and then commits that the cluster has no bucket.
     private func commitAbandonment(
-        of token: UInt64, _ holdings: ReplicaOffsets, then completion: @escaping Completion<Void>
+        of token: UInt64, _ offsets: ReplicaOffsets, then completion: @escaping Completion<Void>
     ) {
-        Steps { [self] next in disableTiering(by: holdings, then: next) }
+        Steps { [self] next in disableTiering(by: offsets, then: next) }
             .then { [self] _, next throws(Fault) in try disableTieringInDefaults(then: next) }
             .then { [ownership] _, next in ownership.commit(.abandon(token: token), then: next) }
             .run(then: completion)
@@ -122,11 +122,11 @@ package final class BucketChanges {
 
     /// Disables tiering for every user topic that is tiered or still has an archive.
     private func disableTiering(
-        by holdings: ReplicaOffsets, then completion: @escaping Completion<Void>
+        by offsets: ReplicaOffsets, then completion: @escaping Completion<Void>
     ) {
         let tiered = context.state.topics.filter { topic in
             let isEnabled = context.topicDefaults.settings(of: topic).values.remote.isEnabled
-            return !TopicName.isInternal(topic.name) && (isEnabled || holdings.hasArchive(topic))
+            return !TopicName.isInternal(topic.name) && (isEnabled || offsets.hasArchive(topic))
         }
         let settings = [
             TopicOverride(name: "remote.log.delete.on.disable", value: "true"),

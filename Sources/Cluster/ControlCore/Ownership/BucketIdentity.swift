@@ -32,8 +32,8 @@ final class BucketIdentity {
     private var lastCheck: CheckResult?
     /// The bucket location at which this server last found the identity object, and that object's
     /// token.
-    private var sighting: BucketIdentityFile.TokenLocation?
-    /// The content of the local `cluster.bucket` file, which remembers `sighting` across restarts.
+    private var lastFound: BucketIdentityFile.TokenLocation?
+    /// The content of the local `cluster.bucket` file, which remembers `lastFound` across restarts.
     private var savedFile: BucketIdentityFile?
 
     init(_ context: ControlContext, _ ownership: OwnershipProposals) {
@@ -42,7 +42,7 @@ final class BucketIdentity {
         // Ignore a failed read. The server then treats an emptied bucket like wrong settings, and
         // waits for an operator, which is safe.
         savedFile = try? BucketIdentityFile.read(in: context.directory.path, on: context.directory.fileSystem)
-        sighting = savedFile?.lastFound
+        lastFound = savedFile?.lastFound
     }
 
     /// The random number in the key of the cluster's identity object; `nil` without a bucket.
@@ -55,7 +55,7 @@ final class BucketIdentity {
     /// file.
     func saveLocalFile() {
         guard token != nil || savedFile != nil else { return }
-        let present = BucketIdentityFile(of: context.clusterID, context.state.remote, lastFound: sighting)
+        let present = BucketIdentityFile(of: context.clusterID, context.state.remote, lastFound: lastFound)
         // Ignore a failed write: the next call tries again. If the disk has failed, other code that
         // writes to it reports the failure.
         guard present != savedFile, (try? present.write(in: context.directory)) != nil else { return }
@@ -69,7 +69,7 @@ final class BucketIdentity {
         verify { [self] result in
             guard case .failure(let absence) = result, lastCheck == .missing(token: token),
                 ownership.isSupported,
-                sighting == sighting(of: token)
+                lastFound == configuredLocation(of: token)
             else { return completion(result) }
             replaceToken(token) { [self] in
                 guard case .success = $0 else { return completion(.failure(absence)) }
@@ -98,7 +98,7 @@ final class BucketIdentity {
                 throw Fault(absence)
             }
             lastCheck = .found(token: token)
-            sighting = sighting(of: token)
+            lastFound = configuredLocation(of: token)
             saveLocalFile()
             next(.success(()))
         }
@@ -136,7 +136,7 @@ final class BucketIdentity {
     ///
     /// That token differs from `proposed` if another server's proposal has won.
     private func verifyCommitted(_ proposed: UInt64, then completion: @escaping Completion<Void>) {
-        if token == proposed { sighting = sighting(of: proposed) }
+        if token == proposed { lastFound = configuredLocation(of: proposed) }
         verify(then: completion)
     }
 
@@ -152,7 +152,7 @@ final class BucketIdentity {
     }
 
     /// Pairs an identity token with the bucket location that is configured on this server.
-    private func sighting(of token: UInt64) -> BucketIdentityFile.TokenLocation {
+    private func configuredLocation(of token: UInt64) -> BucketIdentityFile.TokenLocation {
         .init(token: token, location: context.settings.bucket?.location ?? "")
     }
 }

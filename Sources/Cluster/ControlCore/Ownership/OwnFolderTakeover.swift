@@ -47,7 +47,7 @@ struct OwnFolderTakeover {
         let cluster = context.clusterID
         let hasCopy = !observation.activities.isEmpty
         Steps { next in ReplicaOffsets.gather(context, then: next) }
-            .map { holdings in holdings.uploadedEnds }
+            .map { offsets in offsets.uploadedEnds }
             .then { ends, next in
                 context.withBucket { bucket throws(BucketError) -> [BucketPlan.Loss] in
                     guard hasCopy else { return [] }

@@ -15,7 +15,7 @@ struct ReplicaOffsets {
     /// For each log, what each responding replica has on its disk and in the bucket.
     private let logs: [LogID: [ReplicaArchiveStatus]]
 
-    init(_ holdings: [ReplicaArchiveStatus]) { logs = Dictionary(grouping: holdings, by: \.log) }
+    init(_ statuses: [ReplicaArchiveStatus]) { logs = Dictionary(grouping: statuses, by: \.log) }
 
     /// Asks all reachable servers for the offsets and archive states of their replicas of all
     /// topics.
@@ -27,7 +27,7 @@ struct ReplicaOffsets {
         }
         let servers = context.view.reachableServers + [context.localServer]
         context.gather(ArchiveStatesCall(logs: logs), from: servers, atMost: responseTimeout) {
-            completion(.success(ReplicaOffsets($0.values.flatMap(\.holdings))))
+            completion(.success(ReplicaOffsets($0.values.flatMap(\.statuses))))
         }
     }
 

@@ -23,7 +23,7 @@ package struct ArchiveStatesCall: PeerCall {
     /// - the first and the end offset of the records that the replica could upload (i64 each)
     /// - whether the log has an archive (u8), and if so the archive's state
     package struct Response: ByteCodable {
-        var holdings: [ReplicaArchiveStatus]
+        var statuses: [ReplicaArchiveStatus]
     }
 
     package static let kind = PeerCallKind.archiveStates
@@ -42,10 +42,10 @@ extension ArchiveStatesCall {
 
 extension ArchiveStatesCall.Response {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        holdings = try reader.readToEnd()
+        statuses = try reader.readToEnd()
     }
 
-    package func append(to bytes: inout [UInt8]) { bytes.write(toEnd: holdings) }
+    package func append(to bytes: inout [UInt8]) { bytes.write(toEnd: statuses) }
 }
 
 extension ReplicaArchiveStatus: ByteCodable {

@@ -80,8 +80,8 @@ package struct SurvivingReplica: Sendable, Equatable {
     /// The replica's Raft state, from which the most up-to-date surviving replica is chosen.
     package var survivor: Survivor
     package var end: Offset
-    /// The replica's latest upload; `nil` if the log has no archive, or if the server's release does
-    /// not report uploads.
+    /// The replica's latest upload; `nil` if the log has no archive, or if the server's release
+    /// does not report uploads.
     package var latestUpload: LatestUpload?
 
     package init(group: RaftGroupID, survivor: Survivor, end: Offset) {

@@ -22,7 +22,7 @@ struct ReplicaOffsetsTests {
         state.apply(.topic(.create(id: log.topic, name: "a", partitions: partitions, settings: [])))
     }
 
-    private func holding(start: Int64, localStart: Int64) -> ReplicaArchiveStatus {
+    private func status(start: Int64, localStart: Int64) -> ReplicaArchiveStatus {
         let manifest = ObjectReference(
             serial: .init(term: Term(1), sequence: 1), cluster: 1, random: 1)
         let end = LogPosition(index: LogIndex(9), offset: Offset(9))
@@ -39,10 +39,10 @@ struct ReplicaOffsetsTests {
 
     @Test("a record exists only in the bucket if no responding replica has it on disk")
     func evicted() throws {
-        let holdings = ReplicaOffsets([
-            holding(start: 1, localStart: 4), holding(start: 2, localStart: 6),
+        let offsets = ReplicaOffsets([
+            status(start: 1, localStart: 4), status(start: 2, localStart: 6),
         ])
-        #expect(try holdings.offsetsOnlyInBucket(of: state).map(\.offsets) == [2..<4])
+        #expect(try offsets.offsetsOnlyInBucket(of: state).map(\.offsets) == [2..<4])
         #expect(throws: Fault.self) { try ReplicaOffsets([]).offsetsOnlyInBucket(of: state) }
     }
 }

@@ -84,10 +84,10 @@ struct PeerBytesTests {
             ArchiveStatesCall.kind.rawValue == 34 && LogID.standaloneGroups.group == .consumerGroups
         )
         check(ArchiveStatesCall(logs: [log]), narrowGroup)
-        let holding = ReplicaArchiveStatus(
+        let status = ReplicaArchiveStatus(
             log: log, leads: true, offsets: Offset(5)..<Offset(6), state: nil)
         check(
-            ArchiveStatesCall.Response(holdings: [holding]),
+            ArchiveStatesCall.Response(statuses: [status]),
             "\(narrowGroup) 01 0000000000000005 0000000000000006 00"
         )
     }
@@ -115,10 +115,10 @@ struct PeerBytesTests {
             \(narrowGroup) 0000000000000003 0000000000000002 0000000000000004 0000000000000006
             01 \(stateHex)
             """)
-        let holding = ReplicaArchiveStatus(
+        let status = ReplicaArchiveStatus(
             log: log, leads: false, offsets: Offset(5)..<Offset(6), state: state)
         check(
-            ArchiveStatesCall.Response(holdings: [holding]),
+            ArchiveStatesCall.Response(statuses: [status]),
             "\(narrowGroup) 00 0000000000000005 0000000000000006 01 \(stateHex)")
     }
 
