@@ -170,7 +170,8 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
 
     /// Runs due timers; they come last, so that a heartbeat which has waited in a queue still counts.
     package mutating func endTurn(at time: GroupTime, into effects: inout [Effect]) {
-        if nextDeadline ?? .max <= time.milliseconds { receive(.tick, at: time, into: &effects) }
+        guard let nextDeadline, nextDeadline <= time.milliseconds else { return }
+        receive(.tick, at: time, into: &effects)
     }
 
     private mutating func note(

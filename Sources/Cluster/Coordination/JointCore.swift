@@ -175,7 +175,8 @@ package struct JointCore: CoordinatorCore {
             switch effect {
             case .reply(let id, let reply): effects.append(.answer(id, .transaction(reply)))
             case .append(let id, let state):
-                let (facts, token) = ([Self.fact(state, of: id)], nextToken(for: nil))
+                let facts = [Self.fact(state, of: id)]
+                let token = nextToken(for: nil)
                 effects.append(
                     state?.ending == nil ? .append(facts, token) : .appendDecision(facts, token))
             case .task(let task): effects.append(.task(task))

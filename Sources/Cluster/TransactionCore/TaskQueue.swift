@@ -20,7 +20,8 @@ struct TaskQueue: Sendable {
     /// Whether to begin a task now.
     mutating func begin() -> Bool {
         guard !isRunning, !ids.isEmpty else { return false }
-        (isRunning, begunCount) = (true, begunCount + 1)
+        isRunning = true
+        begunCount += 1
         return true
     }
 
@@ -28,7 +29,9 @@ struct TaskQueue: Sendable {
     mutating func finish(succeeded: Bool) -> [TransactionalID] {
         precondition(isRunning, "no task was begun")
         if succeeded { succeededCount = begunCount }
-        defer { (isRunning, ids, members) = (false, [], []) }
+        isRunning = false
+        members = []
+        defer { ids = [] }
         return ids
     }
 }

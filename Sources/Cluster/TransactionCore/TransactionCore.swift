@@ -70,8 +70,10 @@ package struct TransactionCore: Sendable {
     package private(set) var idCount = 0
     /// The open transactions whose decision may be lost; only during the replay.
     private var doubted: Set<TransactionalID> = []
-    /// Ids that could be evicted at the last search, the longest idle last, and when to search again.
-    private var evictable: (ids: [TransactionalID], nextSearch: Int64) = ([], .min)
+    /// The ids that could be evicted at the last search, the longest idle last.
+    private var evictableIDs: [TransactionalID] = []
+    /// The earliest time of the next search for evictable ids; `nil` before the first search.
+    private var nextEvictionSearch: Int64?
     private var writes: Deque<Write> = []
     private var deadlines = BinaryHeap<Deadline>()
     private var confirmations = TaskQueue()
@@ -108,7 +110,8 @@ package struct TransactionCore: Sendable {
 
     /// Ends the replay: open transactions keep the rest of their timeouts, and ending ones go on.
     package mutating func finishReplay(at time: GroupTime) {
-        (self.time, idCount) = (time, slots.count)
+        self.time = time
+        idCount = slots.count
         for (id, state) in states {
             var slot = Slot(state: state, rule: ConnectionRule(connection: nil, time: now))
             let since = state.current?.startTime ?? state.changeTime
@@ -185,7 +188,7 @@ package struct TransactionCore: Sendable {
             due.append(first)
         }
         for deadline in due where slots[deadline.id]?.wakeTime == deadline.time {
-            slots[deadline.id]?.wakeTime = .max
+            slots[deadline.id]?.wakeTime = nil
             advance(deadline.id)
         }
     }
@@ -193,9 +196,9 @@ package struct TransactionCore: Sendable {
     /// Keeps a slot unless it is unused, and sets its timer.
     private mutating func put(_ slot: Slot, of id: TransactionalID) {
         var slot = slot
-        if slot.deadline < slot.wakeTime {
-            slot.wakeTime = slot.deadline
-            deadlines.insert(Deadline(time: slot.wakeTime, id: id))
+        if let deadline = slot.deadline, slot.wakeTime.map({ deadline < $0 }) ?? true {
+            slot.wakeTime = deadline
+            deadlines.insert(Deadline(time: deadline, id: id))
         }
         slots[id] = slot.isUnused ? nil : slot
         guard deadlines.count > 2 * slots.count + 64 else { return }
@@ -220,7 +223,8 @@ package struct TransactionCore: Sendable {
             slot.state, rule: slot.rule, spareProducerID: spareProducerID, random: random,
             settings: settings,
             hasRoomForID: !isFull || victim != nil, now: now, wallTime: time.wallTime)
-        let mustWrite = slot.dueTime <= now && act(on: &slot, of: id, &transition)
+        let isDue = slot.dueTime.map { $0 <= now } ?? false
+        let mustWrite = isDue && act(on: &slot, of: id, &transition)
         let verdicts = slot.waiters.map { waiter in
             (
                 waiter,
@@ -228,9 +232,9 @@ package struct TransactionCore: Sendable {
                     ?? transition.apply(waiter.request)
             )
         }
-        (slot.rule, spareProducerID, random) = (
-            transition.rule, transition.spareProducerID, transition.random
-        )
+        slot.rule = transition.rule
+        spareProducerID = transition.spareProducerID
+        random = transition.random
         slot.waiters = []
         if mustWrite || transition.state != slot.state {
             transition.state?.changeTime = time.wallTime
@@ -243,9 +247,8 @@ package struct TransactionCore: Sendable {
             effects.append(.append(id, transition.state))
         } else {
             for (waiter, verdict) in verdicts {
-                settle(
-                    waiter, verdict, in: &slot,
-                    isCurrent: waiter.confirmation <= confirmations.succeededCount)
+                let isCurrent = waiter.confirmation.map { $0 <= confirmations.succeededCount }
+                settle(waiter, verdict, in: &slot, isCurrent: isCurrent ?? true)
             }
         }
         put(slot, of: id)
@@ -260,20 +263,24 @@ package struct TransactionCore: Sendable {
     }
 
     private func isEvictable(_ slot: Slot, at time: Int64) -> Bool {
-        slot.isIdle && time - (slot.dueTime - settings.idleRetention) >= settings.idleMin
+        guard slot.isIdle, let expiryTime = slot.dueTime else { return false }
+        return time - (expiryTime - settings.idleRetention) >= settings.idleMin
     }
 
     /// The id that has been idle the longest, if it can be evicted.
     private mutating func nextVictim() -> TransactionalID? {
-        while let id = evictable.ids.last {
+        while let id = evictableIDs.last {
             if let slot = slots[id], isEvictable(slot, at: now) { return id }
-            evictable.ids.removeLast()
+            evictableIDs.removeLast()
         }
-        guard evictable.nextSearch <= now else { return nil }
-        let ids = slots.filter { isEvictable($0.value, at: now) }
-            .sorted { ($0.value.dueTime, $0.key) > ($1.value.dueTime, $1.key) }.map(\.key)
-        evictable = (ids, now + Self.pause)
-        return ids.last
+        if let nextEvictionSearch, nextEvictionSearch > now { return nil }
+        let expiries = slots.compactMap { id, slot -> Deadline? in
+            guard isEvictable(slot, at: now), let expiryTime = slot.dueTime else { return nil }
+            return Deadline(time: expiryTime, id: id)
+        }
+        evictableIDs = expiries.sorted(by: >).map(\.id)
+        nextEvictionSearch = now + Self.pause
+        return evictableIDs.last
     }
 
     /// Takes the coordinator's own step; returns whether the state has to be stored even if it is the same.
@@ -301,7 +308,7 @@ package struct TransactionCore: Sendable {
         _ waiter: Slot.Waiter, _ verdict: Transition.Verdict, in slot: inout Slot, isCurrent: Bool
     ) {
         var waiter = waiter
-        if isCurrent { waiter.confirmation = 0 }
+        if isCurrent { waiter.confirmation = nil }
         switch verdict {
         case .reply(let reply) where isCurrent: return effects.append(.reply(waiter.id, reply))
         case .endOrphan(let call) where isCurrent:
@@ -331,19 +338,20 @@ package struct TransactionCore: Sendable {
         if (isDurable ? write.state : slot.state) == nil { idCount -= 1 }
         guard isDurable else {
             slot.waiters = write.verdicts.map(\.waiter) + slot.waiters
-            slot.dueTime = max(slot.dueTime, now + Self.pause)
+            if let dueTime = slot.dueTime { slot.dueTime = max(dueTime, now + Self.pause) }
             slots[write.id] = slot
             return refuseWaiters(of: write.id, .unavailable)
         }
         let isSameTransaction = slot.state?.current?.ticket == write.state?.current?.ticket
-        (slot.state, slot.isAhead) = (write.state, false)
+        slot.state = write.state
+        slot.isAhead = false
         if let outcome = write.state?.ending {
             effects.append(.observe(.decided(write.id, outcome, by: write.decider ?? .producer)))
             beginEnding(&slot)
         } else if let state = write.state, state.isOpen {
             if !isSameTransaction { slot.dueTime = now + Int64(state.timeout) }
         } else {
-            slot.dueTime = write.state == nil ? .max : now + settings.idleRetention
+            slot.dueTime = write.state == nil ? nil : now + settings.idleRetention
         }
         let later = slot.waiters
         slot.waiters = []
@@ -372,7 +380,7 @@ package struct TransactionCore: Sendable {
         effects.append(.task(.call(ending.uncalled.map { .end(transaction, outcome, $0) })))
         slot.ending?.uncalled = []
         slot.ending?.backoff.increase()
-        slot.dueTime = .max
+        slot.dueTime = nil
     }
 
     private mutating func note(_ reply: TransactionReply, to call: TransactionCall) {
@@ -392,11 +400,14 @@ package struct TransactionCore: Sendable {
             slot.ending?.unfinished.remove(participant)
         } else {
             slot.ending?.uncalled.append(participant)
-            slot.dueTime = min(slot.dueTime, now + (slot.ending?.backoff.pause ?? 0))
+            let retryTime = now + (slot.ending?.backoff.pause ?? 0)
+            slot.dueTime = min(slot.dueTime ?? retryTime, retryTime)
         }
         guard slot.ending?.unfinished.isEmpty == true else { return put(slot, of: id) }
         slot.state?.current = nil
-        (slot.ending, slot.isAhead, slot.dueTime) = (nil, true, now + Self.pause)
+        slot.ending = nil
+        slot.isAhead = true
+        slot.dueTime = now + Self.pause
         slots[id] = slot
         advance(id)
     }

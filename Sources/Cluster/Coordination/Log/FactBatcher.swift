@@ -24,7 +24,8 @@ package struct FactBatcher {
     /// Returns the batch of the remaining facts; `nil` if there are none.
     package mutating func flush() -> BatchBuffer? {
         guard !facts.isEmpty else { return nil }
-        defer { (facts, size) = ([], 0) }
+        size = 0
+        defer { facts = [] }
         return Self.batch(of: facts, at: timestamp)
     }
 

@@ -14,7 +14,9 @@ struct Slot: Sendable {
         /// The producer that an initialization has stored, which waits for the end of a transaction.
         var initialized: ProducerIdentity?
         /// The number of the first confirmation of the leadership that begins after the request.
-        var confirmation: UInt64
+        ///
+        /// It is `nil` once a confirmation or a durable append has proved the leadership.
+        var confirmation: UInt64?
         var deadline: Int64
     }
 
@@ -35,14 +37,19 @@ struct Slot: Sendable {
     var isWriting = false
     var waiters: [Waiter] = []
     var ending: Ending?
-    var rule = ConnectionRule(connection: nil, time: .min)
+    /// The connections that may end the open transaction; `nil` before the first addition or replay.
+    var rule: ConnectionRule?
     /// The time at which the coordinator acts by itself: aborts, calls again, stores or forgets.
-    var dueTime = Int64.max
-    /// The time of the id's valid entry among the deadlines.
-    var wakeTime = Int64.max
+    ///
+    /// It is `nil` for an unknown id, and while all unfinished participants have a call in flight.
+    var dueTime: Int64?
+    /// The time of the id's valid entry among the deadlines; `nil` if it has none.
+    var wakeTime: Int64?
 
-    /// The earliest time at which anything is due.
-    var deadline: Int64 { isWriting ? .max : waiters.reduce(dueTime) { min($0, $1.deadline) } }
+    /// The earliest time at which anything is due; `nil` during an append, or if nothing is due.
+    var deadline: Int64? {
+        isWriting ? nil : waiters.reduce(dueTime) { min($0 ?? $1.deadline, $1.deadline) }
+    }
 
     /// Whether nothing is under way for the id, so that ``dueTime`` is the time at which it expires.
     var isIdle: Bool {

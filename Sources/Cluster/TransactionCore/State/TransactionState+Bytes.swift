@@ -34,8 +34,8 @@ extension TransactionState: ByteCodable {
     /// Reads the value of a fact.
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         try reader.expect(Self.version)
-        self.init(producer: try reader.read(), timeout: try reader.read())
-        changeTime = try reader.read()
+        self.init(
+            producer: try reader.read(), timeout: try reader.read(), changeTime: try reader.read())
         let causeCode = try reader.read(UInt8.self)
         if causeCode != 0 {
             let cause = try Previous.Cause(rawValue: causeCode).orMalformed()

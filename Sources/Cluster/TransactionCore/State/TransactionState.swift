@@ -56,7 +56,7 @@ package struct TransactionState: Sendable, Equatable {
     /// The milliseconds after which an open transaction is aborted.
     package internal(set) var timeout: Int32
     /// The wall clock's time when this state was stored.
-    package internal(set) var changeTime = Timestamp.none
+    package internal(set) var changeTime: Timestamp
     package internal(set) var current: Current?
     package internal(set) var decision: Decision?
     /// Whether the decision was made since the producer was last initialized.

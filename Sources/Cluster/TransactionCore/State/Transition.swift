@@ -25,7 +25,7 @@ struct Transition {
 
     /// `nil` for an id that is not known.
     var state: TransactionState?
-    var rule: ConnectionRule
+    var rule: ConnectionRule?
     var spareProducerID: Int64?
     var random: SplitMix64
     /// The origin of the outcome, if one was decided.
@@ -36,16 +36,18 @@ struct Transition {
     let wallTime: Timestamp
 
     init(
-        _ state: TransactionState?, rule: ConnectionRule, spareProducerID: Int64?,
+        _ state: TransactionState?, rule: ConnectionRule?, spareProducerID: Int64?,
         random: SplitMix64,
         settings: TransactionSettings, hasRoomForID: Bool, now: Int64, wallTime: Timestamp
     ) {
-        (self.state, self.rule, self.spareProducerID, self.random) = (
-            state, rule, spareProducerID, random
-        )
-        (self.settings, self.hasRoomForID, self.now, self.wallTime) = (
-            settings, hasRoomForID, now, wallTime
-        )
+        self.state = state
+        self.rule = rule
+        self.spareProducerID = spareProducerID
+        self.random = random
+        self.settings = settings
+        self.hasRoomForID = hasRoomForID
+        self.now = now
+        self.wallTime = wallTime
     }
 
     mutating func apply(_ request: TransactionRequest) -> Verdict {
@@ -99,7 +101,7 @@ struct Transition {
             state = TransactionState(
                 producer: producer,
                 previous: stated.map { .init(producer: $0, cause: .initialized) },
-                timeout: timeout)
+                timeout: timeout, changeTime: wallTime)
             return .reply(.producer(producer))
         }
         let isRepeated = stated != nil && stated == old.previous?.producer
@@ -193,7 +195,7 @@ struct Transition {
     ) -> Verdict {
         if let refusal = refusal(of: producer) { return refusal }
         if state?.isOpen == true {
-            guard rule.allows(connection) else { return Self.refused(.staleConnection) }
+            guard rule?.allows(connection) == true else { return Self.refused(.staleConnection) }
             decide(outcome, by: .producer)
         }
         let decided = state?.hasDecided == true ? state?.decision?.outcome : nil
