@@ -47,6 +47,9 @@ package protocol CoordinatorCore: Sendable {
 
     /// Whether the core waits for confirmed ``CoreInput/topics(_:isConfirmed:)``.
     var awaitsTopicConfirmation: Bool { get }
+
+    /// Checks the invariants that hold after the replay and after each input.
+    func checkInvariants()
 }
 
 extension CoordinatorCore {

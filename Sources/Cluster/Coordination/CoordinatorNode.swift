@@ -228,4 +228,20 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
         effects += waiting.sorted { $0.rawValue < $1.rawValue }.map { .answer($0, nil) }
         waiting = []
     }
+
+    // MARK: Invariants
+
+    /// Checks the invariants that hold between calls, including those of a serving core.
+    package func checkInvariants() {
+        precondition(coreEffects.isEmpty, "\(coreEffects.count) effects of the core were not handled")
+        precondition(
+            isActive || waiting.isEmpty,
+            "\(waiting.count) requests wait at a coordinator that does not serve")
+        log.checkInvariants()
+        switch phase {
+        case .loading: precondition(log.isIdle, "a coordinator appends during its replay")
+        case .serving: core.checkInvariants()
+        case .failed: break
+        }
+    }
 }

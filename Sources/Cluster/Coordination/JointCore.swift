@@ -184,4 +184,21 @@ package struct JointCore: CoordinatorCore {
             }
         }
     }
+
+    // MARK: Invariants
+
+    /// Checks both cores, and that the outcome of each append will reach the core that made it.
+    package func checkInvariants() {
+        groups.checkInvariants()
+        transactions.checkInvariants()
+        let groupTokens = appends.compactMap(\.self)
+        precondition(
+            groupTokens == groups.pendingAppendTokens,
+            "the groups wait for the appends \(groups.pendingAppendTokens), not \(groupTokens)")
+        let transactionCount = appends.count - groupTokens.count
+        precondition(
+            transactionCount == transactions.pendingAppendCount,
+            "the transactions wait for \(transactions.pendingAppendCount) appends, not \(transactionCount)"
+        )
+    }
 }

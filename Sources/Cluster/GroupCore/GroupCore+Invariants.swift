@@ -4,6 +4,9 @@ internal import Bytes
 
 /// Invariants that hold after every input.
 extension GroupCore {
+    /// The tokens of the appends whose outcome has not been passed in yet, oldest first.
+    package var pendingAppendTokens: [AppendToken] { turn.appends.map(\.token) }
+
     /// Traps if an invariant is broken; walks through the whole state.
     public func checkInvariants() {
         precondition(turn.effects.isEmpty, "\(turn.effects.count) effects were not handed out")

@@ -34,4 +34,24 @@ struct TaskQueue: Sendable {
         defer { ids = [] }
         return ids
     }
+
+    /// Whether an id waits for the task.
+    func contains(_ id: TransactionalID) -> Bool { members.contains(id) }
+
+    /// Checks the invariants that hold after each input of the coordinator.
+    ///
+    /// - Parameter task: The name of the task, for the messages.
+    func checkInvariants(task: String) {
+        precondition(
+            succeededCount <= begunCount,
+            "\(task) \(succeededCount) has succeeded, but only \(begunCount) were begun")
+        precondition(
+            ids.isEmpty || isRunning, "\(ids.count) ids wait, but no \(task) is running")
+        precondition(
+            ids.count == members.count,
+            "\(ids.count) ids are queued for the \(task), but the set has \(members.count)")
+        for id in ids {
+            precondition(members.contains(id), "\(id) is queued for the \(task), but not in the set")
+        }
+    }
 }

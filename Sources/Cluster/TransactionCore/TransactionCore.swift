@@ -42,7 +42,7 @@ package struct TransactionCore: Sendable {
     }
 
     /// An append in flight, and the requests that depend on it.
-    private struct Write: Sendable {
+    struct Write: Sendable {
         var id: TransactionalID
         var state: TransactionState?
         var decider: TransactionObservation.Decider?
@@ -64,24 +64,24 @@ package struct TransactionCore: Sendable {
     private static let pause: Int64 = 1000
 
     private let settings: TransactionSettings
-    /// Iterated only in the order of the ids.
-    private var slots: [TransactionalID: Slot] = [:]
+    /// No effect may depend on the order of iteration, which differs between processes.
+    private(set) var slots: [TransactionalID: Slot] = [:]
     /// The number of ids that are stored or being stored.
     package private(set) var idCount = 0
     /// The open transactions whose decision may be lost; only during the replay.
-    private var doubted: Set<TransactionalID> = []
+    private(set) var doubted: Set<TransactionalID> = []
     /// The ids that could be evicted at the last search, the longest idle last.
     private var evictableIDs: [TransactionalID] = []
     /// The earliest time of the next search for evictable ids; `nil` before the first search.
     private var nextEvictionSearch: Int64?
-    private var writes: Deque<Write> = []
+    private(set) var writes: Deque<Write> = []
     private var deadlines = BinaryHeap<Deadline>()
-    private var confirmations = TaskQueue()
-    private var allocations = TaskQueue()
+    private(set) var confirmations = TaskQueue()
+    private(set) var allocations = TaskQueue()
     private var spareProducerID: Int64?
     private var random: SplitMix64
     private var time = GroupTime(milliseconds: 0, wallTime: .none)
-    private var effects: [Effect] = []
+    private(set) var effects: [Effect] = []
 
     /// A coordinator without ids.
     ///

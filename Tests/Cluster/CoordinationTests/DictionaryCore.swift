@@ -48,6 +48,12 @@ struct DictionaryCore: CoordinatorCore {
 
     var snapshotFacts: [Fact] { durable.sorted { $0.key < $1.key }.map(Self.fact) }
 
+    func checkInvariants() {
+        precondition(
+            pending.last?.token.rawValue ?? appendCount == appendCount,
+            "append \(appendCount) has ended before an earlier append")
+    }
+
     private mutating func finish(_ token: AppendToken) -> (id: RequestID, fact: Fact) {
         let first = pending.removeFirst()
         precondition(first.token == token, "outcomes come in the order of the appends")

@@ -90,7 +90,9 @@ struct Owner<Core: CoordinatorCore> {
         while !inFlight.isEmpty { try commit() }
     }
 
+    /// Checks the coordinator's invariants, and performs its effects.
     private mutating func perform(_ effects: [Node.Effect]) {
+        node.checkInvariants()
         for effect in effects {
             switch effect {
             case .answer(let id, let response):

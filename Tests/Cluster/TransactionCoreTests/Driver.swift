@@ -37,6 +37,7 @@ final class Driver {
         change(&settings)
         core = TransactionCore(settings: settings, seed: 1)
         core.finishReplay(at: time)
+        core.checkInvariants()
     }
 
     private var time: GroupTime {
@@ -59,6 +60,7 @@ final class Driver {
             core.replay(try TransactionState(&reader), of: id)
         }
         core.finishReplay(at: time)
+        core.checkInvariants()
         pass(0)
     }
 
@@ -145,7 +147,9 @@ final class Driver {
     }
 
     private func receive(_ input: TransactionCore.Input) {
-        for effect in core.receive(input, at: time) {
+        let effects = core.receive(input, at: time)
+        core.checkInvariants()
+        for effect in effects {
             switch effect {
             case .reply(let id, let reply):
                 #expect(replies[id] == nil, "a request has one reply")

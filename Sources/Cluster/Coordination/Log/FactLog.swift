@@ -215,4 +215,44 @@ struct FactLog: Sendable {
         sizeSinceSnapshot = 0
         sizeAllowed = max(snapshotSizeMin, 4 * size)
     }
+
+    // MARK: Invariants
+
+    /// Checks the invariants that hold once the outputs are taken and any due snapshot has begun.
+    func checkInvariants() {
+        precondition(outputs.isEmpty, "\(outputs.count) outputs were not taken")
+        precondition(
+            sizeAllowed >= snapshotSizeMin,
+            "a snapshot is due after \(sizeAllowed) bytes, below the minimum of \(snapshotSizeMin)")
+        if let first = underWay.first {
+            precondition(
+                first.outcome == nil, "the outcome of batch \(first.id.number) was not reported")
+        }
+        for (earlier, later) in zip(underWay, underWay.dropFirst()) {
+            precondition(
+                earlier.id.number < later.id.number,
+                "batch \(later.id.number) is in flight after batch \(earlier.id.number)")
+        }
+        let waitsForSnapshot =
+            snapshot?.unsent.isEmpty == false || (isSnapshotDue && !underWay.isEmpty)
+        precondition(
+            waiting.isEmpty || waitsForSnapshot,
+            "\(waiting.count) appends are held back, but wait for no snapshot")
+        if let snapshot { check(snapshot) }
+    }
+
+    private func check(_ snapshot: Snapshot) {
+        precondition(
+            (1...Self.partsUnderWayMax).contains(snapshot.underWay.count),
+            "a snapshot has \(snapshot.underWay.count) parts in flight")
+        precondition(
+            snapshot.unsent.isEmpty || underWay.isEmpty,
+            "\(underWay.count) appends are in flight between the parts of a snapshot")
+        precondition(
+            snapshot.unsent.isEmpty || !snapshot.hasFailed,
+            "a failed snapshot still has \(snapshot.unsent.count) parts to send")
+        if let start = snapshot.start {
+            precondition(start < end, "a snapshot starts at \(start), but the log ends at \(end)")
+        }
+    }
 }

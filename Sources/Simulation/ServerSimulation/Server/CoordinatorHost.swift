@@ -128,6 +128,7 @@ final class CoordinatorHost {
             process.world.offsets.check(
                 node.core.groups, of: group, before: term, in: process.world.history.state)
         }
+        node.checkInvariants()
         let coordinator = CoordinatorTerm(group, term: term, node: node, timer: Alarm(process))
         serving.append(coordinator)
         passTopics(to: coordinator)
@@ -192,7 +193,7 @@ final class CoordinatorHost {
         var effects: [JointNode.Effect] = []
         coordinator.node.receive(input, at: time, into: &effects)
         coordinator.node.endTurn(at: time, into: &effects)
-        if case .serving = coordinator.node.phase { coordinator.node.core.groups.checkInvariants() }
+        coordinator.node.checkInvariants()
         perform(effects, of: coordinator)
     }
 
