@@ -23,7 +23,7 @@ extension GroupCore {
                 group.appendsUnderWay == underWay.count,
                 "\(id): \(group.appendsUnderWay) appends, not \(underWay.count)")
             precondition(
-                group.removalTime(turn.settings) != .min, "\(id) should have been forgotten")
+                group.removal(turn.settings) != .atOnce, "\(id) should have been forgotten")
             if let deadline = group.membership.deadline {
                 precondition(
                     (group.wakeTime ?? .max) <= deadline,

@@ -175,10 +175,13 @@ public struct GroupCore: Sendable {
         var wakeTime: Int64?
         let result = groups.change(id) { group in
             let result = body(&group, &turn)
-            let removalTime = group.removalTime(turn.settings)
-            isForgotten = removalTime == .min
-            let earliest = min(turn.wakeTime ?? .max, removalTime ?? .max)
-            if !isForgotten, earliest < group.wakeTime ?? .max {
+            var earliest = turn.wakeTime
+            switch group.removal(turn.settings) {
+            case .atOnce: isForgotten = true
+            case .at(let time): earliest = min(earliest ?? time, time)
+            case nil: break
+            }
+            if !isForgotten, let earliest, earliest < group.wakeTime ?? .max {
                 group.wakeTime = earliest
                 wakeTime = earliest
             }

@@ -110,7 +110,7 @@ struct RestoredGroupRecords {
             let end = endOffset(of: topic.id, partition.partition)
             // Lower `importRound`, so that later offset imports can overwrite this offset. The
             // value derives from the controller's term, and terms restart in the new cluster.
-            committed.importRound = min(committed.importRound, 1)
+            committed.importRound = committed.importRound.map { min($0, 1) }
             if committed.offset > end, !topic.isMirror {
                 committed.offset = end
                 committed.leaderEpoch = -1

@@ -216,16 +216,17 @@ extension ClassicGroup {
 
     /// The group's earliest deadline, or `nil`.
     var deadline: Int64? {
-        var deadline = Int64.max
-        for value in pending.values { deadline = min(deadline, value) }
-        for member in members.values { deadline = min(deadline, member.deadline ?? .max) }
+        var earliest = pending.values.min()
+        func include(_ time: Int64) { earliest = min(earliest ?? time, time) }
+        for member in members.values {
+            if let deadline = member.deadline { include(deadline) }
+        }
         switch phase {
-        case .preparing(let preparing): deadline = min(deadline, preparing.deadline)
-        case .completing(let completing): deadline = min(deadline, completing.syncDeadline)
-        case .stable(let stable) where !stable.unsynced.isEmpty:
-            deadline = min(deadline, stable.syncDeadline)
+        case .preparing(let preparing): include(preparing.deadline)
+        case .completing(let completing): include(completing.syncDeadline)
+        case .stable(let stable) where !stable.unsynced.isEmpty: include(stable.syncDeadline)
         case .stable, .empty: break
         }
-        return deadline == .max ? nil : deadline
+        return earliest
     }
 }

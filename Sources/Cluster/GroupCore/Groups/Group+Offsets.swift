@@ -22,8 +22,7 @@ extension Group {
         let projected = projectedPending(turn)
         let order = transaction == nil ? 0 : projected.nextOrder
         var room = OffsetRoom(self, turn, pending: transaction == nil ? nil : projected)
-        let imports =
-            request.importRound > 0 ? OffsetImport(request.importRound, into: self, turn) : nil
+        let imports = request.importRound.map { OffsetImport($0, into: self, turn) }
         var records: [GroupRecord] = []
         var errors: [GroupError?] = []
         for entry in request.entries {
@@ -123,7 +122,7 @@ extension Group {
     private func refusal(of request: OffsetCommit) -> GroupError? {
         guard isAvailable else { return .coordinatorNotAvailable }
         guard !isShare else { return .groupIDNotFound }
-        if request.importRound > 0 || request.generation < 0 && membership.emptySince != nil {
+        if request.importRound != nil || request.generation < 0 && membership.emptySince != nil {
             return nil
         }
         guard

@@ -47,12 +47,20 @@ struct Group: Sendable {
             && membership.classic?.pending.isEmpty != false
     }
 
-    /// The time at which a group without members and offsets is removed; `nil` while it has some.
-    func removalTime(_ settings: GroupSettings) -> Int64? {
+    /// When a group without members and offsets is removed.
+    enum Removal: Equatable {
+        /// The log has no record of the group, so the group is not retained.
+        case atOnce
+        /// The group is retained until this time of the monotonic clock.
+        case at(Int64)
+    }
+
+    /// Returns when the group is removed; `nil` while it has members or offsets.
+    func removal(_ settings: GroupSettings) -> Removal? {
         guard offsets.isEmpty, shares.isEmpty, isUnused, let since = membership.emptySince else {
             return nil
         }
-        return durable.isEmpty ? .min : since + settings.emptyGroupRetention
+        return durable.isEmpty ? .atOnce : .at(since + settings.emptyGroupRetention)
     }
 
     /// Handles all deadlines that have passed, and schedules the next one.
@@ -60,9 +68,9 @@ struct Group: Sendable {
         withClassic(&turn) { $0.expire(&$1) }
         withConsumer(&turn) { $0.expire(&$1) }
         shares.remindLeaders(&turn)
-        if let removalTime = removalTime(turn.settings), removalTime <= turn.now {
-            delete(.removal(group: id), &turn)
-        }
+        guard let removal = removal(turn.settings) else { return }
+        if case .at(let time) = removal, time > turn.now { return }
+        delete(.removal(group: id), &turn)
     }
 
     // MARK: Members

@@ -21,7 +21,9 @@ struct OffsetImport {
     private let laterUnderWay: Set<TopicPartition>
 
     init(_ round: UInt64, into group: Group, _ turn: Turn) {
-        (self.round, offsets, pending) = (round, group.offsets, group.projectedPending(turn))
+        self.round = round
+        offsets = group.offsets
+        pending = group.projectedPending(turn)
         let membership = group.membership
         let isKnown =
             membership.protocolType == ConsumerGroup.protocolType
@@ -29,8 +31,8 @@ struct OffsetImport {
             && membership.consumer?.members.all.contains { $0.stored.subscription.pattern != nil }
                 != true
         subscribed = membership.emptySince != nil ? [] : isKnown ? group.subscribedTopics : nil
-        committedUnderWay = Set(turn.partitionsUnderWay(in: group.id) { $0.importRound == 0 })
-        laterUnderWay = Set(turn.partitionsUnderWay(in: group.id) { $0.importRound > round })
+        committedUnderWay = Set(turn.partitionsUnderWay(in: group.id) { $0.importRound == nil })
+        laterUnderWay = Set(turn.partitionsUnderWay(in: group.id) { $0.isImported(after: round) })
     }
 
     func verdict(on entry: OffsetCommit.Entry) -> Verdict {
@@ -39,10 +41,18 @@ struct OffsetImport {
         let stored = offsets[partition].flatMap {
             [0, entry.topicID].contains($0.topicID) ? $0 : nil
         }
-        guard subscribed?.contains(entry.topic) == false, stored?.importRound != 0,
+        let isLocalCommit = stored != nil && stored?.importRound == nil
+        guard subscribed?.contains(entry.topic) == false, !isLocalCommit,
             pending.offsets(in: partition).isEmpty, !committedUnderWay.contains(partition)
         else { return .inUse }
-        return stored?.importRound ?? 0 > round || laterUnderWay.contains(partition)
+        return stored?.isImported(after: round) == true || laterUnderWay.contains(partition)
             ? .outdated : .take
+    }
+}
+
+extension CommittedOffset {
+    /// Whether a mirror has imported the offset in a later round than `round`.
+    fileprivate func isImported(after round: UInt64) -> Bool {
+        importRound.map { $0 > round } ?? false
     }
 }

@@ -292,9 +292,9 @@ extension GroupRecord {
         bytes.appendBigEndian(committed.commitTime.rawValue)
         bytes.appendBigEndian(committed.expireTime?.rawValue ?? -1)
         bytes.appendText(committed.metadata)
-        guard committed.importRound > 0 else { return bytes }
+        guard let importRound = committed.importRound else { return bytes }
         bytes[0] = importedVersion
-        bytes.appendBigEndian(committed.importRound)
+        bytes.appendBigEndian(importRound)
         return bytes
     }
 
@@ -302,8 +302,9 @@ extension GroupRecord {
         -> CommittedOffset
     {
         var committed = try committed(&reader)
-        committed.importRound = try reader.integer()
-        guard committed.importRound > 0 else { throw ByteReader.Malformed() }
+        let importRound = try reader.integer(UInt64.self)
+        guard importRound > 0 else { throw ByteReader.Malformed() }
+        committed.importRound = importRound
         return committed
     }
 

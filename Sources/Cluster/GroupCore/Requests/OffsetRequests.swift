@@ -18,8 +18,8 @@ public struct CommittedOffset: Sendable, Hashable {
     public var commitTime: Timestamp
     /// The time at which the offset expires, if the consumer set one: versions 2 to 4 can.
     public var expireTime: Timestamp?
-    /// The round in which a mirror has imported the offset; 0 if a client here has committed it.
-    package var importRound: UInt64 = 0
+    /// The round in which a mirror has imported the offset, from 1; `nil` for a local commit.
+    package var importRound: UInt64?
 
     public init(
         topicID: UInt128, offset: Offset, leaderEpoch: Int32 = -1, metadata: String = "",
@@ -71,8 +71,10 @@ public struct OffsetCommit: Sendable, Equatable {
     public var entries: [Entry]
     /// The transaction that the offsets are part of; `nil` if they count at once.
     package var claim: Claim?
-    /// The round in which a mirror has read the offsets at its source, higher for a later one; 0 for a client.
-    package var importRound: UInt64 = 0
+    /// The round in which a mirror has read the offsets at its source; `nil` for a client's commit.
+    ///
+    /// Rounds are numbered from 1, and a later round has a higher number.
+    package var importRound: UInt64?
 
     public init(
         groupID: String, generation: Int32 = -1, memberID: String = "", instanceID: String? = nil,

@@ -198,7 +198,7 @@ final class ImportGate {
             var offsets: [(partition: Int, offset: Int64)] = []
             for row in answer.topics.flatMap(\.rows) {
                 guard let committed = row.committed, committed.topicID == topic.id.number,
-                    committed.importRound > 0 || isForced
+                    committed.importRound != nil || isForced
                 else { continue }
                 let offset = min(committed.offset.rawValue, MirroredTopic.offsetMax)
                 offsets.append((Int(row.partition), offset))

@@ -111,7 +111,7 @@ final class MirrorLedger {
     func checkImports() {
         for (location, term, committed) in offsets
         where !mayHaveLost && term >= imports[location]?.term ?? .zero {
-            let round = committed.importRound == 0 ? UInt64.max : committed.importRound
+            let round = committed.importRound ?? .max
             if round < imports[location]?.round ?? 0 {
                 world.timeline.fail("an import for \(location.group) replaces a later offset")
             }
@@ -342,7 +342,7 @@ final class MirrorLedger {
             let isPassed = offsets.contains {
                 $0.location.topic == replica.group.topic.number
                     && $0.location.partition == replica.group.partition
-                    && $0.committed.importRound > 0 && $0.committed.offset.rawValue > entry.offset
+                    && $0.committed.importRound != nil && $0.committed.offset.rawValue > entry.offset
             }
             guard isPassed else { continue }
             throw Convergence.Difference(

@@ -80,7 +80,7 @@ final class FakeServer: MirrorHost {
         { [unowned self] request, completion in
             guard case .offsetCommit(let commit) = request else { return }
             importCount += commit.entries.count
-            #expect(commit.importRound > 0)
+            #expect(commit.importRound != nil)
             #expect(commit.entries.allSatisfy { $0.leaderEpoch == -1 && $0.offset >= .zero })
             later(.offsetCommit(.init(errors: commit.entries.map { _ in nil })), completion)
         }
