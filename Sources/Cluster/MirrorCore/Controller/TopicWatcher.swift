@@ -110,7 +110,7 @@ final class TopicWatcher {
         _ sourceTopic: SourceMetadata.Topic, settings: [TopicOverride],
         then completion: @escaping Completion<Void>
     ) {
-        let mirrored = MirroredTopic(source: name, sourceID: sourceTopic.id, settings: settings)
+        let mirrored = MirroredTopic(source: name, sourceID: sourceTopic.id ?? 0, settings: settings)
         context.host.control(
             { node, done throws(Fault) in
                 try node.topics.create(

@@ -66,9 +66,9 @@ struct AppendQueue {
     mutating func requestMark() { needsEmptyAppend = true }
 
     /// Moves all queued batches into one append.
-    mutating func beginAppend(after position: MirrorPosition, caughtUp: Timestamp) -> InFlight {
+    mutating func beginAppend(after position: MirrorPosition, caughtUp: Timestamp?) -> InFlight {
         precondition(!isDrained, "there is nothing to append")
-        var append = MirrorStep.Append(after: position, caughtUp: caughtUp)
+        var append = MirrorStep.Append(after: position, caughtUp: caughtUp ?? .none)
         append.batches = batches
         append.padEnd = padEnd
         append.sourceStart = sourceStart

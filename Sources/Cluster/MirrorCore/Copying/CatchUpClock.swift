@@ -16,8 +16,8 @@ struct CatchUpClock {
 
     /// The local log has every record that the source had at this time.
     ///
-    /// It is ``Records/Timestamp/none`` until such a time is known.
-    private(set) var time = Timestamp.none
+    /// It is `nil` until such a time is known.
+    private(set) var time: Timestamp?
     /// The source's high watermark that the log must reach before `time` advances.
     private var target: Sample?
     /// The source's high watermark in the last fetch response, and the time of that fetch.
@@ -28,7 +28,7 @@ struct CatchUpClock {
 
     /// Advances the clock to a time at which the log is known to have had all of the source's
     /// records.
-    mutating func raise(to known: Timestamp) { time = max(time, known) }
+    mutating func raise(to known: Timestamp) { time = max(time ?? known, known) }
 
     /// Records the source's high watermark from a fetch response.
     mutating func observe(sourceEnd: Offset, at now: Timestamp) {

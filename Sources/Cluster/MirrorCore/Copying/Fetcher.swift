@@ -251,7 +251,7 @@ final class Fetcher {
                 item.partition = copy.key.partition
                 item.partitionMaxBytes = max(1, size / 2)
                 item.fetchOffset = cursor.fetchOffset.rawValue
-                item.currentLeaderEpoch = cursor.leader.epoch
+                item.currentLeaderEpoch = cursor.leader.epoch ?? SourceCluster.unknownLeaderEpoch
                 return item
             }
             request.topics.append(topic)

@@ -43,11 +43,11 @@ struct HistoryCheck {
             throw Fault(.unreachable, "the source has no available leader of \(partition.name)")
         }
         let position = copy.runPosition
-        if let epoch = position.lastSourceEpoch, leader.epoch >= 0, leader.epoch < epoch {
+        if let epoch = position.lastSourceEpoch, let leaderEpoch = leader.epoch, leaderEpoch < epoch {
             let reason =
-                "the source's leader epoch is \(leader.epoch), and records of epoch \(epoch) were copied"
+                "the source's leader epoch is \(leaderEpoch), and records of epoch \(epoch) were copied"
             // Equal topic ids rule out a recreated topic, so the broker's metadata is stale.
-            if sourceTopic.id != 0, copy.topic.mirror?.sourceID != 0 {
+            if sourceTopic.id != nil, copy.topic.sourceTopicID != nil {
                 throw Fault(.unreachable, reason)
             }
             copy.stopAsDiverged(reason)
@@ -80,8 +80,8 @@ struct HistoryCheck {
     ///
     /// The logs have diverged if the source lacks `epoch`, the last epoch that was copied. They
     /// have also diverged if that epoch ends at the source before the local log's end.
-    private func compare(_ epoch: Int32, with found: SourceCluster.EpochEnd) throws(Fault) {
-        guard found.epoch >= 0, found.end >= 0 else {
+    private func compare(_ epoch: Int32, with found: SourceCluster.EpochEnd?) throws(Fault) {
+        guard let found else {
             throw Fault(.unreachable, "the source does not know where its epoch \(epoch) ends")
         }
         guard found.epoch < epoch || found.end < logEnd.rawValue else { return }

@@ -17,6 +17,9 @@ extension MirrorPosition {
         return epoch == MirrorMark.noEpoch ? nil : epoch
     }
 
+    /// The time at which the log last had all records of the source; `nil` if it has stored none.
+    var caughtUpTime: Timestamp? { mark.flatMap { $0.caughtUp > .none ? $0.caughtUp : nil } }
+
     /// Whether the local log is new, or is still skipping ahead to the source's first offset.
     var hasCopiedNothing: Bool {
         guard let mark else { return end == .zero }

@@ -130,7 +130,7 @@ final class PartitionCopy {
     private(set) var needsOwnFetch = false
     /// The last fetch offset that the source rejected as out of range, and the source's leader
     /// epoch at that time.
-    private var outOfRange: (offset: Offset, epoch: Int32)?
+    private var outOfRange: (offset: Offset, epoch: Int32?)?
 
     init(_ partition: Int, of topic: ClusterState.Topic, term: Term, at now: Timestamp) {
         group = RaftGroupID(topic: topic.id, partition: partition)
@@ -153,11 +153,11 @@ final class PartitionCopy {
 
     /// Returns an upper bound of the milliseconds by which the partition is behind its source.
     ///
-    /// - Parameter mark: The mirroring state that the log stores, which says when the log last
-    ///   caught up. Pass it if `position` may not have been read yet.
-    func lag(at now: Timestamp, mark: MirrorMark? = nil) -> Int64 {
-        let caughtUp = max(clock.time, mark?.caughtUp ?? .none)
-        let lag = max(0, now.milliseconds(since: caughtUp > .none ? caughtUp : creationTime))
+    /// - Parameter storedTime: The time at which the log last caught up, as the log stores it. Pass
+    ///   it if `position` may not have been read yet.
+    func lag(at now: Timestamp, storedTime: Timestamp? = nil) -> Int64 {
+        let caughtUpTime = [clock.time, storedTime].compactMap(\.self).max()
+        let lag = max(0, now.milliseconds(since: caughtUpTime ?? creationTime))
         // Report a short lag as zero if the log has reached the source's end: the long poll would
         // have returned any new record.
         let isAtEnd = failure == nil && hasCheckedHistory && position?.end == clock.sourceEnd
@@ -283,7 +283,7 @@ final class PartitionCopy {
             return
         }
         position = found
-        clock.raise(to: found.mark?.caughtUp ?? .none)
+        if let storedTime = found.caughtUpTime { clock.raise(to: storedTime) }
         clock.observe(logEnd: found.end)
         switch (state, step) {
         case (.inactive, .positionRead), (.inactive, .append), (.readingPosition, .append):
@@ -478,8 +478,10 @@ final class PartitionCopy {
     /// last caught up.
     private func isStale(at now: Timestamp) -> Bool {
         guard let tombstoneRetention else { return false }
-        let accepted = lastStop?.acceptTime.map { Timestamp(rawValue: $0) } ?? .none
-        return now.milliseconds(since: max(clock.time, accepted)) > tombstoneRetention
+        let acceptTime = lastStop?.acceptTime.map { Timestamp(rawValue: $0) }
+        // A partition that has never caught up has been behind since the beginning of time.
+        let behindSince = [clock.time, acceptTime].compactMap(\.self).max()
+        return now.milliseconds(since: behindSince ?? Timestamp(rawValue: 0)) > tombstoneRetention
     }
 
     /// Handles a fetched batch that was rejected.

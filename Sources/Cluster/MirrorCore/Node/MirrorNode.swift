@@ -233,7 +233,7 @@ package final class MirrorNode {
                 end: position.highWatermark.rawValue,
                 missed: missed.lowerBound.rawValue..<missed.upperBound.rawValue,
                 sourceEnd: copy.clock.sourceEnd?.rawValue,
-                lag: copy.lag(at: context.wall, mark: position.mark), isSealed: position.isSealed,
+                lag: copy.lag(at: context.wall, storedTime: position.caughtUpTime), isSealed: position.isSealed,
                 failure: copy.failure?.reason ?? "")
         }
     }

@@ -18,8 +18,6 @@ final class SourceCluster {
     }
 
     /// A leader epoch and the offset after its last record.
-    ///
-    /// Both are negative if the source's leader does not know where the requested epoch ends.
     struct EpochEnd {
         var epoch: Int32
         var end: Int64
@@ -32,6 +30,8 @@ final class SourceCluster {
         var value: Value
     }
 
+    /// The `current_leader_epoch` of a request whose sender does not know the leader's epoch.
+    static let unknownLeaderEpoch: Int32 = -1
     /// The replica id that identifies the sender of a request as a consumer.
     private static let consumerReplicaID: Int32 = -1
 
@@ -171,7 +171,7 @@ final class SourceCluster {
                     var item = ListOffsetsRequest.ListOffsetsPartition()
                     item.partitionIndex = partition.key.partition
                     item.timestamp = end.rawValue
-                    item.currentLeaderEpoch = partition.leader?.epoch ?? -1
+                    item.currentLeaderEpoch = partition.leader?.epoch ?? Self.unknownLeaderEpoch
                     return item
                 }
                 return topic
@@ -196,10 +196,11 @@ final class SourceCluster {
 
     /// Asks each partition's leader where a leader epoch ends (KIP-320).
     ///
-    /// A leader that lacks the given epoch answers for the highest epoch below it.
+    /// A leader that lacks the given epoch answers for the highest epoch below it. A result is
+    /// `nil` if the leader does not know where the epoch ends.
     func ends(
         ofEpochs epochs: [Int32], in partitions: [SourcePartition],
-        then resume: @escaping ([Result<EpochEnd, Fault>]) -> Void
+        then resume: @escaping ([Result<EpochEnd?, Fault>]) -> Void
     ) {
         precondition(epochs.count == partitions.count, "each partition needs one epoch")
         askLeaders(of: partitions, then: resume) { [self] address, indices, completion in
@@ -213,7 +214,7 @@ final class SourceCluster {
                     var item = OffsetForLeaderEpochRequest.OffsetForLeaderPartition()
                     item.partition = partitions[index].key.partition
                     item.leaderEpoch = epochs[index]
-                    item.currentLeaderEpoch = partitions[index].leader?.epoch ?? -1
+                    item.currentLeaderEpoch = partitions[index].leader?.epoch ?? Self.unknownLeaderEpoch
                     return item
                 }
                 return topic
@@ -225,14 +226,15 @@ final class SourceCluster {
     }
 
     private static func epochEnds(in response: OffsetForLeaderEpochResponse)
-        -> [PartitionResult<EpochEnd>]
+        -> [PartitionResult<EpochEnd?>]
     {
         response.topics.flatMap { topic in
             topic.partitions.map { row in
-                PartitionResult(
+                let isKnown = row.leaderEpoch >= 0 && row.endOffset >= 0
+                return PartitionResult<EpochEnd?>(
                     key: TopicPartition(topic: topic.topic, partition: row.partition),
-                    code: row.errorCode, value: EpochEnd(epoch: row.leaderEpoch, end: row.endOffset)
-                )
+                    code: row.errorCode,
+                    value: isKnown ? EpochEnd(epoch: row.leaderEpoch, end: row.endOffset) : nil)
             }
         }
     }

@@ -11,13 +11,14 @@ struct SourceMetadata {
     /// A partition's leader at the source, with its leader epoch.
     struct Leader: Equatable {
         var address: SourceAddress
-        var epoch: Int32
+        /// The leader epoch; `nil` if the source does not report it.
+        var epoch: Int32?
     }
 
     struct Topic {
         var name: String
-        /// The topic's id at the source; zero if the source is older than Kafka 2.8.
-        var id: UInt128
+        /// The topic's id at the source; `nil` if the source is older than Kafka 2.8.
+        var id: UInt128?
         var error: KafkaErrorCode
         /// The leader of each partition; `nil` if the partition has no leader.
         var leaders: [Leader?]
@@ -58,13 +59,13 @@ struct SourceMetadata {
             for partition in row.partitions
             where leaders.indices.contains(Int(partition.partitionIndex)) {
                 leaders[Int(partition.partitionIndex)] = addresses[partition.leaderId].map {
-                    Leader(address: $0, epoch: max(-1, partition.leaderEpoch))
+                    Leader(address: $0, epoch: partition.leaderEpoch < 0 ? nil : partition.leaderEpoch)
                 }
             }
             // Bit 3 is the Read operation. Kafka sends `Int32.min` if it omits the operations.
             let operations = row.topicAuthorizedOperations
             return Topic(
-                name: name, id: UInt128(row.topicId), error: row.errorCode, leaders: leaders,
+                name: name, id: row.topicId == .zero ? nil : UInt128(row.topicId), error: row.errorCode, leaders: leaders,
                 isUnreadable: operations != .min && operations & 1 << 3 == 0)
         }.sorted { $0.name < $1.name }
     }
@@ -97,10 +98,10 @@ struct SourceMetadata {
     ///
     /// A recreated topic has a different topic id than the topic that was copied.
     func hasRecreated(_ topic: ClusterState.Topic) -> Bool {
-        guard let id = self[topic.name]?.id, let known = topic.mirror?.sourceID else {
+        guard let id = self[topic.name]?.id, let known = topic.sourceTopicID else {
             return false
         }
-        return id != 0 && known != 0 && id != known
+        return id != known
     }
 
     /// Returns a partition with its leader, if it has one.
@@ -126,6 +127,11 @@ struct SourcePartition {
     var leader: SourceMetadata.Leader?
 
     var name: String { "\(key.topic)-\(key.partition)" }
+}
+
+extension ClusterState.Topic {
+    /// The id of the source's topic that this topic copies; `nil` if that topic had no id.
+    var sourceTopicID: UInt128? { mirror.flatMap { $0.sourceID == 0 ? nil : $0.sourceID } }
 }
 
 extension UInt128 {

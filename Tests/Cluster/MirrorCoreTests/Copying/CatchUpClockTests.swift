@@ -9,15 +9,15 @@ import Testing
 struct CatchUpClockTests {
     private var clock = CatchUpClock()
 
-    private mutating func time(sourceEnd: Int64, end: Int64, at now: Int64) -> Int64 {
+    private mutating func time(sourceEnd: Int64, end: Int64, at now: Int64) -> Int64? {
         clock.observe(sourceEnd: Offset(sourceEnd), at: Timestamp(milliseconds: now))
         clock.observe(logEnd: Offset(end))
-        return clock.time.rawValue
+        return clock.time?.rawValue
     }
 
     @Test("a mirror is caught up to time T once it has every record that the source had at time T")
     mutating func load() {
-        #expect(time(sourceEnd: 10, end: 5, at: 100) == Timestamp.none.rawValue)
+        #expect(time(sourceEnd: 10, end: 5, at: 100) == nil)
         #expect(time(sourceEnd: 20, end: 10, at: 200) == 100)
         #expect(time(sourceEnd: 30, end: 19, at: 300) == 100)
         #expect(time(sourceEnd: 40, end: 25, at: 400) == 200)
@@ -29,6 +29,6 @@ struct CatchUpClockTests {
         #expect(time(sourceEnd: 0, end: 0, at: 100) == 100)
         #expect(time(sourceEnd: 0, end: 0, at: 200) == 200)
         clock.raise(to: Timestamp(milliseconds: 150))
-        #expect(clock.time.rawValue == 200)
+        #expect(clock.time?.rawValue == 200)
     }
 }
