@@ -2,8 +2,8 @@
 
 // Share groups (KIP-932) at the leaders of their partitions: locks, acknowledgements, dead letters.
 //
-//     ShareRequest ─▶ ShareNode ─▶ ShareSession ─▶ ShareLeader ─▶ SharePartition: records in flight
-//                                       │               ├─▶ StateWriter ─▶ the group's coordinator
+//     ShareRequest ─▶ ShareNode ─▶ ShareSession ─▶ SharePartitionLeader ─▶ SharePartition: records in flight
+//                                       │               ├─▶ ShareStateWriter ─▶ the group's coordinator
 //                                  reads of logs        └─▶ DeadLetters ─▶ the dead-letter topic
 //
 // A server has one `ShareNode`, which reaches time, logs and other servers through its `ShareHost`.

@@ -6,30 +6,30 @@ import ShareCore
 import Testing
 
 @Suite("The limits on concurrent calls for share groups, with one queue (lane) per target")
-struct CallLanesTests {
+struct CallLimiterTests {
     /// Lanes with small limits, and calls that finish when the test says so.
     private final class Fixture {
-        let lanes: CallLanes
+        let callLimiter: CallLimiter
         private(set) var begun: [String] = []
         private(set) var results: [Result<String, Fault>] = []
         private var running: [String: Completion<String>] = [:]
 
         init() {
-            var limits = CallLanes.Limits()
+            var limits = CallLimiter.Limits()
             limits.server = 2
             limits.lookups = 1
             limits.deadLetters = 3
-            limits.reminderBacklog = 1
-            lanes = CallLanes(limits)
+            limits.reminderBacklogMax = 1
+            callLimiter = CallLimiter(limits)
         }
 
-        func run(_ names: String..., in lane: CallLanes.Lane) {
+        func run(_ names: String..., for destination: CallLimiter.Destination) {
             for name in names {
-                lanes.run(in: lane, then: { [unowned self] in results.append($0) }, call(name))
+                callLimiter.run(for: destination, then: { [unowned self] in results.append($0) }, call(name))
             }
         }
 
-        func call(_ name: String) -> CallLanes.Call<String> {
+        func call(_ name: String) -> CallLimiter.Call<String> {
             { [unowned self] completion in
                 begun.append(name)
                 running[name] = completion
@@ -45,15 +45,15 @@ struct CallLanesTests {
 
     @Test(
         "no more calls to one destination run at a time than its limit allows",
-        arguments: [(CallLanes.Lane.lookups, 1), (.server(1), 2), (.deadLetters(topic: "dlq"), 3)])
-    func limit(lane: CallLanes.Lane, count: Int) {
-        fixture.run("a", "b", "c", "d", in: lane)
+        arguments: [(CallLimiter.Destination.lookups, 1), (.server(1), 2), (.deadLetters(topic: "dlq"), 3)])
+    func limit(destination: CallLimiter.Destination, count: Int) {
+        fixture.run("a", "b", "c", "d", for: destination)
         #expect(fixture.begun.count == count)
     }
 
     @Test("when a call to a server finishes, the oldest waiting call to that server begins")
     func order() {
-        fixture.run("a", "b", "c", "d", in: .server(1))
+        fixture.run("a", "b", "c", "d", for: .server(1))
         fixture.finish("b")
         #expect(fixture.begun == ["a", "b", "c"])
         fixture.finish("c")
@@ -63,7 +63,7 @@ struct CallLanesTests {
 
     @Test("a failed call returns its error to the caller, and lets the next waiting call begin")
     func failure() {
-        fixture.run("a", "b", in: .lookups)
+        fixture.run("a", "b", for: .lookups)
         fixture.finish("a", failing: .stopping)
         #expect(fixture.results == [.failure(.stopping)])
         #expect(fixture.begun == ["a", "b"])
@@ -71,32 +71,32 @@ struct CallLanesTests {
 
     @Test("if a call finishes while no call is waiting, exactly one later call can take its slot")
     func room() {
-        fixture.run("a", "b", in: .server(1))
+        fixture.run("a", "b", for: .server(1))
         fixture.finish("a")
-        fixture.run("c", "d", in: .server(1))
+        fixture.run("c", "d", for: .server(1))
         #expect(fixture.begun == ["a", "b", "c"])
     }
 
     @Test("calls that wait for one server do not delay a call to another server")
     func independence() {
-        fixture.run("a", "b", "c", in: .server(1))
-        fixture.run("d", in: .server(2))
+        fixture.run("a", "b", "c", for: .server(1))
+        fixture.run("d", for: .server(2))
         #expect(fixture.begun == ["a", "b", "d"])
     }
 
     @Test("a reminder to load a share partition is dropped if too many calls wait for that server")
     func reminders() {
-        fixture.run("a", "b", in: .server(1))
-        fixture.lanes.remind(1, fixture.call("queued"))
-        fixture.lanes.remind(1, fixture.call("dropped"))
+        fixture.run("a", "b", for: .server(1))
+        fixture.callLimiter.sendReminder(to: 1, fixture.call("queued"))
+        fixture.callLimiter.sendReminder(to: 1, fixture.call("dropped"))
         for name in ["a", "b", "queued"] { fixture.finish(name) }
         #expect(fixture.begun == ["a", "b", "queued"])
     }
 
     @Test("waiting calls never begin once the call queues have been stopped")
     func stop() {
-        fixture.run("a", "b", in: .lookups)
-        fixture.lanes.stop()
+        fixture.run("a", "b", for: .lookups)
+        fixture.callLimiter.stop()
         fixture.finish("a")
         #expect(fixture.begun == ["a"])
     }

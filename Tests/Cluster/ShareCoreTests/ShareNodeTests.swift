@@ -36,7 +36,7 @@ struct ShareNodeTests {
         server.fetch()
         server.holdsCalls = true
         let reply = server.end(0...0, .accept)
-        server.pass(StateWriter.waitMax)
+        server.pass(ShareStateWriter.waitMax)
         #expect(reply.row?.acknowledgementError != nil)
     }
 
@@ -100,7 +100,7 @@ struct ShareNodeTests {
     func poison() throws {
         let server = try ShareServer(records: 3)
         var deliveries: [[Int64]] = []
-        while case let offsets = server.fetch(isExact: false).offsets, let first = offsets.first,
+        while case let offsets = server.fetch(isRecordLimitStrict: false).offsets, let first = offsets.first,
             deliveries.count < 20
         {
             deliveries.append(offsets)
@@ -118,7 +118,7 @@ struct ShareNodeTests {
     func dismissal() throws {
         let server = try ShareServer(records: 1, settings: [.deliveryLimit: "1"])
         server.fetch()
-        server.node.dismiss(1)
+        server.node.closeSessionsKeepingDeliveryCounts(of: 1)
         #expect(server.fetch(as: 2).row?.acquired.first?.deliveryCount == 1)
     }
 
@@ -165,8 +165,8 @@ struct ShareNodeTests {
             $0.partitions[TestCoordinator.partition] = [
                 Acknowledgement(first: 0, last: 0, kinds: [1])
             ]
-            $0.fetch = ShareRequest.Fetch(recordsMax: 500, waitMax: 5000)
-            $0.fetch?.delay = 2000
+            $0.fetch = ShareRequest.FetchParameters(recordsMax: 500, waitMax: 5000)
+            $0.fetch?.throttleTime = 2000
         }
         #expect(server.coordinator.state?.start == 1)
         #expect(server.fetch(1, as: 2).offsets == [1])
@@ -213,7 +213,7 @@ struct ShareNodeTests {
         let isConfirmed = old.end(0...0, .reject).isConfirmed
         #expect(isConfirmed == (steps > 0))
         let new = try ShareServer(records: 1, term: 2, old.coordinator, settings: withLetters)
-        new.node.resume(ShareKey(group: "g", TestCoordinator.partition))
+        new.node.loadOrVerifyState(of: ShareKey(group: "g", TestCoordinator.partition))
         new.settle()
         let letter = (old.letters + new.letters).first
         #expect(
@@ -291,9 +291,9 @@ struct ShareNodeTests {
     @Test("a share fetch waits for its minimum bytes, and by default acquires whole batches")
     func limits() throws {
         let server = try ShareServer(records: 3)
-        #expect(server.fetch(1, isExact: false).offsets == [0, 1, 2])
+        #expect(server.fetch(1, isRecordLimitStrict: false).offsets == [0, 1, 2])
         let reply = server.send {
-            $0.fetch = ShareRequest.Fetch(recordsMax: 500, waitMax: 500)
+            $0.fetch = ShareRequest.FetchParameters(recordsMax: 500, waitMax: 500)
             $0.fetch?.bytesMin = 10_000
         }
         server.produce(1)
@@ -302,7 +302,7 @@ struct ShareNodeTests {
         #expect(reply.offsets == [3])
         server.end(3...3, .release)
         let again = server.send {
-            $0.fetch = ShareRequest.Fetch(recordsMax: 500, waitMax: 500)
+            $0.fetch = ShareRequest.FetchParameters(recordsMax: 500, waitMax: 500)
             $0.fetch?.bytesMin = 10_000
         }
         #expect(again.offsets == [3])

@@ -17,8 +17,8 @@ struct SharePartitionTests {
         arguments: 0..<20 as Range<UInt64>)
     func model(seed: UInt64) {
         var random = SplitMix64(seed: seed)
-        var list = SpanList()
-        list.append(0..<200, SpanList.State())
+        var list = InFlightRecords()
+        list.append(0..<200, InFlightRecords.DeliveryState())
         var model = [Int16?](repeating: 0, count: 220)
         for offset in 200..<220 { model[offset] = nil }
         for _ in 0..<100 {
@@ -37,22 +37,22 @@ struct SharePartitionTests {
             #expect(found == model)
             #expect(list.recordCount == model.compactMap(\.self).count)
             let runCount = zip([nil] + model, model).count { $1 != nil && $0 != $1 }
-            #expect(list.all.count == runCount)
+            #expect(list.spans.count == runCount)
         }
     }
 
     @Test("records below the log start offset stay in flight only while a consumer has them locked")
     func skipping() {
         var records = SharePartition(
-            ShareState(start: 0), cutAt: 0, ShareSettings(of: "g", in: GroupConfigs()), at: 0)
+            ShareState(start: 0), truncatedAt: 0, ShareSettings(of: "g", in: GroupConfigs()), at: 0)
         var acquisition = Acquisition(
-            owner: 1, lockEnd: 10, recordsMax: 9, isExact: true, bytesLeft: 1)
-        records.acquire(0..<2, countMax: 3, into: &acquisition)
-        records.skip(0..<1_000_000)
-        #expect(records.offer(before: 2_000_000, countMax: 3)?.offsets == 1_000_000..<1_000_001)
-        _ = records.expire(at: 10)
-        records.skip(0..<1_000_000)
-        #expect(records.spans.recordCount == 0)
+            sessionID: 1, lockDeadline: 10, recordsMax: 9, isRecordLimitStrict: true, bytesLeft: 1)
+        records.acquire(0..<2, inFlightLimit: 3, into: &acquisition)
+        records.skipOffsets(0..<1_000_000)
+        #expect(records.nextDeliverableRange(before: 2_000_000, inFlightLimit: 3)?.offsets == 1_000_000..<1_000_001)
+        _ = records.expireLocksAndBackoffs(at: 10)
+        records.skipOffsets(0..<1_000_000)
+        #expect(records.inFlight.recordCount == 0)
     }
 
     @Test("the acknowledgement batches of a request are accepted in any order of offsets")
@@ -62,7 +62,7 @@ struct SharePartitionTests {
             Acknowledgement(first: 0, last: 1, kinds: [0]),
         ]
         #expect(
-            try Acknowledgement.runs(of: all, mayRenew: false).map(\.offsets) == [0..<2, 2..<4])
+            try Acknowledgement.validatedRanges(of: all, mayRenew: false).map(\.offsets) == [0..<2, 2..<4])
     }
 
     @Test("acknowledgements with invalid or overlapping offsets, or invalid types, are rejected")
@@ -75,7 +75,7 @@ struct SharePartitionTests {
         ]
         for batches in cases {
             let all = batches.map { Acknowledgement(first: $0, last: $1, kinds: $2) }
-            #expect(throws: ShareError.self) { try Acknowledgement.runs(of: all, mayRenew: false) }
+            #expect(throws: ShareError.self) { try Acknowledgement.validatedRanges(of: all, mayRenew: false) }
         }
     }
 

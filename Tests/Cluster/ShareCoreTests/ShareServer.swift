@@ -57,7 +57,7 @@ final class TestCoordinator {
 final class ShareServer: ShareHost {
     final class Reply {
         var response: ShareResponse?
-        var row: ShareResponse.Row? { response?.rows[TestCoordinator.partition] }
+        var row: ShareResponse.PartitionResult? { response?.partitions[TestCoordinator.partition] }
         var offsets: [Int64] { row?.acquired.flatMap(\.offsets) ?? [] }
         var isConfirmed: Bool { row != nil && row?.acknowledgementError == nil }
     }
@@ -120,7 +120,7 @@ final class ShareServer: ShareHost {
 
     func produce(_ count: Int, size: Int = 1) {
         append(count, size: size)
-        node.noteChange(of: TestCoordinator.partition)
+        node.handleLogChange(of: TestCoordinator.partition)
         settle()
     }
 
@@ -170,10 +170,10 @@ final class ShareServer: ShareHost {
     }
 
     @discardableResult
-    func fetch(_ count: Int = 500, as member: UInt64 = 1, isExact: Bool = true) -> Reply {
+    func fetch(_ count: Int = 500, as member: UInt64 = 1, isRecordLimitStrict: Bool = true) -> Reply {
         send(as: member) {
-            $0.fetch = ShareRequest.Fetch(recordsMax: count, waitMax: 60_000)
-            $0.fetch?.isExact = isExact
+            $0.fetch = ShareRequest.FetchParameters(recordsMax: count, waitMax: 60_000)
+            $0.fetch?.isRecordLimitStrict = isRecordLimitStrict
         }
     }
 
@@ -191,19 +191,19 @@ final class ShareServer: ShareHost {
 
     func disconnect(_ member: UInt64 = 1) {
         epochs[member] = nil
-        node.disconnect(member)
+        node.closeSessions(of: member)
         settle()
     }
 
     // MARK: The host
 
-    func log(of partition: GroupPartition) -> ShareLog {
+    func logState(of partition: GroupPartition) -> LeaderLogState {
         let end = log.snapshot.highWatermark
-        return ShareLog(topic: "t", term: term, bounds: Offset.zero..<end, lastStableOffset: end)
+        return LeaderLogState(topic: "t", term: term, bounds: Offset.zero..<end, lastStableOffset: end)
     }
 
-    func watch(_ partition: GroupPartition, _ isWatched: Bool) { self.isWatched = isWatched }
-    func catchUp(then completion: @escaping Completion<Void>) { later(completion) {} }
+    func setWatched(_ partition: GroupPartition, _ isWatched: Bool) { self.isWatched = isWatched }
+    func catchUpWithMetadata(then completion: @escaping Completion<Void>) { later(completion) {} }
 
     func confirmLeadership(
         of partition: GroupPartition, then completion: @escaping Completion<Void>
@@ -211,8 +211,8 @@ final class ShareServer: ShareHost {
         later(completion) { if self.isDeposed { throw Fault(.notLeader, "deposed") } }
     }
 
-    func read(
-        _ reads: [ShareRead], then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void
+    func readLogs(
+        _ reads: [ShareLogRead], then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void
     ) {
         let finish: Completion<FetchedBatches> = { completion([$0]) }
         later(finish) {
@@ -226,23 +226,23 @@ final class ShareServer: ShareHost {
         UnifiedLog(log.snapshot, of: LogID(topic: TopicID(high: 0, low: 1), partition: 0), from: nil)
     }
 
-    func find(
+    func findOffset(
         in partition: GroupPartition,
         _ query: @escaping @Sendable (UnifiedLog, Int) throws(UnifiedLogError) -> Offset,
         then completion: @escaping Completion<Offset>
     ) { later(completion) { try query(self.whole, 1 << 20) } }
 
-    func call(
+    func callCoordinator(
         _ call: ShareStateCall, then completion: @escaping Completion<ShareStateRequest.Answer>
     ) {
         later(completion) { self.coordinator.perform(call.request) }
         if holdsCalls { held.append(steps.removeLast()) }
     }
 
-    func write(_ due: DeadLetters, then completion: @escaping Completion<Int64>) {
+    func writeDeadLetters(_ due: DeadLetters, then completion: @escaping Completion<Int64>) {
         later(completion) { [self] in
             if let letterFault { throw letterFault }
-            let batch = try due.batch(
+            let batch = try due.buildBatch(
                 for: GroupTopic(id: 8, name: due.target, partitionCount: 1), sizeMax: letterSizeMax,
                 from: whole, inflatedSizeMax: 1 << 20, at: time.wallTime)
             #expect(batch.call.batch.count <= letterSizeMax)

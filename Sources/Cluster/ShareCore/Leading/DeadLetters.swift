@@ -14,9 +14,9 @@ package struct DeadLetters: Sendable {
 
     package let key: ShareKey
     /// The name of the dead-letter topic.
-    package let target: String
+    package let deadLetterTopic: String
     /// The name of the topic that the records come from.
-    let source: String
+    let sourceTopic: String
     /// Whether each dead letter includes the key and the value of the original record.
     let copiesRecords: Bool
     /// The offset ranges of the records that need dead letters; ascending, and not empty.
@@ -38,14 +38,14 @@ package struct DeadLetters: Sendable {
     }
 
     /// An upper bound of a dead letter's size in bytes, without key and value.
-    private var letterOverhead: Int { 400 + source.utf8.count + key.group.utf8.count }
+    private var letterOverhead: Int { 400 + sourceTopic.utf8.count + key.group.utf8.count }
 
     /// Builds one batch for the dead-letter topic.
     ///
     /// If the original records are copied, the call blocks while it reads them from the log.
     ///
     /// - Parameter sizeMax: The dead-letter topic's limit for a batch, in bytes.
-    package func batch(
+    package func buildBatch(
         for topic: GroupTopic, sizeMax: Int, from log: UnifiedLog, inflatedSizeMax: Int,
         at time: Timestamp
     ) throws(UnifiedLogError) -> Batch {
@@ -53,7 +53,7 @@ package struct DeadLetters: Sendable {
         let copySizeLimit = min(sizeMax, Self.copySizeMax) - BatchHeader.size - letterOverhead
         var sourceRecords = SourceRecords()
         if copiesRecords {
-            sourceRecords = try read(from: first, of: log, sizeMax: copySizeLimit, inflatedSizeMax)
+            sourceRecords = try readSourceRecords(from: first, of: log, sizeMax: copySizeLimit, inflatedSizeMax)
         }
         var builder = BatchBuilder()
         var end = first.rawValue
@@ -90,7 +90,7 @@ package struct DeadLetters: Sendable {
     private func headers(_ offset: Int64, _ deliveries: Int16, _ message: String) -> [Record.Header]
     {
         let fields: [(String, String)] = [
-            ("topic", source), ("partition", "\(key.partition.partition)"), ("offset", "\(offset)"),
+            ("topic", sourceTopic), ("partition", "\(key.partition.partition)"), ("offset", "\(offset)"),
             ("group", key.group), ("delivery.count", "\(deliveries)"), ("message", message),
         ]
         return fields.map { Record.Header("__dlq.errors.\($0)", Array($1.utf8)) }
@@ -111,7 +111,7 @@ package struct DeadLetters: Sendable {
     }
 
     /// Reads from the log the original records that need dead letters, beginning at `first`.
-    private func read(
+    private func readSourceRecords(
         from first: Offset, of log: UnifiedLog, sizeMax: Int, _ inflatedSizeMax: Int
     ) throws(UnifiedLogError) -> SourceRecords {
         guard first >= log.logStartOffset else {
@@ -138,7 +138,7 @@ package struct DeadLetters: Sendable {
             }
         } catch {
             let reason = "the record at offset \(first) cannot be read: \(error)"
-            throw .local(.unusable(path: source, reason: reason))
+            throw .local(.unusable(path: sourceTopic, reason: reason))
         }
         return found
     }

@@ -19,8 +19,8 @@ internal import Records
 /// ```
 ///
 /// This object ends when the partition's Raft term ends, when the coordinator fences a state write,
-/// or when it has no sessions and no work. The next fetch then creates a new `ShareLeader`.
-final class ShareLeader {
+/// or when it has no sessions and no work. The next fetch then creates a new `SharePartitionLeader`.
+final class SharePartitionLeader {
     private enum Phase {
         case loading
         /// Loading the state has failed.
@@ -54,14 +54,14 @@ final class ShareLeader {
     private static let recordSize = 96
     /// The number of records that may be in flight even if the server's memory for share groups is
     /// used up.
-    private static let reservedCount = 16
+    private static let guaranteedRecordCount = 16
     /// Milliseconds before a failed load or read is retried.
     private static let retryDelay: Int64 = 250
     /// The milliseconds by which work that is not urgent is delayed.
     ///
     /// Examples are storing a change that no client waits for, and retrying a write of dead
     /// letters.
-    private static let idleDelay: Int64 = 1000
+    private static let backgroundDelay: Int64 = 1000
     /// The milliseconds after which an unfinished write of dead letters is reported as blocked.
     ///
     /// This is longer than the timeout of a ``DeadLettersCall``.
@@ -75,10 +75,10 @@ final class ShareLeader {
 
     private unowned let context: ShareContext
     /// The partition's term and offsets, as last read from the host.
-    private var log: ShareLog
+    private var log: LeaderLogState
     /// The delivery state of the partition's records; `nil` until the state is loaded.
     private var records: SharePartition?
-    private var writer = StateWriter()
+    private var writer = ShareStateWriter()
     /// The estimated memory of this leader's in-flight records, which counts towards
     /// ``ShareContext/recordFootprint``.
     private(set) var recordFootprint = 0
@@ -88,13 +88,13 @@ final class ShareLeader {
     /// read.
     private(set) var bytesPerOffset = 256
 
-    init(_ key: ShareKey, _ log: ShareLog, _ context: ShareContext) {
+    init(_ key: ShareKey, _ log: LeaderLogState, _ context: ShareContext) {
         self.key = key
         self.log = log
         self.context = context
-        id = context.agenda.add { [self] in advance() }
-        context.footprint += Self.baseSize(of: key)
-        StateLoader(key: key, term: log.term, context: context).run(then: endLoad)
+        id = context.agenda.add { [self] in runDueWork() }
+        context.sessionAndLeaderFootprint += Self.baseSize(of: key)
+        ShareStateLoader(key: key, term: log.term, context: context).run(then: handleLoadResult)
     }
 
     var hasEnded: Bool { if case .ended = phase { true } else { false } }
@@ -110,9 +110,9 @@ final class ShareLeader {
 
     /// Returns the estimated fixed memory of a share partition leader, in bytes.
     ///
-    /// It includes room for `reservedCount` in-flight records.
+    /// It includes room for `guaranteedRecordCount` in-flight records.
     static func baseSize(of key: ShareKey) -> Int {
-        1024 + key.group.utf8.count + reservedCount * recordSize
+        1024 + key.group.utf8.count + guaranteedRecordCount * recordSize
     }
 
     private var settings: ShareSettings {
@@ -124,7 +124,7 @@ final class ShareLeader {
 
     func refreshSettings() {
         let current = settings
-        records?.apply(current, at: context.now)
+        records?.updateSettings(current, at: context.now)
         wake()
     }
 
@@ -133,14 +133,14 @@ final class ShareLeader {
 
     // MARK: Loading
 
-    private func endLoad(_ result: Result<StateLoader.LoadedState, Fault>) {
+    private func handleLoadResult(_ result: Result<ShareStateLoader.LoadedState, Fault>) {
         guard case .loading = phase else {
             return precondition(hasEnded, "\(key) is loaded a second time")
         }
         switch result {
         case .success(let loaded):
-            records = SharePartition(loaded.state, cutAt: loaded.cut, settings, at: context.now)
-            writer.durable = loaded.state
+            records = SharePartition(loaded.state, truncatedAt: loaded.truncationOffset, settings, at: context.now)
+            writer.durableState = loaded.state
             phase = .ready
         case .failure(let fault):
             phase = .loadFailed(fault, until: retryTime(after: fault))
@@ -150,38 +150,38 @@ final class ShareLeader {
     }
 
     private func retryTime(after fault: Fault?) -> Int64 {
-        context.now + (fault?.code == .groupNotFound ? Self.idleDelay : Self.retryDelay)
+        context.now + (fault?.code == .groupNotFound ? Self.backgroundDelay : Self.retryDelay)
     }
 
     // MARK: Turns
 
     /// Does the work that is due, sets the timers, and offers records to the waiting sessions.
-    private func advance() {
+    private func runDueWork() {
         let now = context.now
-        guard refreshLog() else { return }
+        guard refreshLogState() else { return }
         switch phase {
         case .loadFailed(_, let retryTime) where retryTime <= now:
             return end(because: Fault(.unreachable, "the share partition was not loaded"))
         case .paused(_, let retryTime) where retryTime <= now: phase = .ready
         default: break
         }
-        if records != nil { maintain(at: now) }
-        let deadline = records?.deadline
-        if sessions.isEmpty, writer.isIdle, deadline == nil, writer.durable.archivingCount == 0 {
+        if records != nil { maintainRecords(at: now) }
+        let deadline = records?.nextDeadline
+        if sessions.isEmpty, writer.isIdle, deadline == nil, writer.durableState.archivingCount == 0 {
             return end(because: Fault(.cancelled, "the share partition is not in use"))
         }
-        for case let time? in [deadline, writer.deadline, pauseEnd, deadLetterDeadline]
+        for case let time? in [deadline, writer.deadline, retryDeadline, deadLetterDeadline]
         where time > now {
             context.agenda.wake(id, at: time)
         }
         for session in sessions where session.isWaiting {
-            guard offer != nil else { break }
-            session.offerRecords()
+            guard nextDeliverableRange != nil else { break }
+            session.notifyOfRecords()
         }
     }
 
     /// The time at which the wait after a failed state load or log read ends.
-    private var pauseEnd: Int64? {
+    private var retryDeadline: Int64? {
         switch phase {
         case .loadFailed(_, let time), .paused(_, let time): time
         case .loading, .ready, .reading, .ended: nil
@@ -201,10 +201,10 @@ final class ShareLeader {
     /// If the partition's leadership has changed, this share partition leader ends.
     ///
     /// - Returns: `false` if this share partition leader has ended.
-    private func refreshLog() -> Bool {
+    private func refreshLogState() -> Bool {
         guard !hasEnded else { return false }
         do throws(Fault) {
-            let current = try context.host.log(of: key.partition)
+            let current = try context.host.logState(of: key.partition)
             guard current.term == log.term, current.bounds.upperBound >= log.bounds.upperBound
             else {
                 throw Fault(.notLeader, "\(log.topic)-\(key.partition.partition) has a new leader")
@@ -220,13 +220,13 @@ final class ShareLeader {
     ///
     /// It expires locks, skips deleted records, and starts the writes that are due. It then answers
     /// the callers whose state write is durable or has timed out.
-    private func maintain(at now: Int64) {
-        if records?.expire(at: now) == true { writer.request(at: now) }
-        if records?.skip(0..<log.bounds.lowerBound.rawValue) == true {
-            writer.request(at: now + Self.idleDelay)
+    private func maintainRecords(at now: Int64) {
+        if records?.expireLocksAndBackoffs(at: now) == true { writer.requestWrite(at: now) }
+        if records?.skipOffsets(0..<log.bounds.lowerBound.rawValue) == true {
+            writer.requestWrite(at: now + Self.backgroundDelay)
         }
         advanceDeadLetters(at: now)
-        if let records, let state = writer.begin(records, at: now) { write(state) }
+        if let records, let state = writer.beginWrite(records, at: now) { writeState(state) }
         while let waiter = writer.takeFinishedWaiter(at: now) {
             waiter.callback(waiter.isDurable ? nil : writeTimeoutFault)
         }
@@ -234,8 +234,8 @@ final class ShareLeader {
     }
 
     /// Sends the share partition's state to the coordinator; ends this leader if it is fenced.
-    private func write(_ state: ShareState) {
-        context.host.call(ShareStateCall(key: key, step: .write(state))) { [self] result in
+    private func writeState(_ state: ShareState) {
+        context.host.callCoordinator(ShareStateCall(key: key, step: .write(state))) { [self] result in
             let error: GroupError? =
                 switch result {
                 case .success(let answer): answer.error
@@ -246,7 +246,7 @@ final class ShareLeader {
                     because: Fault(
                         .notLeader, "the share group \(key.group) was reset or has another leader"))
             }
-            writer.end(error == nil ? state : nil, at: context.now)
+            writer.endWrite(error == nil ? state : nil, at: context.now)
             wake()
         }
     }
@@ -259,7 +259,7 @@ final class ShareLeader {
 
     /// Recomputes the memory of the in-flight records, and updates the server's total.
     private func updateFootprint() {
-        let count = max(0, (records?.spans.recordCount ?? 0) - Self.reservedCount)
+        let count = max(0, (records?.inFlight.recordCount ?? 0) - Self.guaranteedRecordCount)
         let size = count * Self.recordSize
         context.recordFootprint += size - recordFootprint
         recordFootprint = size
@@ -276,7 +276,7 @@ final class ShareLeader {
         phase = .ended
         records = nil
         updateFootprint()
-        context.footprint -= Self.baseSize(of: key)
+        context.sessionAndLeaderFootprint -= Self.baseSize(of: key)
         context.remove(self)
         while let waiter = writer.takeWaiter() { waiter.callback(waiter.isDurable ? nil : fault) }
         wakeSessions()
@@ -303,8 +303,8 @@ final class ShareLeader {
     /// Otherwise a new leader could redeliver a record that already has a dead letter.
     private func writeDeadLetters() {
         guard let current = records else { return }
-        let spans = writer.durable.spans.lazy.filter(\.status.isArchiving).flatMap { span in
-            current.spans.overlapping(span.offsets).map {
+        let spans = writer.durableState.spans.lazy.filter(\.status.isArchiving).flatMap { span in
+            current.inFlight.overlapping(span.offsets).map {
                 ShareState.Span(
                     $0.offsets.clamped(to: span.offsets), span.status, deliveries: span.deliveries)
             }
@@ -312,13 +312,13 @@ final class ShareLeader {
         let due = Array(spans)
         guard !due.isEmpty else { return }
         guard let target = current.settings.deadLetterTopic else {
-            return archive(due.map(\.offsets), hasDeadLetters: false)
+            return archiveRecords(due.map(\.offsets), hasDeadLetters: false)
         }
         deadLetterPhase = .writing(blockedAt: context.now + Self.deadLetterTimeout)
         let letters = DeadLetters(
-            key: key, target: target, source: log.topic,
+            key: key, deadLetterTopic: target, sourceTopic: log.topic,
             copiesRecords: current.settings.deadLettersCopy, spans: due)
-        context.host.write(letters) { [self] in endDeadLetterWrite(of: due, $0) }
+        context.host.writeDeadLetters(letters) { [self] in handleDeadLetterResult(of: due, $0) }
     }
 
     /// Handles the result of a write of dead letters.
@@ -327,17 +327,17 @@ final class ShareLeader {
     /// later.
     ///
     /// - Parameter result: The offset after the last record whose dead letter was written.
-    private func endDeadLetterWrite(of spans: [ShareState.Span], _ result: Result<Int64, Fault>) {
+    private func handleDeadLetterResult(of spans: [ShareState.Span], _ result: Result<Int64, Fault>) {
         guard !hasEnded else { return }
         switch result {
         case .success(let end):
-            archive(spans.map { $0.offsets.clamped(to: 0..<end) }, hasDeadLetters: true)
+            archiveRecords(spans.map { $0.offsets.clamped(to: 0..<end) }, hasDeadLetters: true)
         case .failure(let fault):
             context.deadLetterErrors[key] = fault.message
-            deadLetterPhase = .failed(retryAt: context.now + Self.idleDelay)
+            deadLetterPhase = .failed(retryAt: context.now + Self.backgroundDelay)
             // Write the share state too: only the coordinator's response reveals whether the group
             // was deleted.
-            writer.request(at: context.now + 5 * Self.idleDelay)
+            writer.requestWrite(at: context.now + 5 * Self.backgroundDelay)
         }
         wake()
     }
@@ -345,11 +345,11 @@ final class ShareLeader {
     /// Removes records that waited for dead letters from the in-flight records.
     ///
     /// It also requests a state write, to store that change.
-    private func archive(_ ranges: [Range<Int64>], hasDeadLetters: Bool) {
-        for offsets in ranges { records?.archive(offsets, hasDeadLetters: hasDeadLetters) }
+    private func archiveRecords(_ ranges: [Range<Int64>], hasDeadLetters: Bool) {
+        for offsets in ranges { records?.archiveRecords(offsets, hasDeadLetters: hasDeadLetters) }
         context.deadLetterErrors[key] = nil
         deadLetterPhase = .idle
-        writer.request(at: context.now)
+        writer.requestWrite(at: context.now)
     }
 
     // MARK: Sessions
@@ -359,21 +359,21 @@ final class ShareLeader {
     /// - Returns: The write's sequence number; the epoch is verified once that write is durable.
     func verifyEpoch() -> UInt64 {
         wake()
-        return writer.request(at: context.now)
+        return writer.requestWrite(at: context.now)
     }
 
     /// Whether the state write with this sequence number, or a later write, is durable.
-    func isDurable(_ sequence: UInt64) -> Bool { sequence <= writer.durable.sequence }
+    func isDurable(_ sequence: UInt64) -> Bool { sequence <= writer.durableState.sequence }
 
     /// The maximum number of records in flight, given the group's setting and the free memory.
-    private var countMax: Int {
+    private var inFlightLimit: Int {
         // Deliver no new records while state writes fail: members could not acknowledge them.
         guard let records, !writer.hasFailed else { return 0 }
         let room = context.freeRecordBytes / Self.recordSize
         // Take only half of the free memory, so that some is left for other partitions.
         return min(
             records.settings.inFlightLimit,
-            max(Self.reservedCount, records.spans.recordCount + room / 2))
+            max(Self.guaranteedRecordCount, records.inFlight.recordCount + room / 2))
     }
 
     private var mayBeginRead: Bool {
@@ -385,10 +385,10 @@ final class ShareLeader {
     }
 
     /// The next offsets that a session may read and acquire; `nil` if none are deliverable now.
-    var offer: SharePartition.Offer? {
+    var nextDeliverableRange: SharePartition.DeliverableRange? {
         guard mayBeginRead, let isolation = records?.settings.isolation else { return nil }
         let end = isolation == .committed ? log.lastStableOffset : log.bounds.upperBound
-        return records?.offer(before: end.rawValue, countMax: countMax)
+        return records?.nextDeliverableRange(before: end.rawValue, inFlightLimit: inFlightLimit)
     }
 
     /// Reserves the next deliverable records for a session's log read, so that no other session
@@ -405,10 +405,10 @@ final class ShareLeader {
     /// Acquires the records that a log read has returned, and returns the batches that contain
     /// them.
     func endRead(
-        _ read: ShareRead, _ result: Result<FetchedBatches, Fault>,
+        _ read: ShareLogRead, _ result: Result<FetchedBatches, Fault>,
         into acquisition: inout Acquisition
     ) -> FetchedBatches? {
-        guard refreshLog() else { return nil }
+        guard refreshLogState() else { return nil }
         guard case .reading = phase else {
             preconditionFailure("a read of \(key) ends in the phase \(phase)")
         }
@@ -416,29 +416,29 @@ final class ShareLeader {
         wake()
         switch result {
         case .success(let found) where found.nextOffset > read.offset:
-            writer.request(at: context.now + Self.idleDelay)
+            writer.requestWrite(at: context.now + Self.backgroundDelay)
             defer { updateFootprint() }
-            return acquire(
+            return acquireBatches(
                 found.filtered(for: read.isolation), from: read.offset.rawValue, &acquisition)
         // An empty read means that other reads have used up the memory.
-        case .success: if acquisition.recordCount == 0 { pause(because: nil) }
-        case .failure(let fault): if read.offset >= log.bounds.lowerBound { pause(because: fault) }
+        case .success: if acquisition.recordCount == 0 { pauseReads(because: nil) }
+        case .failure(let fault): if read.offset >= log.bounds.lowerBound { pauseReads(because: fault) }
         }
         return nil
     }
 
     /// Suspends log reads for a short time, after a read has failed or got no memory.
-    private func pause(because fault: Fault?) {
+    private func pauseReads(because fault: Fault?) {
         phase = .paused(fault, until: retryTime(after: fault))
         wakeSessions()
     }
 
     /// Acquires the deliverable records in the given batches, and returns the batches that have
     /// any.
-    private func acquire(
+    private func acquireBatches(
         _ found: FetchedBatches, from start: Int64, _ acquisition: inout Acquisition
     ) -> FetchedBatches? {
-        let countMax = countMax
+        let inFlightLimit = inFlightLimit
         var next = start
         var kept = [Range<Int>]()
         var offsetCount = 0
@@ -452,19 +452,19 @@ final class ShareLeader {
             let isCompacted = isWanted && header.recordCount < whole.count
             // Leave out offsets that compaction has removed. librdkafka never acknowledges acquired
             // offsets that come without any record.
-            let runs = isCompacted ? found.keeping([slice]).recordRuns : nil
-            for index in runs?.indices ?? 0..<1 {
-                let run = (runs?[index] ?? whole).clamped(to: next..<Int64.max)
-                if next < run.lowerBound { records?.skip(next..<run.lowerBound) }
-                next = run.upperBound
+            let ranges = isCompacted ? found.keeping([slice]).recordOffsetRanges : nil
+            for index in ranges?.indices ?? 0..<1 {
+                let range = (ranges?[index] ?? whole).clamped(to: next..<Int64.max)
+                if next < range.lowerBound { records?.skipOffsets(next..<range.lowerBound) }
+                next = range.upperBound
                 guard isWanted, acquisition.hasRoom(forBatchOf: 0) else { continue }
-                records?.acquire(run, countMax: countMax, into: &acquisition)
+                records?.acquire(range, inFlightLimit: inFlightLimit, into: &acquisition)
             }
             guard acquisition.recordCount > before else { continue }
             kept.append(slice)
             acquisition.bytesLeft -= slice.count
         }
-        records?.skip(next..<max(next, found.nextOffset.rawValue))
+        records?.skipOffsets(next..<max(next, found.nextOffset.rawValue))
         // Read more next time if this read found only markers and aborted batches.
         bytesPerOffset = min(
             offsetCount > 0 ? found.byteCount / offsetCount + 1 : 4 * bytesPerOffset, 1 << 20)
@@ -476,29 +476,29 @@ final class ShareLeader {
     ///
     /// `callback` is never called before this method returns.
     func acknowledge(
-        _ runs: [Acknowledgement.Run], by owner: UInt64,
-        then callback: @escaping StateWriter.Callback
+        _ ranges: [Acknowledgement.ValidatedRange], by sessionID: UInt64,
+        then callback: @escaping ShareStateWriter.Callback
     ) throws(ShareError) {
-        guard try records?.acknowledge(runs, by: owner, at: context.now) != nil else {
+        guard try records?.acknowledge(ranges, by: sessionID, at: context.now) != nil else {
             throw .locksLost
         }
-        writer.wait(at: context.now, then: callback)
+        writer.waitForWrite(at: context.now, then: callback)
         wake()
     }
 
-    /// Whether the share session with the id `owner` holds any acquisition lock.
-    func hasLocks(of owner: UInt64) -> Bool {
-        records?.spans.all.contains { $0.state.owner == owner } ?? false
+    /// Whether the share session with the id `sessionID` holds any acquisition lock.
+    func hasLocks(of sessionID: UInt64) -> Bool {
+        records?.inFlight.spans.contains { $0.state.lockOwner == sessionID } ?? false
     }
 
     /// Releases the records that a session has acquired, and increases their delivery count.
-    func release(of owner: UInt64) {
-        if records?.release(of: owner, at: context.now) == true { _ = verifyEpoch() }
+    func releaseRecords(of sessionID: UInt64) {
+        if records?.releaseRecords(of: sessionID, at: context.now) == true { _ = verifyEpoch() }
     }
 
     /// Makes a session's acquired records available again without increasing their delivery count.
-    func unlock(of owner: UInt64) {
-        records?.unlock(of: owner)
+    func unlockRecords(of sessionID: UInt64) {
+        records?.unlockRecords(of: sessionID)
         wake()
     }
 
@@ -519,9 +519,9 @@ final class ShareLeader {
         precondition(
             sessions.allSatisfy { openSessions.contains($0.id) },
             "\(key) offers records to a closed session")
-        for span in records?.spans.all ?? [] {
+        for span in records?.inFlight.spans ?? [] {
             precondition(
-                span.state.owner.map(openSessions.contains) ?? true,
+                span.state.lockOwner.map(openSessions.contains) ?? true,
                 "a closed session still locks the offsets \(span.offsets) of \(key)")
         }
     }

@@ -17,12 +17,12 @@ internal import Records
 ///
 /// The metadata comes first: with stale settings, a leader would start at a wrong offset or drop
 /// dead letters.
-struct StateLoader {
+struct ShareStateLoader {
     /// A share partition's stored state, and the offset up to which that state is valid.
     struct LoadedState {
         var state: ShareState
         /// The offset from which the log may have been truncated since the state was stored.
-        var cut: Int64
+        var truncationOffset: Int64
     }
 
     let key: ShareKey
@@ -30,19 +30,19 @@ struct StateLoader {
     unowned let context: ShareContext
 
     func run(then completion: @escaping Completion<LoadedState>) {
-        Steps(context.host.catchUp)
-            .then { _, next in findStart(then: next) }
+        Steps(context.host.catchUpWithMetadata)
+            .then { _, next in findStartOffset(then: next) }
             .then(load)
-            .then(findCut)
+            .then(findTruncationOffset)
             .run(then: completion)
     }
 
     /// Finds the offset at which the share partition starts if the coordinator has no state for it.
-    private func findStart(then completion: @escaping Completion<Offset>) {
+    private func findStartOffset(then completion: @escaping Completion<Offset>) {
         context.refreshSettings()
         let settings = context.settings(of: key.group)
         let now = context.host.time.wallTime
-        context.host.find(
+        context.host.findOffset(
             in: key.partition,
             { snapshot, sizeMax throws(UnifiedLogError) in
                 let log = snapshot.limited(to: settings.isolation)
@@ -63,7 +63,7 @@ struct StateLoader {
     private func load(
         start: Offset, then completion: @escaping Completion<ShareStateRequest.Answer>
     ) {
-        context.host.call(
+        context.host.callCoordinator(
             ShareStateCall(key: key, step: .load(term, start: start.rawValue)), then: completion)
     }
 
@@ -71,17 +71,17 @@ struct StateLoader {
     ///
     /// The log may have been truncated since the state was stored. The offsets after the truncation
     /// then belong to different records.
-    private func findCut(
+    private func findTruncationOffset(
         _ answer: ShareStateRequest.Answer, then completion: @escaping Completion<LoadedState>
     ) throws(Fault) {
         guard let state = answer.state else { throw fault(for: answer.error) }
-        context.host.find(
+        context.host.findOffset(
             in: key.partition,
             { [term] log, _ throws(UnifiedLogError) in
                 guard let stored = state.term, stored < term else { return log.highWatermark }
                 return try log.endOffset(ofTerm: stored).offset
             },
-            then: { found in completion(found.map { LoadedState(state: state, cut: $0.rawValue) }) }
+            then: { found in completion(found.map { LoadedState(state: state, truncationOffset: $0.rawValue) }) }
         )
     }
 

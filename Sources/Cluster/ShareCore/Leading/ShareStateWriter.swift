@@ -10,7 +10,7 @@ internal import GroupCore
 ///
 /// At most one write is in flight, and later changes are batched into the next write. Each write
 /// contains the whole state, so a successful write also covers earlier failed writes.
-struct StateWriter {
+struct ShareStateWriter {
     /// Tells a caller the outcome of a state write: `nil` if its changes are durable, or an error.
     typealias Callback = (Fault?) -> Void
 
@@ -20,7 +20,7 @@ struct StateWriter {
     static let waitMax: Int64 = 15_000
 
     /// The last state that is known to be durable.
-    var durable = ShareState(start: 0)
+    var durableState = ShareState(start: 0)
     /// Whether the last write has failed.
     private(set) var hasFailed = false
     /// The sequence number of the last write that has begun.
@@ -29,7 +29,7 @@ struct StateWriter {
     /// The time at which the next write is due; `nil` if none is requested.
     private var dueTime: Int64?
     /// The end of the backoff after the last failed write.
-    private var pauseEnd: Int64?
+    private var backoffEnd: Int64?
     /// Milliseconds before a failed write is retried.
     private var backoff = Backoff<Int64>(first: 100, limit: 1600)
     /// The callers that wait for a state write, oldest first, each with that write's sequence
@@ -47,13 +47,13 @@ struct StateWriter {
     /// The time at which the next write may begin; `nil` while a write is in flight or none is requested.
     private var nextWriteTime: Int64? {
         guard !isWriting, let dueTime else { return nil }
-        return max(dueTime, pauseEnd ?? dueTime)
+        return max(dueTime, backoffEnd ?? dueTime)
     }
 
     /// Requests a state write that begins by `time`, and returns the sequence number that the write
     /// will have.
     @discardableResult
-    mutating func request(at time: Int64) -> UInt64 {
+    mutating func requestWrite(at time: Int64) -> UInt64 {
         dueTime = min(dueTime ?? time, time)
         return sequence + 1
     }
@@ -61,20 +61,20 @@ struct StateWriter {
     /// Requests a state write, and calls `callback` once all changes so far are durable.
     ///
     /// `callback` gets an error if it remains unknown whether the changes were stored.
-    mutating func wait(at now: Int64, then callback: @escaping Callback) {
-        waiters.append((request(at: now), now + Self.waitMax, callback))
+    mutating func waitForWrite(at now: Int64, then callback: @escaping Callback) {
+        waiters.append((requestWrite(at: now), now + Self.waitMax, callback))
     }
 
     /// Begins a write if one is due, and returns the state to send to the coordinator.
-    mutating func begin(_ records: SharePartition, at now: Int64) -> ShareState? {
+    mutating func beginWrite(_ records: SharePartition, at now: Int64) -> ShareState? {
         guard let nextWriteTime, nextWriteTime <= now else { return nil }
         isWriting = true
         dueTime = nil
         sequence += 1
-        var state = durable
+        var state = durableState
         state.sequence = sequence
-        state.term = durable.leaderTerm
-        records.store(in: &state)
+        state.term = durableState.leaderTerm
+        records.copyDurableState(to: &state)
         return state
     }
 
@@ -82,18 +82,18 @@ struct StateWriter {
     ///
     /// - Parameter written: The stored state; `nil` if the write has failed or its outcome is
     ///   unknown.
-    mutating func end(_ written: ShareState?, at now: Int64) {
+    mutating func endWrite(_ written: ShareState?, at now: Int64) {
         precondition(isWriting, "no write of the share state is in flight")
         precondition(
             written?.sequence ?? sequence == sequence, "a write other than \(sequence) has ended")
         isWriting = false
         hasFailed = written == nil
         if let written {
-            durable = written
+            durableState = written
             backoff.reset()
         } else {
             dueTime = now
-            pauseEnd = now + backoff.next()
+            backoffEnd = now + backoff.next()
         }
     }
 
@@ -101,23 +101,23 @@ struct StateWriter {
     /// timed out.
     mutating func takeFinishedWaiter(at now: Int64) -> (callback: Callback, isDurable: Bool)? {
         guard let first = waiters.first else { return nil }
-        return first.sequence <= durable.sequence || first.deadline <= now ? takeWaiter() : nil
+        return first.sequence <= durableState.sequence || first.deadline <= now ? takeWaiter() : nil
     }
 
     /// Removes and returns the oldest waiting caller.
     mutating func takeWaiter() -> (callback: Callback, isDurable: Bool)? {
-        waiters.popFirst().map { ($0.callback, $0.sequence <= durable.sequence) }
+        waiters.popFirst().map { ($0.callback, $0.sequence <= durableState.sequence) }
     }
 
     /// Checks the invariants that hold once the finished waiters have been removed.
     func checkInvariants() {
         precondition(
-            durable.sequence <= sequence,
-            "write \(durable.sequence) is durable, but only \(sequence) were begun")
+            durableState.sequence <= sequence,
+            "write \(durableState.sequence) is durable, but only \(sequence) were begun")
         precondition(!hasFailed || !isIdle, "a failed write is not retried")
         for waiter in waiters {
             precondition(
-                waiter.sequence > durable.sequence,
+                waiter.sequence > durableState.sequence,
                 "a caller still waits for the durable write \(waiter.sequence)")
             precondition(
                 waiter.sequence <= sequence ? !isIdle : dueTime != nil,

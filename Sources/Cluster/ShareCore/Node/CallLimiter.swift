@@ -11,9 +11,9 @@ internal import DequeModule
 /// server or topic delays only its own calls.
 ///
 /// Only the thread of the ``ShareNode`` uses this class.
-package final class CallLanes {
+package final class CallLimiter {
     /// A destination of calls, which has its own concurrency limit and queue.
-    package enum Lane: Hashable, Sendable {
+    package enum Destination: Hashable, Sendable {
         /// Calls to one server.
         case server(UInt32)
         /// Local lookups: searching a log for an offset, or waiting for up-to-date metadata.
@@ -34,7 +34,7 @@ package final class CallLanes {
         package var deadLetters = 4
         /// Once this many calls are queued for a server, further reminders to load a share
         /// partition are dropped.
-        package var reminderBacklog = 10_000
+        package var reminderBacklogMax = 10_000
 
         package init() {}
     }
@@ -47,7 +47,7 @@ package final class CallLanes {
     /// The running and the queued calls for one destination.
     ///
     /// Calls are queued only while the destination is at its concurrency limit.
-    private struct Calls {
+    private struct CallQueue {
         var runningCount = 0
         var waiting: Deque<() -> Void> = []
     }
@@ -56,26 +56,26 @@ package final class CallLanes {
     /// The calls of each destination that has a running call.
     ///
     /// Do not depend on the iteration order, which differs between processes.
-    private var lanes: [Lane: Calls] = [:]
+    private var queues: [Destination: CallQueue] = [:]
 
     /// Creates the limiter, which must stay alive until all of its calls have completed.
     package init(_ limits: Limits = Limits()) { self.limits = limits }
 
     /// Begins a call now, or queues it if its destination is at the concurrency limit.
     package func run<Value>(
-        in lane: Lane, then completion: @escaping Completion<Value>, _ call: @escaping Call<Value>
+        for destination: Destination, then completion: @escaping Completion<Value>, _ call: @escaping Call<Value>
     ) {
         let begin = { [unowned self] in
             call { [unowned self] result in
-                finishCall(in: lane)
+                finishCall(for: destination)
                 completion(result)
             }
         }
-        guard lanes[lane]?.runningCount ?? 0 < limit(of: lane) else {
-            lanes[lane]?.waiting.append(begin)
+        guard queues[destination]?.runningCount ?? 0 < limit(of: destination) else {
+            queues[destination]?.waiting.append(begin)
             return
         }
-        lanes[lane, default: Calls()].runningCount += 1
+        queues[destination, default: CallQueue()].runningCount += 1
         begin()
     }
 
@@ -83,29 +83,29 @@ package final class CallLanes {
     /// queued for that server.
     ///
     /// The coordinator repeats reminders, so a dropped or failed reminder needs no handling.
-    package func remind<Value>(_ server: UInt32, _ call: @escaping Call<Value>) {
-        guard lanes[.server(server)]?.waiting.count ?? 0 < limits.reminderBacklog else { return }
-        run(in: .server(server), then: { _ in }, call)
+    package func sendReminder<Value>(to server: UInt32, _ call: @escaping Call<Value>) {
+        guard queues[.server(server)]?.waiting.count ?? 0 < limits.reminderBacklogMax else { return }
+        run(for: .server(server), then: { _ in }, call)
     }
 
     /// Drops the queued calls and their completions; called once the share node has stopped.
-    package func stop() { lanes = lanes.mapValues { Calls(runningCount: $0.runningCount) } }
+    package func stop() { queues = queues.mapValues { CallQueue(runningCount: $0.runningCount) } }
 
     /// Ends a running call, and starts the first queued call of the same destination, if any.
-    private func finishCall(in lane: Lane) {
-        guard let runningCount = lanes[lane]?.runningCount else {
-            preconditionFailure("a call has finished in the idle lane \(lane)")
+    private func finishCall(for destination: Destination) {
+        guard let runningCount = queues[destination]?.runningCount else {
+            preconditionFailure("a call has finished in the idle lane \(destination)")
         }
-        if let begin = lanes[lane]?.waiting.popFirst() {
-            assert(runningCount == limit(of: lane), "a call has waited in \(lane) below its limit")
+        if let begin = queues[destination]?.waiting.popFirst() {
+            assert(runningCount == limit(of: destination), "a call has waited in \(destination) below its limit")
             begin()
         } else {
-            lanes[lane] = runningCount > 1 ? Calls(runningCount: runningCount - 1) : nil
+            queues[destination] = runningCount > 1 ? CallQueue(runningCount: runningCount - 1) : nil
         }
     }
 
-    private func limit(of lane: Lane) -> Int {
-        switch lane {
+    private func limit(of destination: Destination) -> Int {
+        switch destination {
         case .server: limits.server
         case .lookups: limits.lookups
         case .deadLetters: limits.deadLetters

@@ -17,7 +17,7 @@ final class ShareContext {
     /// bytes.
     let footprintMax: Int
     /// The estimated memory of all sessions and share partition leaders, in bytes.
-    var footprint = 0
+    var sessionAndLeaderFootprint = 0
     /// The estimated memory of all in-flight records, in bytes.
     ///
     /// In-flight records have their own part of the memory budget.
@@ -28,7 +28,7 @@ final class ShareContext {
     /// A counter that increases whenever the settings of any group change.
     private(set) var configsVersion = 0
     /// For each partition, the leaders of its share partitions: one per share group, oldest first.
-    private var leaders: [GroupPartition: [ShareLeader]] = [:]
+    private var leaders: [GroupPartition: [SharePartitionLeader]] = [:]
 
     init(_ host: any ShareHost, footprintMax: Int) {
         self.host = host
@@ -38,13 +38,13 @@ final class ShareContext {
     var now: Int64 { host.time.milliseconds }
 
     /// Whether sessions and share partition leaders may take `bytes` more bytes of memory.
-    func admits(_ bytes: Int) -> Bool {
-        bytes <= 0 || bytes <= ShareNode.admissionLimit(of: footprintMax) - footprint
+    func hasMemory(for bytes: Int) -> Bool {
+        bytes <= 0 || bytes <= ShareNode.sessionAndLeaderLimit(of: footprintMax) - sessionAndLeaderFootprint
     }
 
     /// The bytes of the memory budget that are still free for in-flight records.
     var freeRecordBytes: Int {
-        max(0, footprintMax - ShareNode.admissionLimit(of: footprintMax) - recordFootprint)
+        max(0, footprintMax - ShareNode.sessionAndLeaderLimit(of: footprintMax) - recordFootprint)
     }
 
     // MARK: Settings
@@ -67,36 +67,36 @@ final class ShareContext {
 
     // MARK: Leaders
 
-    var allLeaders: [ShareLeader] { leaders.values.joined().sorted { $0.id < $1.id } }
+    var allLeaders: [SharePartitionLeader] { leaders.values.joined().sorted { $0.id < $1.id } }
 
-    func leaders(of partition: GroupPartition) -> [ShareLeader] { leaders[partition] ?? [] }
+    func leaders(of partition: GroupPartition) -> [SharePartitionLeader] { leaders[partition] ?? [] }
 
-    func leader(of key: ShareKey) -> ShareLeader? {
+    func leader(of key: ShareKey) -> SharePartitionLeader? {
         leaders[key.partition]?.first { $0.key == key }
     }
 
     /// Returns the leader of a share partition, and creates it if necessary.
     ///
     /// A new leader begins to load its state at once.
-    func open(_ key: ShareKey) throws(Fault) -> ShareLeader {
+    func openLeader(of key: ShareKey) throws(Fault) -> SharePartitionLeader {
         if let leader = leader(of: key) { return leader }
-        let log = try host.log(of: key.partition)
-        guard admits(ShareLeader.baseSize(of: key)) else {
+        let log = try host.logState(of: key.partition)
+        guard hasMemory(for: SharePartitionLeader.baseSize(of: key)) else {
             throw Fault(.overloaded, "the share groups have used up memory.share_groups")
         }
-        if leaders[key.partition] == nil { host.watch(key.partition, true) }
-        let leader = ShareLeader(key, log, self)
+        if leaders[key.partition] == nil { host.setWatched(key.partition, true) }
+        let leader = SharePartitionLeader(key, log, self)
         leaders[key.partition, default: []].append(leader)
         return leader
     }
 
-    func remove(_ leader: ShareLeader) {
+    func remove(_ leader: SharePartitionLeader) {
         let partition = leader.key.partition
         agenda.remove(leader.id)
         deadLetterErrors[leader.key] = nil
         leaders[partition]?.removeAll { $0 === leader }
         guard leaders[partition]?.isEmpty == true else { return }
         leaders[partition] = nil
-        host.watch(partition, false)
+        host.setWatched(partition, false)
     }
 }

@@ -18,15 +18,15 @@ package protocol ShareHost: AnyObject {
     var groupConfigs: GroupConfigs { get }
 
     /// Returns the term and the offsets of a partition; throws unless this server leads it.
-    func log(of partition: GroupPartition) throws(Fault) -> ShareLog
+    func logState(of partition: GroupPartition) throws(Fault) -> LeaderLogState
     /// Turns notifications about a partition on or off.
     ///
-    /// While they are on, the host calls ``ShareNode/noteChange(of:)`` whenever the partition's
+    /// While they are on, the host calls ``ShareNode/handleLogChange(of:)`` whenever the partition's
     /// term or offsets change.
-    func watch(_ partition: GroupPartition, _ isWatched: Bool)
+    func setWatched(_ partition: GroupPartition, _ isWatched: Bool)
 
     /// Waits until this server has applied all metadata changes that were acknowledged before the call.
-    func catchUp(then completion: @escaping Completion<Void>)
+    func catchUpWithMetadata(then completion: @escaping Completion<Void>)
     /// Asks a majority of the replicas whether this server still leads a partition.
     func confirmLeadership(
         of partition: GroupPartition, then completion: @escaping Completion<Void>)
@@ -35,28 +35,28 @@ package protocol ShareHost: AnyObject {
     ///
     /// If memory is short, only one of the reads is sure to get its batches; the others may be
     /// empty.
-    func read(
-        _ reads: [ShareRead], then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void)
+    func readLogs(
+        _ reads: [ShareLogRead], then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void)
     /// Finds an offset in a partition's log by running `query`.
     ///
     /// `query` is allowed to block, and to decompress batches.
-    func find(
+    func findOffset(
         in partition: GroupPartition,
         _ query:
             @escaping @Sendable (UnifiedLog, _ inflatedSizeMax: Int) throws(UnifiedLogError) -> Offset,
         then completion: @escaping Completion<Offset>)
 
     /// Asks the group's coordinator to load or write the state of a share partition.
-    func call(
+    func callCoordinator(
         _ call: ShareStateCall, then completion: @escaping Completion<ShareStateRequest.Answer>)
     /// Validates the dead-letter topic, and appends one batch of dead letters to it.
     ///
     /// `completion` gets the offset after the last original record whose dead letter was written.
-    func write(_ letters: DeadLetters, then completion: @escaping Completion<Int64>)
+    func writeDeadLetters(_ letters: DeadLetters, then completion: @escaping Completion<Int64>)
 }
 
 /// The term and offsets of a partition that this server leads.
-package struct ShareLog: Sendable {
+package struct LeaderLogState: Sendable {
     let topic: String
     let term: Term
     /// The offsets from the log start offset to the high watermark.
@@ -72,7 +72,7 @@ package struct ShareLog: Sendable {
 }
 
 /// A read of whole batches for a share consumer.
-package struct ShareRead: Sendable {
+package struct ShareLogRead: Sendable {
     package var partition: GroupPartition
     package var offset: Offset
     package var bytesMax: Int

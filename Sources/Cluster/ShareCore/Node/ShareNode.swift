@@ -39,16 +39,16 @@ package final class ShareNode {
 
     /// The estimated memory of all sessions, share partition leaders and in-flight records, in
     /// bytes.
-    package var footprint: Int { context.footprint + context.recordFootprint }
+    package var footprint: Int { context.sessionAndLeaderFootprint + context.recordFootprint }
 
     /// The estimated memory of the sessions and share partition leaders, without the records in
     /// flight, in bytes.
-    package var admittedFootprint: Int { context.footprint }
+    package var sessionAndLeaderFootprint: Int { context.sessionAndLeaderFootprint }
 
     /// Returns the part of `footprintMax` that sessions and share partition leaders may use.
     ///
     /// The rest of the memory is left to in-flight records.
-    package static func admissionLimit(of footprintMax: Int) -> Int { footprintMax / 4 * 3 }
+    package static func sessionAndLeaderLimit(of footprintMax: Int) -> Int { footprintMax / 4 * 3 }
 
     /// When the next timer expires, on the monotonic clock; `nil` if no timer is set.
     package var nextDeadline: Int64? { context.agenda.nextDeadline }
@@ -78,20 +78,20 @@ package final class ShareNode {
             group: HashedID(request.group), member: HashedID(request.member),
             principal: HashedID(request.principal))
         do throws(ShareError) {
-            if request.epoch == ShareRequest.openingEpoch { try open(key, for: request) }
+            if request.epoch == ShareRequest.openingEpoch { try openSession(key, for: request) }
             guard let session = sessions[key],
                 request.fetch == nil || request.connection == session.connection
             else { throw .sessionNotFound }
-            try session.begin(request, then: respond)
-            if request.epoch == ShareRequest.closingEpoch { close(key) }
+            try session.beginRequest(request, then: respond)
+            if request.epoch == ShareRequest.closingEpoch { closeSession(key) }
         } catch {
-            if error == .sessionLimitReached { close(key) }
+            if error == .sessionLimitReached { closeSession(key) }
             respond(ShareResponse(error: error))
         }
     }
 
     /// Opens a share session, which replaces any earlier session with the same key.
-    private func open(_ key: SessionKey, for request: ShareRequest) throws(ShareError) {
+    private func openSession(_ key: SessionKey, for request: ShareRequest) throws(ShareError) {
         guard [request.group, request.member].allSatisfy({ 1...Self.idSizeMax ~= $0.utf8.count })
         else {
             throw .invalid("the ids of group and member must have 1 to \(Self.idSizeMax) bytes")
@@ -100,12 +100,12 @@ package final class ShareNode {
         guard request.partitions.values.allSatisfy(\.isEmpty) else {
             throw .invalid("the request that opens a share session cannot acknowledge records")
         }
-        close(key)
+        closeSession(key)
         sessions[key] = ShareSession(for: request, context)
         sessionKeysByConnection[request.connection, default: []].append(key)
     }
 
-    private func close(_ key: SessionKey) {
+    private func closeSession(_ key: SessionKey) {
         guard let session = sessions.removeValue(forKey: key) else { return }
         sessionKeysByConnection[session.connection]?.removeAll { $0 == key }
         if sessionKeysByConnection[session.connection]?.isEmpty == true {
@@ -115,20 +115,20 @@ package final class ShareNode {
     }
 
     /// Closes the sessions of a closed connection, and releases their records.
-    package func disconnect(_ connection: UInt64) {
-        for key in sessionKeysByConnection.removeValue(forKey: connection) ?? [] { close(key) }
+    package func closeSessions(of connection: UInt64) {
+        for key in sessionKeysByConnection.removeValue(forKey: connection) ?? [] { closeSession(key) }
     }
 
     /// Closes the sessions of a connection that the server, not the client, has closed.
     ///
     /// Their acquired records become available again, with unchanged delivery counts.
-    package func dismiss(_ connection: UInt64) {
-        for key in sessionKeysByConnection[connection] ?? [] { sessions[key]?.unlock() }
-        disconnect(connection)
+    package func closeSessionsKeepingDeliveryCounts(of connection: UInt64) {
+        for key in sessionKeysByConnection[connection] ?? [] { sessions[key]?.unlockRecords() }
+        closeSessions(of: connection)
     }
 
     /// Completes the waiting fetches of a connection with empty responses.
-    package func interrupt(_ connection: UInt64) {
+    package func endFetches(of connection: UInt64) {
         for key in sessionKeysByConnection[connection] ?? [] { sessions[key]?.endFetch() }
     }
 
@@ -137,20 +137,20 @@ package final class ShareNode {
     /// Fails all pending requests; the host must not run any completion afterwards.
     package func stop() {
         for leader in context.allLeaders { leader.end(because: .stopping) }
-        for connection in sessionKeysByConnection.keys.sorted() { disconnect(connection) }
+        for connection in sessionKeysByConnection.keys.sorted() { closeSessions(of: connection) }
     }
 
     /// Wakes the share partition leaders of a partition whose term or offsets have changed.
-    package func noteChange(of partition: GroupPartition) {
+    package func handleLogChange(of partition: GroupPartition) {
         for leader in context.leaders(of: partition) { leader.wake() }
     }
 
     /// Loads a share partition if necessary, and verifies that its state epoch is still current.
     ///
     /// The group's coordinator asks for this with a ``ResumeShareCall``.
-    package func resume(_ key: ShareKey) {
+    package func loadOrVerifyState(of key: ShareKey) {
         // The error can be dropped: the coordinator retries.
-        _ = try? context.open(key).verifyEpoch()
+        _ = try? context.openLeader(of: key).verifyEpoch()
     }
 
     // MARK: Invariants
@@ -178,15 +178,15 @@ package final class ShareNode {
     private func checkFootprints() {
         let leaders = context.allLeaders
         let sessionBytes = sessions.values.reduce(0) { $0 + $1.footprint }
-        let leaderBytes = leaders.reduce(0) { $0 + ShareLeader.baseSize(of: $1.key) }
+        let leaderBytes = leaders.reduce(0) { $0 + SharePartitionLeader.baseSize(of: $1.key) }
         let recordBytes = leaders.reduce(0) { $0 + $1.recordFootprint }
         precondition(
-            context.footprint == sessionBytes + leaderBytes,
-            "sessions and leaders take \(sessionBytes + leaderBytes) bytes, not \(context.footprint)"
+            context.sessionAndLeaderFootprint == sessionBytes + leaderBytes,
+            "sessions and leaders take \(sessionBytes + leaderBytes) bytes, not \(context.sessionAndLeaderFootprint)"
         )
         precondition(
-            context.footprint <= Self.admissionLimit(of: context.footprintMax),
-            "sessions and leaders exceed their memory limit with \(context.footprint) bytes")
+            context.sessionAndLeaderFootprint <= Self.sessionAndLeaderLimit(of: context.footprintMax),
+            "sessions and leaders exceed their memory limit with \(context.sessionAndLeaderFootprint) bytes")
         precondition(
             context.recordFootprint == recordBytes,
             "the records in flight take \(recordBytes) bytes, not \(context.recordFootprint)")

@@ -10,13 +10,13 @@ package struct AcquiredRecords: Sendable, Equatable {
 /// The records that one ShareFetch response acquires, across all its partitions.
 struct Acquisition {
     /// The id of the share session that acquires the records.
-    let owner: UInt64
+    let sessionID: UInt64
     /// When the acquisition locks expire, in milliseconds of the monotonic clock.
-    let lockEnd: Int64
+    let lockDeadline: Int64
     /// The maximum number of records that the response may acquire.
     var recordsMax: Int
     /// Whether ``recordsMax`` is a strict limit, rather than rounded up to whole batches.
-    let isExact: Bool
+    let isRecordLimitStrict: Bool
     /// The number of bytes that still fit into the response.
     var bytesLeft: Int
     /// The number of records acquired so far, in all partitions.

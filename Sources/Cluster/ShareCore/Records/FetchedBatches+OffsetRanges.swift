@@ -10,19 +10,19 @@ extension FetchedBatches {
     /// The offsets that still have records after compaction, as ranges of consecutive offsets.
     ///
     /// It is `nil` if a batch is too large to decompress.
-    var recordRuns: [Range<Int64>]? {
-        var runs: [Range<Int64>] = []
+    var recordOffsetRanges: [Range<Int64>]? {
+        var ranges: [Range<Int64>] = []
         /// Adds a record's offset to the ranges; returns `false`, since the record is not needed.
-        func extendRuns(_ offset: Offset, size: Int) -> Bool {
-            let continues = runs.last?.upperBound == offset.rawValue
-            let first = continues ? runs.removeLast().lowerBound : offset.rawValue
-            runs.append(first..<offset.advanced(by: 1).rawValue)
+        func extendRanges(_ offset: Offset, size: Int) -> Bool {
+            let continues = ranges.last?.upperBound == offset.rawValue
+            let first = continues ? ranges.removeLast().lowerBound : offset.rawValue
+            ranges.append(first..<offset.advanced(by: 1).rawValue)
             return false
         }
         do throws(BatchError) {
-            try forEachRecord(inflatedSizeMax: Self.inflatedSizeMax, where: extendRuns) { _ in true
+            try forEachRecord(inflatedSizeMax: Self.inflatedSizeMax, where: extendRanges) { _ in true
             }
-            return runs
+            return ranges
         } catch {
             // Without the ranges, the caller delivers all offsets of the batch. Clients then
             // acknowledge the compacted offsets as gaps.

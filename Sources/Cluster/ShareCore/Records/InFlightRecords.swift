@@ -8,19 +8,19 @@ internal import GroupCore
 /// A span is a range of offsets whose records have the same delivery state.
 ///
 /// Invariant: the spans are ascending and not empty, and adjacent spans have different states.
-struct SpanList: Sendable {
+struct InFlightRecords: Sendable {
     /// The delivery state of an in-flight record.
-    struct State: Sendable, Equatable {
+    struct DeliveryState: Sendable, Equatable {
         var status = ShareState.Status.available
         /// The number of completed deliveries.
         var deliveries: Int16 = 0
         /// The id of the share session that has acquired the records.
-        var owner: UInt64?
+        var lockOwner: UInt64?
         /// When the acquisition lock or the redelivery backoff expires; `nil` if the records have
         /// neither.
         var deadline: Int64?
 
-        var isDeliverable: Bool { status == .available && owner == nil }
+        var isDeliverable: Bool { status == .available && lockOwner == nil }
 
         func hasExpired(at now: Int64) -> Bool { deadline.map { $0 <= now } ?? false }
     }
@@ -28,29 +28,29 @@ struct SpanList: Sendable {
     /// A range of offsets whose records have the same delivery state.
     struct Span: Sendable {
         var offsets: Range<Int64>
-        var state: State
+        var state: DeliveryState
     }
 
     /// The spans, in offset order.
-    private(set) var all: [Span] = []
+    private(set) var spans: [Span] = []
     private(set) var recordCount = 0
 
     /// The spans that overlap a range of offsets.
     func overlapping(_ offsets: Range<Int64>) -> ArraySlice<Span> {
-        let first = all.partitionPoint { $0.offsets.upperBound <= offsets.lowerBound }
-        return all[first...].prefix { $0.offsets.overlaps(offsets) }
+        let first = spans.partitionPoint { $0.offsets.upperBound <= offsets.lowerBound }
+        return spans[first...].prefix { $0.offsets.overlaps(offsets) }
     }
 
     /// Appends records after the last span.
-    mutating func append(_ offsets: Range<Int64>, _ state: State) {
+    mutating func append(_ offsets: Range<Int64>, _ state: DeliveryState) {
         guard !offsets.isEmpty else { return }
         recordCount += offsets.count
-        guard let last = all.last else { return all.append(Span(offsets: offsets, state: state)) }
+        guard let last = spans.last else { return spans.append(Span(offsets: offsets, state: state)) }
         precondition(last.offsets.upperBound <= offsets.lowerBound, "\(offsets) is in flight twice")
         if last.offsets.upperBound == offsets.lowerBound, last.state == state {
-            all[all.count - 1].offsets = last.offsets.lowerBound..<offsets.upperBound
+            spans[spans.count - 1].offsets = last.offsets.lowerBound..<offsets.upperBound
         } else {
-            all.append(Span(offsets: offsets, state: state))
+            spans.append(Span(offsets: offsets, state: state))
         }
     }
 
@@ -60,16 +60,16 @@ struct SpanList: Sendable {
     ///
     /// - Returns: Whether any state has changed.
     @discardableResult
-    mutating func update(_ offsets: Range<Int64> = 0..<Int64.max, _ change: (Span) -> State?)
+    mutating func update(_ offsets: Range<Int64> = 0..<Int64.max, _ change: (Span) -> DeliveryState?)
         -> Bool
     {
         let found = overlapping(offsets).indices
         guard !found.isEmpty else { return false }
         // Include both neighbouring spans, which may merge with the changed spans.
-        let indices = max(0, found.lowerBound - 1)..<min(all.count, found.upperBound + 1)
-        var new = SpanList()
+        let indices = max(0, found.lowerBound - 1)..<min(spans.count, found.upperBound + 1)
+        var new = InFlightRecords()
         var hasChanged = false
-        for span in all[indices] {
+        for span in spans[indices] {
             recordCount -= span.offsets.count
             let part = offsets.clamped(to: span.offsets)
             let state = part.isEmpty ? span.state : change(Span(offsets: part, state: span.state))
@@ -79,18 +79,18 @@ struct SpanList: Sendable {
             new.append(part.upperBound..<span.offsets.upperBound, span.state)
         }
         recordCount += new.recordCount
-        all.replaceSubrange(indices, with: new.all)
+        spans.replaceSubrange(indices, with: new.spans)
         return hasChanged
     }
 
     func checkInvariants() {
         precondition(
-            recordCount == all.reduce(0) { $0 + $1.offsets.count },
+            recordCount == spans.reduce(0) { $0 + $1.offsets.count },
             "the count of \(recordCount) records in flight differs from the spans")
-        for span in all {
+        for span in spans {
             precondition(!span.offsets.isEmpty, "the span at \(span.offsets) is empty")
         }
-        for (left, right) in zip(all, all.dropFirst()) {
+        for (left, right) in zip(spans, spans.dropFirst()) {
             precondition(
                 left.offsets.upperBound <= right.offsets.lowerBound,
                 "the span \(right.offsets) does not follow \(left.offsets)")

@@ -14,15 +14,15 @@ internal import GroupCore
 /// ```
 ///
 /// Only the records in flight are stored, so the limit on their number bounds the memory.
-/// Invariant: an offset below ``end`` that is not in ``spans`` is finished, and is never in flight
+/// Invariant: an offset below ``endOffset`` that is not in ``inFlight`` is finished, and is never in flight
 /// again.
 struct SharePartition: Sendable {
     /// The offsets that are ready for delivery, which a share session reads from the log next.
-    struct Offer {
+    struct DeliverableRange {
         var offsets: Range<Int64>
         /// Whether the offer is a single record near its delivery limit, which must be delivered
         /// alone.
-        var isIsolated = false
+        var isDeliveredAlone = false
         /// Whether the records were delivered before.
         ///
         /// A fetch returns such records at once, without waiting for its minimum number of bytes.
@@ -31,34 +31,34 @@ struct SharePartition: Sendable {
 
     private(set) var settings: ShareSettings
     /// The first offset that was never delivered or skipped.
-    private(set) var end: Int64
+    private(set) var endOffset: Int64
     /// The records in flight, with their states.
-    private(set) var spans = SpanList()
+    private(set) var inFlight = InFlightRecords()
     /// Three totals: rejected records, records that reached the delivery limit, and dead letters.
     private(set) var counts: ShareState.Counts
 
     /// Creates the partition from its stored state, and restarts the redelivery backoffs.
     ///
-    /// - Parameter cut: The offset from which the log may have been truncated since the state was
+    /// - Parameter truncationOffset: The offset from which the log may have been truncated since the state was
     ///   stored.
-    init(_ stored: ShareState, cutAt cut: Int64, _ settings: ShareSettings, at now: Int64) {
+    init(_ stored: ShareState, truncatedAt truncationOffset: Int64, _ settings: ShareSettings, at now: Int64) {
         self.settings = settings
-        end = min(stored.end, cut)
+        endOffset = min(stored.end, truncationOffset)
         counts = stored.counts
         for span in stored.spans {
-            var state = SpanList.State(status: span.status, deliveries: span.deliveries)
+            var state = InFlightRecords.DeliveryState(status: span.status, deliveries: span.deliveries)
             if span.status == .delayed {
                 state.deadline = now + settings.backoff(afterDeliveries: span.deliveries)
             }
-            spans.append(span.offsets.clamped(to: 0..<end), state)
+            inFlight.append(span.offsets.clamped(to: 0..<endOffset), state)
         }
     }
 
     /// Copies the durable part of the state, which excludes acquisition locks, into `state`.
-    func store(in state: inout ShareState) {
-        state.end = end
+    func copyDurableState(to state: inout ShareState) {
+        state.end = endOffset
         state.counts = counts
-        state.spans = spans.all.map {
+        state.spans = inFlight.spans.map {
             ShareState.Span($0.offsets, $0.state.status, deliveries: $0.state.deliveries)
         }
     }
@@ -67,10 +67,10 @@ struct SharePartition: Sendable {
     ///
     /// If the redelivery backoff has become shorter, records that already wait are redelivered
     /// sooner too.
-    mutating func apply(_ settings: ShareSettings, at now: Int64) {
+    mutating func updateSettings(_ settings: ShareSettings, at now: Int64) {
         guard settings != self.settings else { return }
         self.settings = settings
-        spans.update { span in
+        inFlight.update { span in
             guard span.state.status == .delayed, let deadline = span.state.deadline else {
                 return span.state
             }
@@ -82,7 +82,7 @@ struct SharePartition: Sendable {
     }
 
     /// The earliest time at which an acquisition lock or a redelivery backoff expires.
-    var deadline: Int64? { spans.all.lazy.compactMap(\.state.deadline).min() }
+    var nextDeadline: Int64? { inFlight.spans.lazy.compactMap(\.state.deadline).min() }
 
     // MARK: Acquiring
 
@@ -90,27 +90,27 @@ struct SharePartition: Sendable {
     ///
     /// - Parameters:
     ///   - readEnd: The offset after the last readable record.
-    ///   - countMax: The maximum number of records in flight.
-    func offer(before readEnd: Int64, countMax: Int) -> Offer? {
-        let returned = spans.all.lazy.filter {
+    ///   - inFlightLimit: The maximum number of records in flight.
+    func nextDeliverableRange(before readEnd: Int64, inFlightLimit: Int) -> DeliverableRange? {
+        let returned = inFlight.spans.lazy.filter {
             $0.state.isDeliverable && $0.offsets.lowerBound < readEnd
         }
         if let first = returned.first, let last = returned.last {
             let start = first.offsets.lowerBound
-            let isIsolated = needsIsolation(first.state)
-            return Offer(
-                offsets: start..<(isIsolated ? start + 1 : last.offsets.upperBound),
-                isIsolated: isIsolated,
+            let isDeliveredAlone = mustDeliverAlone(first.state)
+            return DeliverableRange(
+                offsets: start..<(isDeliveredAlone ? start + 1 : last.offsets.upperBound),
+                isDeliveredAlone: isDeliveredAlone,
                 isRedelivery: true)
         }
-        let count = min(readEnd - end, Int64(countMax - spans.recordCount))
-        return count > 0 ? Offer(offsets: end..<(end + count)) : nil
+        let count = min(readEnd - endOffset, Int64(inFlightLimit - inFlight.recordCount))
+        return count > 0 ? DeliverableRange(offsets: endOffset..<(endOffset + count)) : nil
     }
 
     /// Whether a record must be delivered alone, because it is within two deliveries of the limit.
     ///
     /// A record that makes consumers fail then cannot use up the deliveries of other records.
-    private func needsIsolation(_ state: SpanList.State) -> Bool {
+    private func mustDeliverAlone(_ state: InFlightRecords.DeliveryState) -> Bool {
         state.deliveries > 0 && state.deliveries >= settings.deliveryLimit - 2
     }
 
@@ -122,11 +122,11 @@ struct SharePartition: Sendable {
     ///
     /// - Returns: Whether the state has changed.
     @discardableResult
-    mutating func skip(_ offsets: Range<Int64>) -> Bool {
-        let movesEnd = offsets.contains(end)
-        if movesEnd { end = offsets.upperBound }
-        let hasChanged = spans.update(offsets) {
-            $0.state.owner != nil || $0.state.status.isArchiving ? $0.state : nil
+    mutating func skipOffsets(_ offsets: Range<Int64>) -> Bool {
+        let movesEnd = offsets.contains(endOffset)
+        if movesEnd { endOffset = offsets.upperBound }
+        let hasChanged = inFlight.update(offsets) {
+            $0.state.lockOwner != nil || $0.state.status.isArchiving ? $0.state : nil
         }
         return hasChanged || movesEnd
     }
@@ -134,73 +134,73 @@ struct SharePartition: Sendable {
     /// Acquires the deliverable records in a range of offsets, as far as the limits allow.
     ///
     /// The range must lie within one record batch.
-    mutating func acquire(_ batch: Range<Int64>, countMax: Int, into acquisition: inout Acquisition)
+    mutating func acquire(_ batch: Range<Int64>, inFlightLimit: Int, into acquisition: inout Acquisition)
     {
         // Unless the fetch's record limit is strict, the response acquires the whole batch.
-        let wanted = acquisition.isExact ? acquisition.recordsMax : .max
-        func lock(_ offsets: Range<Int64>, deliveries: Int16) -> SpanList.State {
+        let wanted = acquisition.isRecordLimitStrict ? acquisition.recordsMax : .max
+        func lock(_ offsets: Range<Int64>, deliveries: Int16) -> InFlightRecords.DeliveryState {
             acquisition.add(offsets, deliveryCount: deliveries + 1)
             return .init(
-                deliveries: deliveries, owner: acquisition.owner, deadline: acquisition.lockEnd)
+                deliveries: deliveries, lockOwner: acquisition.sessionID, deadline: acquisition.lockDeadline)
         }
-        for span in spans.overlapping(batch) where span.state.isDeliverable {
-            let isIsolated = needsIsolation(span.state)
-            guard !isIsolated || acquisition.recordCount == 0 else { continue }
+        for span in inFlight.overlapping(batch) where span.state.isDeliverable {
+            let isDeliveredAlone = mustDeliverAlone(span.state)
+            guard !isDeliveredAlone || acquisition.recordCount == 0 else { continue }
             let taken = span.offsets.clamped(to: batch).prefix(
-                isIsolated ? 1 : wanted - acquisition.recordCount)
-            spans.update(taken) { lock($0.offsets, deliveries: $0.state.deliveries) }
-            guard isIsolated else { continue }
+                isDeliveredAlone ? 1 : wanted - acquisition.recordCount)
+            inFlight.update(taken) { lock($0.offsets, deliveries: $0.state.deliveries) }
+            guard isDeliveredAlone else { continue }
             acquisition.recordsMax = 1
             return
         }
-        let room = min(countMax - spans.recordCount, wanted - acquisition.recordCount)
-        if batch.contains(end), room > 0 {
-            let taken = (end..<batch.upperBound).prefix(room)
-            spans.append(taken, lock(taken, deliveries: 0))
-            end = taken.upperBound
+        let room = min(inFlightLimit - inFlight.recordCount, wanted - acquisition.recordCount)
+        if batch.contains(endOffset), room > 0 {
+            let taken = (endOffset..<batch.upperBound).prefix(room)
+            inFlight.append(taken, lock(taken, deliveries: 0))
+            endOffset = taken.upperBound
         }
     }
 
     // MARK: Ending deliveries
 
     /// Applies a session's acknowledgements; if any is invalid, throws and applies none.
-    mutating func acknowledge(_ runs: [Acknowledgement.Run], by owner: UInt64, at now: Int64)
+    mutating func acknowledge(_ ranges: [Acknowledgement.ValidatedRange], by sessionID: UInt64, at now: Int64)
         throws(ShareError)
     {
-        for run in runs where run.kind != .gap {
-            let heldCount = spans.overlapping(run.offsets).reduce(0) {
-                $0 + ($1.state.owner == owner ? $1.offsets.clamped(to: run.offsets).count : 0)
+        for range in ranges where range.kind != .gap {
+            let heldCount = inFlight.overlapping(range.offsets).reduce(0) {
+                $0 + ($1.state.lockOwner == sessionID ? $1.offsets.clamped(to: range.offsets).count : 0)
             }
-            guard heldCount == run.offsets.count else {
+            guard heldCount == range.offsets.count else {
                 throw .invalidRecordState(
-                    "the member does not hold the offsets \(run.offsets.lowerBound) to "
-                        + "\(run.offsets.upperBound - 1): their lock has ended")
+                    "the member does not hold the offsets \(range.offsets.lowerBound) to "
+                        + "\(range.offsets.upperBound - 1): their lock has ended")
             }
-            guard run.kind != .renew || settings.allowsRenewal else {
+            guard range.kind != .renew || settings.allowsRenewal else {
                 throw .invalidRecordState("\(GroupConfigKey.lockRenewal.rawValue) is false")
             }
         }
-        for run in runs { endLocks(run.offsets, as: run.kind, at: now) { $0.owner == owner } }
+        for range in ranges { endLocks(range.offsets, as: range.kind, at: now) { $0.lockOwner == sessionID } }
     }
 
     /// Releases the records that a session has acquired; returns whether it had any.
-    mutating func release(of owner: UInt64, at now: Int64) -> Bool {
-        endLocks(0..<end, as: .release, at: now) { $0.owner == owner }
+    mutating func releaseRecords(of sessionID: UInt64, at now: Int64) -> Bool {
+        endLocks(0..<endOffset, as: .release, at: now) { $0.lockOwner == sessionID }
     }
 
     /// Makes a session's acquired records available again, with unchanged delivery counts.
     ///
     /// A leader failover has the same effect.
-    mutating func unlock(of owner: UInt64) {
-        spans.update { $0.state.owner == owner ? .init(deliveries: $0.state.deliveries) : $0.state }
+    mutating func unlockRecords(of sessionID: UInt64) {
+        inFlight.update { $0.state.lockOwner == sessionID ? .init(deliveries: $0.state.deliveries) : $0.state }
     }
 
     /// Ends the acquisition locks and redelivery backoffs that have expired; returns whether there
     /// were any.
-    mutating func expire(at now: Int64) -> Bool {
-        guard let deadline, deadline <= now else { return false }
-        endLocks(0..<end, as: .release, at: now) { $0.owner != nil && $0.hasExpired(at: now) }
-        spans.update {
+    mutating func expireLocksAndBackoffs(at now: Int64) -> Bool {
+        guard let nextDeadline, nextDeadline <= now else { return false }
+        endLocks(0..<endOffset, as: .release, at: now) { $0.lockOwner != nil && $0.hasExpired(at: now) }
+        inFlight.update {
             $0.state.hasExpired(at: now) ? .init(deliveries: $0.state.deliveries) : $0.state
         }
         return true
@@ -213,11 +213,11 @@ struct SharePartition: Sendable {
     @discardableResult
     private mutating func endLocks(
         _ offsets: Range<Int64>, as kind: Acknowledgement.Kind, at now: Int64,
-        where isSelected: (SpanList.State) -> Bool
+        where isSelected: (InFlightRecords.DeliveryState) -> Bool
     ) -> Bool {
-        spans.update(offsets) { span in
+        inFlight.update(offsets) { span in
             guard isSelected(span.state) else { return span.state }
-            var state = SpanList.State(deliveries: min(span.state.deliveries + 1, .max - 1))
+            var state = InFlightRecords.DeliveryState(deliveries: min(span.state.deliveries + 1, .max - 1))
             switch kind {
             case .accept, .gap: return nil
             case .renew:
@@ -243,27 +243,27 @@ struct SharePartition: Sendable {
     /// Removes the records in a range that waited for dead letters from the in-flight records.
     ///
     /// - Parameter hasDeadLetters: Whether the dead letters were written, and so are counted.
-    mutating func archive(_ offsets: Range<Int64>, hasDeadLetters: Bool) {
-        let before = spans.recordCount
-        spans.update(offsets) { $0.state.status.isArchiving ? nil : $0.state }
-        if hasDeadLetters { counts.deadLetters &+= UInt64(before - spans.recordCount) }
+    mutating func archiveRecords(_ offsets: Range<Int64>, hasDeadLetters: Bool) {
+        let before = inFlight.recordCount
+        inFlight.update(offsets) { $0.state.status.isArchiving ? nil : $0.state }
+        if hasDeadLetters { counts.deadLetters &+= UInt64(before - inFlight.recordCount) }
     }
 
     // MARK: Invariants
 
     /// Checks the invariants that hold once the expired locks and backoffs have been ended.
     func checkInvariants(at now: Int64) {
-        spans.checkInvariants()
-        for span in spans.all {
+        inFlight.checkInvariants()
+        for span in inFlight.spans {
             let state = span.state
             precondition(
-                span.offsets.upperBound <= end, "\(span.offsets) is in flight beyond the end \(end)"
+                span.offsets.upperBound <= endOffset, "\(span.offsets) is in flight beyond the end \(endOffset)"
             )
             precondition(
-                state.owner == nil || state.status == .available,
+                state.lockOwner == nil || state.status == .available,
                 "\(span.offsets) is both locked and \(state.status)")
             precondition(
-                (state.deadline != nil) == (state.owner != nil || state.status == .delayed),
+                (state.deadline != nil) == (state.lockOwner != nil || state.status == .delayed),
                 "\(span.offsets) must have a deadline exactly if it is locked or delayed")
             precondition(!state.hasExpired(at: now), "\(span.offsets) has outlived its deadline")
         }

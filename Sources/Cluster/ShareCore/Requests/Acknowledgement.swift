@@ -15,7 +15,7 @@ package struct Acknowledgement: Sendable, Equatable {
     }
 
     /// A validated range of offsets with one acknowledgement type.
-    struct Run: Equatable {
+    struct ValidatedRange: Equatable {
         var offsets: Range<Int64>
         var kind: Kind
     }
@@ -39,11 +39,11 @@ package struct Acknowledgement: Sendable, Equatable {
 
     /// Validates the acknowledgements of a partition, and merges adjacent offsets with the same
     /// acknowledgement type.
-    static func runs(of all: [Acknowledgement], mayRenew: Bool) throws(ShareError) -> [Run] {
-        var runs: [Run] = []
+    static func validatedRanges(of all: [Acknowledgement], mayRenew: Bool) throws(ShareError) -> [ValidatedRange] {
+        var ranges: [ValidatedRange] = []
         // Sort first: some clients list the gap acknowledgements after all other offsets.
         for batch in all.sorted(by: { $0.first < $1.first }) {
-            guard batch.first >= runs.last?.offsets.upperBound ?? 0, batch.first <= batch.last,
+            guard batch.first >= ranges.last?.offsets.upperBound ?? 0, batch.first <= batch.last,
                 batch.last < .max
             else { throw .invalid("acknowledged offsets must not overlap or be negative") }
             let count = batch.last - batch.first + 1
@@ -57,17 +57,17 @@ package struct Acknowledgement: Sendable, Equatable {
                 }
                 offsets =
                     offsets.upperBound..<(offsets.upperBound + (batch.kinds.count == 1 ? count : 1))
-                if let run = runs.last, run.kind == kind,
-                    run.offsets.upperBound == offsets.lowerBound
+                if let range = ranges.last, range.kind == kind,
+                    range.offsets.upperBound == offsets.lowerBound
                 {
-                    runs[runs.count - 1].offsets = run.offsets.lowerBound..<offsets.upperBound
-                } else if runs.count < ShareSettings.inFlightLimitMax {
-                    runs.append(Run(offsets: offsets, kind: kind))
+                    ranges[ranges.count - 1].offsets = range.offsets.lowerBound..<offsets.upperBound
+                } else if ranges.count < ShareSettings.inFlightLimitMax {
+                    ranges.append(ValidatedRange(offsets: offsets, kind: kind))
                 } else {
                     throw .invalid("more records are acknowledged than can be in flight")
                 }
             }
         }
-        return runs
+        return ranges
     }
 }

@@ -74,7 +74,7 @@ extension ShareStateRequest.Answer: ByteCodable {
 
 /// Asks a partition's leader to load a share partition, or to verify its state epoch.
 ///
-/// The request is the share partition's key. The leader calls ``ShareNode/resume(_:)``.
+/// The request is the share partition's key. The leader calls ``ShareNode/loadOrVerifyState(of:)``.
 package struct ResumeShareCall: PeerCall, Equatable {
     package static let kind = PeerCallKind.resumeShare
     package static let timeout = Duration.seconds(2)

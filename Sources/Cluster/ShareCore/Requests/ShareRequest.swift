@@ -12,7 +12,7 @@ package struct ShareRequest: Sendable {
     package static let closingEpoch: Int32 = -1
 
     /// The limits of a ShareFetch request.
-    package struct Fetch: Sendable {
+    package struct FetchParameters: Sendable {
         /// The maximum number of records to acquire.
         ///
         /// With 0, the request only acknowledges records and updates the session.
@@ -20,14 +20,14 @@ package struct ShareRequest: Sendable {
         /// Milliseconds to wait for records.
         package var waitMax: Int64
         /// Milliseconds for which the fetch is throttled, because the client has exceeded its quota.
-        package var delay: Int64 = 0
+        package var throttleTime: Int64 = 0
         /// Whether ``recordsMax`` is a strict limit, rather than rounded up to whole batches.
-        package var isExact = false
+        package var isRecordLimitStrict = false
         /// The fetch waits until this many bytes are estimated to be available.
         package var bytesMin = 1
         package var bytesMax = 1 << 20
         /// The partitions to remove from the session.
-        package var forgotten: Set<GroupPartition> = []
+        package var forgottenPartitions: Set<GroupPartition> = []
 
         package init(recordsMax: Int, waitMax: Int64) {
             self.recordsMax = recordsMax
@@ -51,7 +51,7 @@ package struct ShareRequest: Sendable {
     /// Whether the request may contain acknowledgements that renew a lock.
     package var mayRenew = false
     /// The limits of a ShareFetch request; `nil` for a ShareAcknowledge request.
-    package var fetch: Fetch?
+    package var fetch: FetchParameters?
     /// Throws if the client may not consume a partition.
     ///
     /// It is called before records of the partition are fetched or acknowledged.
@@ -68,7 +68,7 @@ package struct ShareRequest: Sendable {
 /// The response to a ``ShareRequest``.
 package struct ShareResponse: Sendable {
     /// The response for one partition.
-    package struct Row: Sendable {
+    package struct PartitionResult: Sendable {
         /// The error of the partition's acknowledgements; `nil` if they are durable.
         ///
         /// If the error is a ``ShareError/fault(_:)``, the acknowledgements may still have taken
@@ -85,11 +85,11 @@ package struct ShareResponse: Sendable {
     /// The duration of the group's acquisition locks, in milliseconds.
     package var lockDuration: Int64 = 0
     /// Milliseconds for which the request has waited for records.
-    package var waited: Int64 = 0
+    package var waitTime: Int64 = 0
     /// The result for each partition in the request.
     ///
     /// The session's other partitions are included if they have records or an error.
-    package var rows: [GroupPartition: Row] = [:]
+    package var partitions: [GroupPartition: PartitionResult] = [:]
 
     package init(error: ShareError? = nil) { self.error = error }
 }

@@ -7,17 +7,17 @@ internal import Records
 
 /// The log reads for one ShareFetch response, sized to the request's limits.
 struct ReadPlan {
-    private let fetch: ShareRequest.Fetch
+    private let fetch: ShareRequest.FetchParameters
     private let isolation: Isolation
     /// The share partition leader for each element of `reads`.
-    private(set) var leaders: [ShareLeader] = []
-    private(set) var reads: [ShareRead] = []
+    private(set) var leaders: [SharePartitionLeader] = []
+    private(set) var reads: [ShareLogRead] = []
     private var recordCount = 0
     /// The estimated bytes that the planned reads return.
     private var size = 0
     private var hasRedeliveries = false
 
-    init(_ fetch: ShareRequest.Fetch, _ isolation: Isolation) {
+    init(_ fetch: ShareRequest.FetchParameters, _ isolation: Isolation) {
         self.fetch = fetch
         self.isolation = isolation
     }
@@ -29,19 +29,19 @@ struct ReadPlan {
     /// Adds a read for a partition's deliverable records.
     ///
     /// - Returns: `false` if no read was added, because the offered record must be delivered alone.
-    mutating func add(_ offer: SharePartition.Offer, of leader: ShareLeader) -> Bool {
-        guard reads.isEmpty || !offer.isIsolated else { return false }
-        let count = min(offer.offsets.count, fetch.recordsMax - recordCount)
+    mutating func add(_ deliverable: SharePartition.DeliverableRange, of leader: SharePartitionLeader) -> Bool {
+        guard reads.isEmpty || !deliverable.isDeliveredAlone else { return false }
+        let count = min(deliverable.offsets.count, fetch.recordsMax - recordCount)
         let bytes = min(count * leader.bytesPerOffset, fetch.bytesMax - size)
-        recordCount = offer.isIsolated ? fetch.recordsMax : recordCount + count
+        recordCount = deliverable.isDeliveredAlone ? fetch.recordsMax : recordCount + count
         size += bytes
-        hasRedeliveries = hasRedeliveries || offer.isRedelivery
+        hasRedeliveries = hasRedeliveries || deliverable.isRedelivery
         leaders.append(leader)
         // Add a margin for larger records, and for records that arrive before the read.
         let bytesMax = min(bytes + bytes / 2 + 4096, fetch.bytesMax)
         reads.append(
-            ShareRead(
-                partition: leader.key.partition, offset: Offset(offer.offsets.lowerBound),
+            ShareLogRead(
+                partition: leader.key.partition, offset: Offset(deliverable.offsets.lowerBound),
                 bytesMax: bytesMax,
                 isolation: isolation))
         return true
@@ -55,7 +55,7 @@ struct ReadPlan {
         on host: any ShareHost, then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void
     ) {
         confirmLeaderships(on: host) { [reads, unowned host] confirmations in
-            host.read(reads) { results in
+            host.readLogs(reads) { results in
                 completion(
                     zip(confirmations, results).map { confirmation, found in
                         confirmation.flatMap { found }

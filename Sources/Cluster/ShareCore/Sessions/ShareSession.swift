@@ -21,7 +21,7 @@ final class ShareSession {
     /// A partition of the session, with its share partition leader.
     private struct SessionPartition {
         var partition: GroupPartition
-        weak var leader: ShareLeader?
+        weak var leader: SharePartitionLeader?
         /// The sequence number of the state write that verifies the leader's state epoch.
         ///
         /// The session gets no records of the partition until that write is durable.
@@ -39,7 +39,7 @@ final class ShareSession {
         let respond: (ShareResponse) -> Void
         var response = ShareResponse()
         /// The earliest time at which the request may acquire records; quota throttling delays it.
-        let start: Int64
+        let throttleEnd: Int64
         /// The end of the wait for records.
         var deadline: Int64
         /// The time at which the request began to wait for records.
@@ -50,7 +50,7 @@ final class ShareSession {
         init(_ request: ShareRequest, at now: Int64, _ respond: @escaping (ShareResponse) -> Void) {
             self.request = request
             self.respond = respond
-            start = now + (request.fetch?.delay ?? 0)
+            throttleEnd = now + (request.fetch?.throttleTime ?? 0)
             deadline = now + (request.fetch?.waitMax ?? 0)
         }
     }
@@ -58,7 +58,7 @@ final class ShareSession {
     /// The estimated bytes of memory that each partition adds to a session.
     ///
     /// This includes the partition's entries in a request and a response.
-    private static let rowSize = 256
+    private static let partitionFootprint = 256
     /// A fetch stops waiting for its log reads this many milliseconds after its deadline.
     private static let readTimeout: Int64 = 5000
 
@@ -70,16 +70,16 @@ final class ShareSession {
     private let group: String
     /// The estimated memory of this session without its partitions, in bytes.
     private let baseSize: Int
-    /// The estimated memory of this session, which counts towards ``ShareContext/footprint``.
+    /// The estimated memory of this session, which counts towards ``ShareContext/sessionAndLeaderFootprint``.
     private(set) var footprint = 0
     /// The share session epoch that the next request must have.
     private var nextEpoch = ShareRequest.openingEpoch
     /// The partitions of the session, in the order in which they were added.
-    private var rows: [SessionPartition] = []
-    private var partitions: Set<GroupPartition> = []
+    private var sessionPartitions: [SessionPartition] = []
+    private var partitionSet: Set<GroupPartition> = []
     /// The partitions that the client has removed from the session, but in which the session may
     /// still hold locks.
-    private var forgotten: [GroupPartition] = []
+    private var forgottenPartitions: [GroupPartition] = []
     /// The index of the partition that the next fetch tries first, so that partitions are served in
     /// turn.
     private var firstIndex = 0
@@ -96,7 +96,7 @@ final class ShareSession {
         connection = request.connection
         baseSize = 1024 + 2 * (request.group.utf8.count + request.member.utf8.count)
         settings = (context.configsVersion, context.settings(of: request.group))
-        id = context.agenda.add { [self] in advanceFetch() }
+        id = context.agenda.add { [self] in continueFetch() }
     }
 
     /// Whether a fetch is waiting for records to become deliverable.
@@ -105,7 +105,7 @@ final class ShareSession {
     // MARK: Requests
 
     /// Begins a request: updates the session's partitions, and applies the acknowledgements.
-    func begin(_ request: ShareRequest, then respond: @escaping (ShareResponse) -> Void)
+    func beginRequest(_ request: ShareRequest, then respond: @escaping (ShareResponse) -> Void)
         throws(ShareError)
     {
         let fetch = request.epoch == ShareRequest.closingEpoch ? nil : request.fetch
@@ -114,19 +114,19 @@ final class ShareSession {
         }
         nextEpoch = nextEpoch == .max ? 1 : nextEpoch + 1
         let named = request.partitions.sorted { $0.key < $1.key }
-        if let fetch { try updatePartitions(adding: named.map(\.key), forgetting: fetch.forgotten) }
+        if let fetch { try updatePartitions(adding: named.map(\.key), forgetting: fetch.forgottenPartitions) }
         refreshSettings()
         let pending = PendingRequest(request, at: context.now, respond)
         for (partition, acknowledgements) in named {
-            var row = ShareResponse.Row()
+            var partitionResult = ShareResponse.PartitionResult()
             do throws(ShareError) {
                 if !acknowledgements.isEmpty {
                     try acknowledge(acknowledgements, in: partition, pending)
                 }
             } catch {
-                row.acknowledgementError = error
+                partitionResult.acknowledgementError = error
             }
-            pending.response.rows[partition] = row
+            pending.response.partitions[partition] = partitionResult
         }
         if let fetch, fetch.recordsMax > 0 { currentFetch = pending }
         completeIfDurable(pending)
@@ -143,28 +143,28 @@ final class ShareSession {
         throws(ShareError)
     {
         endFetch()
-        if !removed.isEmpty { forget(removed) }
-        let added = named.filter { !partitions.contains($0) && !removed.contains($0) }
-        let size = baseSize + Self.rowSize * (rows.count + forgotten.count + added.count)
-        guard context.admits(size - footprint) else { throw .sessionLimitReached }
-        context.footprint += size - footprint
+        if !removed.isEmpty { forgetPartitions(removed) }
+        let added = named.filter { !partitionSet.contains($0) && !removed.contains($0) }
+        let size = baseSize + Self.partitionFootprint * (sessionPartitions.count + forgottenPartitions.count + added.count)
+        guard context.hasMemory(for: size - footprint) else { throw .sessionLimitReached }
+        context.sessionAndLeaderFootprint += size - footprint
         footprint = size
-        rows += added.map { SessionPartition(partition: $0) }
-        partitions.formUnion(added)
+        sessionPartitions += added.map { SessionPartition(partition: $0) }
+        partitionSet.formUnion(added)
     }
 
     /// Removes partitions from the session, which keeps any locks that it holds in them.
-    private func forget(_ removed: Set<GroupPartition>) {
-        for row in rows where removed.contains(row.partition) {
-            row.leader?.sessions.removeAll { $0 === self }
+    private func forgetPartitions(_ removed: Set<GroupPartition>) {
+        for entry in sessionPartitions where removed.contains(entry.partition) {
+            entry.leader?.sessions.removeAll { $0 === self }
         }
-        rows.removeAll { removed.contains($0.partition) }
-        partitions.subtract(removed)
-        forgotten = removed.union(forgotten).filter { leader(of: $0)?.hasLocks(of: id) == true }
+        sessionPartitions.removeAll { removed.contains($0.partition) }
+        partitionSet.subtract(removed)
+        forgottenPartitions = removed.union(forgottenPartitions).filter { leader(of: $0)?.hasLocks(of: id) == true }
             .sorted()
     }
 
-    private func leader(of partition: GroupPartition) -> ShareLeader? {
+    private func leader(of partition: GroupPartition) -> SharePartitionLeader? {
         context.leader(of: ShareKey(group: group, partition))
     }
 
@@ -175,14 +175,14 @@ final class ShareSession {
     {
         do throws(Fault) {
             try pending.request.authorize(partition)
-            _ = try context.host.log(of: partition)
+            _ = try context.host.logState(of: partition)
         } catch {
             throw .fault(error)
         }
-        let runs = try Acknowledgement.runs(of: all, mayRenew: pending.request.mayRenew)
+        let ranges = try Acknowledgement.validatedRanges(of: all, mayRenew: pending.request.mayRenew)
         guard let leader = leader(of: partition) else { throw .locksLost }
-        try leader.acknowledge(runs, by: id) { [self] fault in
-            pending.response.rows[partition]?.acknowledgementError = fault.map(ShareError.fault)
+        try leader.acknowledge(ranges, by: id) { [self] fault in
+            pending.response.partitions[partition]?.acknowledgementError = fault.map(ShareError.fault)
             pending.pendingWriteCount -= 1
             completeIfDurable(pending)
         }
@@ -203,23 +203,23 @@ final class ShareSession {
     /// failed.
     func endFetch() {
         guard let pending = currentFetch.take() else { return }
-        pending.response.waited = pending.waitStart.map { context.now - $0 } ?? 0
+        pending.response.waitTime = pending.waitStart.map { context.now - $0 } ?? 0
         completeIfDurable(pending)
     }
 
     /// Closes the session, and releases the records that it has acquired.
     func close() {
         endFetch()
-        forget(partitions)
-        for partition in forgotten { leader(of: partition)?.release(of: id) }
+        forgetPartitions(partitionSet)
+        for partition in forgottenPartitions { leader(of: partition)?.releaseRecords(of: id) }
         context.agenda.remove(id)
-        context.footprint -= footprint
+        context.sessionAndLeaderFootprint -= footprint
     }
 
     /// Makes the session's acquired records available again without increasing their delivery
     /// count.
-    func unlock() {
-        for partition in rows.map(\.partition) + forgotten { leader(of: partition)?.unlock(of: id) }
+    func unlockRecords() {
+        for partition in sessionPartitions.map(\.partition) + forgottenPartitions { leader(of: partition)?.unlockRecords(of: id) }
     }
 
     // MARK: Fetching
@@ -227,14 +227,14 @@ final class ShareSession {
     /// Tells a waiting fetch that a partition has deliverable records.
     ///
     /// The fetch gets the chance to take the records before the next session is told.
-    func offerRecords() {
+    func notifyOfRecords() {
         // If the fetch is waiting for its minimum number of bytes, schedule it instead of running
         // it now. Several notifications then cause only one scan of its partitions.
-        if isBelowMinimumSize { context.agenda.wake(id) } else { advanceFetch() }
+        if isBelowMinimumSize { context.agenda.wake(id) } else { continueFetch() }
     }
 
     /// Advances the current fetch: reads the deliverable records, responds, or keeps waiting.
-    func advanceFetch() {
+    func continueFetch() {
         guard let pending = currentFetch, let fetch = pending.request.fetch,
             pending.pendingWriteCount == 0
         else {
@@ -245,31 +245,31 @@ final class ShareSession {
         context.agenda.wake(
             id, at: now < pending.deadline ? pending.deadline : pending.deadline + Self.readTimeout)
         guard !isReading else { return }
-        guard now >= pending.start else {
-            context.agenda.wake(id, at: pending.start)
-            return wait(pending, at: now)
+        guard now >= pending.throttleEnd else {
+            context.agenda.wake(id, at: pending.throttleEnd)
+            return waitForRecords(pending, at: now)
         }
         refreshSettings()
         var plan = ReadPlan(fetch, settings.values.isolation)
         var firstServed: Int?
-        for step in rows.indices where !plan.isFull {
-            let index = (firstIndex + step) % rows.count
-            if let (leader, offer) = offer(at: index, pending), plan.add(offer, of: leader) {
+        for step in sessionPartitions.indices where !plan.isFull {
+            let index = (firstIndex + step) % sessionPartitions.count
+            if let (leader, deliverable) = deliverableRange(at: index, pending), plan.add(deliverable, of: leader) {
                 firstServed = firstServed ?? index
             }
         }
         isBelowMinimumSize = firstServed != nil && !plan.hasEnoughRecords
         guard let firstServed, plan.hasEnoughRecords || now >= pending.deadline else {
-            return wait(pending, at: now)
+            return waitForRecords(pending, at: now)
         }
         firstIndex = firstServed + 1
         isReading = true
         for leader in plan.leaders { leader.beginRead(by: self) }
-        plan.run(on: context.host) { [self, plan] in deliver($0, of: plan, pending, fetch) }
+        plan.run(on: context.host) { [self, plan] in acquireAndRespond($0, of: plan, pending, fetch) }
     }
 
     /// Lets a fetch without records wait until its deadline.
-    private func wait(_ pending: PendingRequest, at now: Int64) {
+    private func waitForRecords(_ pending: PendingRequest, at now: Int64) {
         pending.waitStart = pending.waitStart ?? now
         if now >= pending.deadline { endFetch() }
     }
@@ -277,48 +277,48 @@ final class ShareSession {
     /// Returns a partition's deliverable records and its share partition leader.
     ///
     /// If the partition has an error, the error is added to the response and the result is `nil`.
-    private func offer(at index: Int, _ pending: PendingRequest) -> (
-        ShareLeader, SharePartition.Offer
+    private func deliverableRange(at index: Int, _ pending: PendingRequest) -> (
+        SharePartitionLeader, SharePartition.DeliverableRange
     )? {
-        let partition = rows[index].partition
+        let partition = sessionPartitions[index].partition
         do throws(Fault) {
-            let leader = try attachedLeader(at: index, pending)
+            let leader = try registeredLeader(at: index, pending)
             if let fault = leader.fault { throw fault }
-            guard leader.isDurable(rows[index].epochSequence), let offer = leader.offer else {
+            guard leader.isDurable(sessionPartitions[index].epochSequence), let deliverable = leader.nextDeliverableRange else {
                 return nil
             }
             try pending.request.authorize(partition)
-            rows[index].hasReportedFault = false
-            return (leader, offer)
+            sessionPartitions[index].hasReportedFault = false
+            return (leader, deliverable)
         } catch {
-            pending.response.rows[partition, default: ShareResponse.Row()].fetchFault = error
-            if !rows[index].hasReportedFault {
+            pending.response.partitions[partition, default: ShareResponse.PartitionResult()].fetchFault = error
+            if !sessionPartitions[index].hasReportedFault {
                 pending.deadline = min(pending.deadline, context.now)
             }
-            rows[index].hasReportedFault = true
+            sessionPartitions[index].hasReportedFault = true
             return nil
         }
     }
 
     /// Returns a partition's share partition leader, with this session registered at that leader.
-    private func attachedLeader(at index: Int, _ pending: PendingRequest) throws(Fault)
-        -> ShareLeader
+    private func registeredLeader(at index: Int, _ pending: PendingRequest) throws(Fault)
+        -> SharePartitionLeader
     {
-        if let leader = rows[index].leader, !leader.hasEnded { return leader }
-        try pending.request.authorize(rows[index].partition)
-        let leader = try context.open(ShareKey(group: group, rows[index].partition))
+        if let leader = sessionPartitions[index].leader, !leader.hasEnded { return leader }
+        try pending.request.authorize(sessionPartitions[index].partition)
+        let leader = try context.openLeader(of: ShareKey(group: group, sessionPartitions[index].partition))
         leader.sessions.append(self)
-        rows[index].leader = leader
+        sessionPartitions[index].leader = leader
         // Verify the state epoch: an idle leader makes no state writes, so it would not notice that
         // the share group was reset.
-        rows[index].epochSequence = leader.verifyEpoch()
+        sessionPartitions[index].epochSequence = leader.verifyEpoch()
         return leader
     }
 
     /// Acquires the records that the log reads have returned, and responds if there are any.
-    private func deliver(
+    private func acquireAndRespond(
         _ results: [Result<FetchedBatches, Fault>], of plan: ReadPlan, _ pending: PendingRequest,
-        _ fetch: ShareRequest.Fetch
+        _ fetch: ShareRequest.FetchParameters
     ) {
         precondition(isReading, "a read has ended that the session did not begin")
         precondition(
@@ -326,16 +326,16 @@ final class ShareSession {
             "\(plan.reads.count) reads have \(results.count) results")
         isReading = false
         var acquisition = Acquisition(
-            owner: id, lockEnd: context.now + settings.values.lockDuration,
-            recordsMax: pending === currentFetch ? fetch.recordsMax : 0, isExact: fetch.isExact,
+            sessionID: id, lockDeadline: context.now + settings.values.lockDuration,
+            recordsMax: pending === currentFetch ? fetch.recordsMax : 0, isRecordLimitStrict: fetch.isRecordLimitStrict,
             bytesLeft: fetch.bytesMax)
         for (leader, (read, result)) in zip(plan.leaders, zip(plan.reads, results)) {
             guard let batches = leader.endRead(read, result, into: &acquisition) else { continue }
-            var row = pending.response.rows[read.partition] ?? ShareResponse.Row()
-            row.batches = batches
-            row.acquired = acquisition.acquired
-            row.fetchFault = nil
-            pending.response.rows[read.partition] = row
+            var partitionResult = pending.response.partitions[read.partition] ?? ShareResponse.PartitionResult()
+            partitionResult.batches = batches
+            partitionResult.acquired = acquisition.acquired
+            partitionResult.fetchFault = nil
+            pending.response.partitions[read.partition] = partitionResult
             acquisition.acquired = []
         }
         if acquisition.recordCount > 0 { endFetch() } else { context.agenda.wake(id) }
@@ -345,9 +345,9 @@ final class ShareSession {
 
     func checkInvariants() {
         precondition(
-            rows.map(\.partition).sorted() == partitions.sorted(),
+            sessionPartitions.map(\.partition).sorted() == partitionSet.sorted(),
             "the rows of a session differ from its partitions")
-        for case let leader? in rows.map(\.leader) where !leader.hasEnded {
+        for case let leader? in sessionPartitions.map(\.leader) where !leader.hasEnded {
             precondition(
                 leader.sessions.count { $0 === self } == 1,
                 "the leader of \(leader.key) must list each of its sessions once")

@@ -34,7 +34,7 @@ extension KafkaConnection {
                 pace.size(in: responses),
                 handlers.broker.usage.answerSizeMax(for: caller, clientID: context.clientID))
             // A throttle time would also hold back acknowledgements, until their locks have ended.
-            fetch.delay = handlers.broker.usage.add(
+            fetch.throttleTime = handlers.broker.usage.add(
                 0, .consumedBytes, of: caller, clientID: context.clientID)
             own.fetch = fetch
         }
@@ -73,12 +73,12 @@ extension KafkaConnection {
         // The fetch may have waited since before the removal.
         guard !closeIfUserIsRemoved() else { return }
         noteFaults(of: outcome, in: .shareFetch, answer.id)
-        let batches = outcome.rows.sorted { $0.key < $1.key }.compactMap(\.value.batches)
+        let batches = outcome.partitions.sorted { $0.key < $1.key }.compactMap(\.value.batches)
         handlers.broker.usage.add(
             batches.reduce(0) { $0 + $1.byteCount }, .consumedBytes, of: caller, clientID: clientID)
         let response = ShareFetchResponse(outcome, LeaderHints(self))
         // The batches are copied, so the connection counts the response in their place.
-        note(answer.id, found: [], waited: outcome.waited * 1_000_000)
+        note(answer.id, found: [], waited: outcome.waitTime * 1_000_000)
         answer.send(response, .shareFetch, version, filling: batches)
         let isRefused = [.shareSessionLimitReached, .groupAuthorizationFailed].contains(
             response.errorCode)
@@ -86,7 +86,7 @@ extension KafkaConnection {
     }
 
     private func noteFaults(of outcome: ShareResponse, in key: ApiKey, _ id: UInt64) {
-        let refused = outcome.rows.compactMap { key, row in
+        let refused = outcome.partitions.compactMap { key, row in
             let fault =
                 if case .fault(let fault) = row.acknowledgementError { fault } else {
                     row.fetchFault

@@ -29,13 +29,13 @@ extension ShareRequest {
                     }
             }
         }
-        var fetch = Fetch(
+        var fetch = FetchParameters(
             recordsMax: Int(request.maxRecords), waitMax: Int64(max(0, request.maxWaitMs)))
-        fetch.isExact = request.shareAcquireMode == 1
+        fetch.isRecordLimitStrict = request.shareAcquireMode == 1
         // With a limit of 0 the first batch is returned all the same, as in a fetch.
         (fetch.bytesMin, fetch.bytesMax) = (Int(request.minBytes), Int(max(1, request.maxBytes)))
         for topic in request.forgottenTopicsData {
-            fetch.forgotten.formUnion(topic.partitions.map { GroupPartition(topic.topicId, $0) })
+            fetch.forgottenPartitions.formUnion(topic.partitions.map { GroupPartition(topic.topicId, $0) })
         }
         self.fetch = fetch
     }

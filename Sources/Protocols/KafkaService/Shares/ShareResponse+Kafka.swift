@@ -17,7 +17,7 @@ extension ShareFetchResponse {
             errorMessage = refusal.message
         }
         acquisitionLockTimeoutMs = Int32(clamping: outcome.lockDuration)
-        for (key, row) in outcome.rows.sorted(by: { $0.key < $1.key }) {
+        for (key, row) in outcome.partitions.sorted(by: { $0.key < $1.key }) {
             let id = TopicID(number: key.topicID)
             if responses.last?.topicId != KafkaUUID(id) {
                 responses.append(ShareFetchableTopicResponse())
@@ -37,7 +37,7 @@ extension ShareFetchResponse {
 }
 
 extension ShareFetchResponse.PartitionData {
-    fileprivate init(_ number: Int32, _ row: ShareResponse.Row) {
+    fileprivate init(_ number: Int32, _ row: ShareResponse.PartitionResult) {
         self.init()
         partitionIndex = number
         if let refusal = row.acknowledgementError.map({ Refusal($0) }) {

@@ -119,7 +119,7 @@ package final class ServerLimits: Sendable {
                 of: memory.fetchSessions.limit, remedy: "Raise memory.fetch_sessions."),
             LimitUsage(
                 "memory.share_groups", used: shares.stats.withLock { $0.admittedFootprint },
-                of: ShareNode.admissionLimit(of: memory.settings.shareBytes),
+                of: ShareNode.sessionAndLeaderLimit(of: memory.settings.shareBytes),
                 remedy: "Close idle share consumers, or raise memory.share_groups."),
             LimitUsage(
                 "limits.open_streams", used: memory.streams.used, of: memory.streams.limit,

@@ -23,7 +23,7 @@ final class BrokerShareHost: ShareHost, NodeHost {
 
     private let service: ShareService
     private let router: ShareRouter
-    private let lanes = CallLanes()
+    private let callLimiter = CallLimiter()
     private let changes = ChangeQueue()
     private var watched: [GroupPartition: (slot: Int, partition: Partition)] = [:]
     /// The partitions by their slots in ``changes``.
@@ -45,7 +45,7 @@ final class BrokerShareHost: ShareHost, NodeHost {
         let call = task { [router] () throws(Fault) in
             try await router.queries.peers.call(server, ResumeShareCall(key: key))
         }
-        lanes.remind(server, call)
+        callLimiter.sendReminder(to: server, call)
     }
 
     // MARK: Turns
@@ -55,13 +55,13 @@ final class BrokerShareHost: ShareHost, NodeHost {
     func beginTurn() {
         let clock = router.queries.replicas.disk.clock
         time = GroupTime(milliseconds: clock.monotonic(), wallTime: clock.now)
-        for slot in changes.take() { node.noteChange(of: slots[slot]) }
+        for slot in changes.take() { node.handleLogChange(of: slots[slot]) }
     }
 
     func endTurn() {
         node.endTurn()
         let stats = ShareService.Stats(
-            footprint: node.footprint, admittedFootprint: node.admittedFootprint,
+            footprint: node.footprint, admittedFootprint: node.sessionAndLeaderFootprint,
             failures: node.deadLetterFailures)
         service.stats.withLock { $0 = stats }
         changes.wait { [thread] in thread.wake() }
@@ -69,7 +69,7 @@ final class BrokerShareHost: ShareHost, NodeHost {
 
     func stop() {
         node.stop()
-        lanes.stop()
+        callLimiter.stop()
         changes.close()
     }
 
@@ -77,19 +77,19 @@ final class BrokerShareHost: ShareHost, NodeHost {
 
     var groupConfigs: GroupConfigs { router.queries.view.read { $0.state.groupConfigs } }
 
-    func log(of key: GroupPartition) throws(Fault) -> ShareLog {
+    func logState(of key: GroupPartition) throws(Fault) -> LeaderLogState {
         let partition =
             if let known = watched[key] { known.partition } else { try router.partition(key) }
         let state = partition.readState
         guard state.isLeading, !state.isWithdrawn, let bounds = state.bounds else {
             throw Fault(.notLeader, "\(partition.name) has a different leader, or currently none")
         }
-        return ShareLog(
+        return LeaderLogState(
             topic: partition.topic, term: state.term, bounds: bounds,
             lastStableOffset: state.lastStableOffset)
     }
 
-    func watch(_ key: GroupPartition, _ isWatched: Bool) {
+    func setWatched(_ key: GroupPartition, _ isWatched: Bool) {
         if let (slot, partition) = watched.removeValue(forKey: key) {
             partition.unsubscribe(changes, slot: slot)
             freeSlots.append(slot)
@@ -102,7 +102,7 @@ final class BrokerShareHost: ShareHost, NodeHost {
         partition.subscribe(changes, slot: slot, after: 0)
     }
 
-    func catchUp(then completion: @escaping Completion<Void>) {
+    func catchUpWithMetadata(then completion: @escaping Completion<Void>) {
         start(in: .lookups, then: completion) {
             [control = router.directory.control] () throws(Fault) in
             try await control.request { $0.proposals.catchUp(then: $1) }
@@ -116,8 +116,8 @@ final class BrokerShareHost: ShareHost, NodeHost {
         partition.confirmLeadership(thread.returning(completion))
     }
 
-    func read(
-        _ reads: [ShareRead], then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void
+    func readLogs(
+        _ reads: [ShareLogRead], then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void
     ) {
         if let results = router.read(
             reads, in: Reservation(in: router.memory.responses), mayBlock: false)
@@ -129,7 +129,7 @@ final class BrokerShareHost: ShareHost, NodeHost {
         read { all in completion(reads.indices.map { index in all.flatMap { $0[index] } }) }
     }
 
-    func find(
+    func findOffset(
         in key: GroupPartition,
         _ query: @escaping @Sendable (UnifiedLog, Int) throws(UnifiedLogError) -> Offset,
         then completion: @escaping Completion<Offset>
@@ -139,7 +139,7 @@ final class BrokerShareHost: ShareHost, NodeHost {
         }
     }
 
-    func call(
+    func callCoordinator(
         _ call: ShareStateCall, then completion: @escaping Completion<ShareStateRequest.Answer>
     ) {
         guard let server = router.directory.coordinator(of: call.key.group),
@@ -153,8 +153,8 @@ final class BrokerShareHost: ShareHost, NodeHost {
         }
     }
 
-    func write(_ letters: DeadLetters, then completion: @escaping Completion<Int64>) {
-        start(in: .deadLetters(topic: letters.target), then: completion) {
+    func writeDeadLetters(_ letters: DeadLetters, then completion: @escaping Completion<Int64>) {
+        start(in: .deadLetters(topic: letters.deadLetterTopic), then: completion) {
             [router] () throws(Fault) in
             try await router.write(letters)
         }
@@ -164,16 +164,16 @@ final class BrokerShareHost: ShareHost, NodeHost {
 
     /// Runs work in a task once its lane has room.
     private func start<Value: Sendable>(
-        in lane: CallLanes.Lane, then completion: @escaping Completion<Value>,
+        in lane: CallLimiter.Destination, then completion: @escaping Completion<Value>,
         _ work: @escaping @Sendable () async throws(Fault) -> Value
     ) {
-        lanes.run(in: lane, then: completion, task(work))
+        callLimiter.run(for: lane, then: completion, task(work))
     }
 
     /// A call that runs work in a task, and completes on this thread.
     private func task<Value: Sendable>(
         _ work: @escaping @Sendable () async throws(Fault) -> Value
-    ) -> CallLanes.Call<Value> {
+    ) -> CallLimiter.Call<Value> {
         { [thread] completion in
             let finish = thread.returning(completion)
             // Unstructured: this thread never waits.

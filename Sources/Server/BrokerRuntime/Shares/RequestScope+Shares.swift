@@ -37,7 +37,7 @@ extension RequestScope {
                 id: TopicID(number: key.topicID), number: Int(key.partition), for: .read)
         }
         broker.shares.perform(request) { [router = broker.shares.router] response in
-            for (key, row) in response.rows {
+            for (key, row) in response.partitions {
                 guard let batches = row.batches else { continue }
                 // A deleted topic has no counters.
                 try? router.partition(key).countRead(
@@ -50,7 +50,7 @@ extension RequestScope {
 
     /// Ends the waiting fetches in the share sessions of the caller's connection.
     package func interruptShares(of connection: UInt64) {
-        broker.shares.thread.submit { $0.node.interrupt(connection) }
+        broker.shares.thread.submit { $0.node.endFetches(of: connection) }
     }
 
     /// Closes the share sessions of the caller's connection, and releases their records.
@@ -58,7 +58,7 @@ extension RequestScope {
     /// - Parameter isDismissal: Whether the server has ended it, so that the deliveries do not count.
     package func closeShares(of connection: UInt64, isDismissal: Bool) {
         broker.shares.thread.submit {
-            isDismissal ? $0.node.dismiss(connection) : $0.node.disconnect(connection)
+            isDismissal ? $0.node.closeSessionsKeepingDeliveryCounts(of: connection) : $0.node.closeSessions(of: connection)
         }
     }
 

@@ -50,7 +50,7 @@ struct ShareRouter: Sendable {
     /// Performs reads; `nil` if they have to wait for memory, or for the disk without `mayBlock`.
     ///
     /// - Parameter archived: Woken once records have come from the bucket, if the reads are to wait for them.
-    func read(_ reads: [ShareRead], in memory: Reservation, mayBlock: Bool, archived: Waiter? = nil)
+    func read(_ reads: [ShareLogRead], in memory: Reservation, mayBlock: Bool, archived: Waiter? = nil)
         -> [Result<FetchedBatches, Fault>]?
     {
         var results: [Result<FetchedBatches, Fault>] = []
@@ -85,7 +85,7 @@ struct ShareRouter: Sendable {
     }
 
     /// Performs reads on a reader thread, once the first of them has memory.
-    func read(_ reads: [ShareRead]) async throws(Fault) -> [Result<FetchedBatches, Fault>] {
+    func read(_ reads: [ShareLogRead]) async throws(Fault) -> [Result<FetchedBatches, Fault>] {
         var (shortage, archived) = (0, Waiter?.some(Waiter()))
         while true {
             let credit = try await Reservation.wait(for: shortage, in: memory.responses)

@@ -32,7 +32,7 @@ final class ShareService: Sendable {
         self.router = router
         router.registerCalls()
         router.queries.peers.register(ResumeShareCall.self) { [thread] call in
-            thread.submit { $0.node.resume(call.key) }
+            thread.submit { $0.node.loadOrVerifyState(of: call.key) }
             return NoContent()
         }
         thread.start(clock: disk.clock.monotonic) { [self] in BrokerShareHost(self) }

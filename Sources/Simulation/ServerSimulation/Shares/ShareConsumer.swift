@@ -126,12 +126,12 @@ final class ShareConsumer {
         let outcomes = link.outcomes
         request.mayRenew = outcomes.contains { $0.kind == .renew }
         if !request.mayRenew, outcomes.isEmpty || random.happens(percent: 70) {
-            var fetch = ShareRequest.Fetch(
+            var fetch = ShareRequest.FetchParameters(
                 recordsMax: random.pick([1, 3, 100]), waitMax: random.pick([100, 500]))
-            (fetch.isExact, fetch.bytesMax) = (
+            (fetch.isRecordLimitStrict, fetch.bytesMax) = (
                 random.happens(percent: 50), random.pick([200, 1 << 20, 1 << 20])
             )
-            fetch.forgotten = link.partitions.subtracting(wanted)
+            fetch.forgottenPartitions = link.partitions.subtracting(wanted)
             for partition in wanted.subtracting(link.partitions) {
                 request.partitions[partition] = []
             }
@@ -155,7 +155,7 @@ final class ShareConsumer {
     }
 
     private func take(_ response: ShareResponse, over link: Link) {
-        for (partition, row) in response.rows.sorted(by: { $0.key < $1.key }) {
+        for (partition, row) in response.partitions.sorted(by: { $0.key < $1.key }) {
             let records = row.batches?.records.map(\.record) ?? []
             for offset in row.acquired.flatMap(\.offsets) {
                 var kind =

@@ -20,7 +20,7 @@ final class SharePort: ShareHost, SimulatedNodeHost {
 
     private unowned let process: ServerProcess
     private lazy var thread = SimulatedNodeThread(of: self, in: process, delaysTimers: true)
-    private let lanes: CallLanes
+    private let callLimiter: CallLimiter
     private var hasEnded = false
     /// The partitions that this server leads, as their shards have published them.
     private var led: [RaftGroupID: (term: Term, log: UnifiedLog)] = [:]
@@ -32,12 +32,12 @@ final class SharePort: ShareHost, SimulatedNodeHost {
     init(_ process: ServerProcess) {
         self.process = process
         // The workload has few partitions, so calls wait only under the lowest limits.
-        var limits = CallLanes.Limits()
+        var limits = CallLimiter.Limits()
         limits.server = process.random.pick([1, limits.server])
         limits.lookups = process.random.pick([1, limits.lookups])
         limits.deadLetters = process.random.pick([1, limits.deadLetters])
-        limits.reminderBacklog = process.random.pick([1, limits.reminderBacklog])
-        lanes = CallLanes(limits)
+        limits.reminderBacklogMax = process.random.pick([1, limits.reminderBacklogMax])
+        callLimiter = CallLimiter(limits)
     }
 
     private var ledger: ShareLedger { process.world.shares }
@@ -51,14 +51,14 @@ final class SharePort: ShareHost, SimulatedNodeHost {
             topicID: group.topic.number, partition: Int32(group.partition))
         if let term { ledger.noteStart(replica.log.logStartOffset, of: partition, in: term) }
         if watched.contains(partition) {
-            thread.submit { [self] in node.noteChange(of: partition) }
+            thread.submit { [self] in node.handleLogChange(of: partition) }
         }
     }
 
     func end() {
         hasEnded = true
         node.stop()
-        lanes.stop()
+        callLimiter.stop()
         thread.stop()
         led = [:]
     }
@@ -67,7 +67,7 @@ final class SharePort: ShareHost, SimulatedNodeHost {
     func remind(of key: ShareKey) {
         thread.submit { [self] in
             guard let server = leader(of: key.partition.log) else { return }
-            lanes.remind(server) { [self] in
+            callLimiter.sendReminder(to: server) { [self] in
                 send(ResumeShareCall(key: key), to: key.partition.log, then: thread.returning($0))
             }
         }
@@ -116,7 +116,7 @@ final class SharePort: ShareHost, SimulatedNodeHost {
             for session in sessions.values where session.connection == connection {
                 session.isOpen = false
             }
-            node.disconnect(connection)
+            node.closeSessions(of: connection)
         }
     }
 
@@ -129,21 +129,21 @@ final class SharePort: ShareHost, SimulatedNodeHost {
         process.control.node?.view.state.groupConfigs ?? GroupConfigs()
     }
 
-    func log(of partition: GroupPartition) throws(Fault) -> ShareLog {
+    func logState(of partition: GroupPartition) throws(Fault) -> LeaderLogState {
         guard let (term, log) = led[partition.log],
             let topic = process.control.node?.view.state.topic(id: partition.log.topic)
         else { throw ReplicaCallers.notLeader }
-        return ShareLog(
+        return LeaderLogState(
             topic: topic.name, term: term, bounds: log.logStartOffset..<log.highWatermark,
             lastStableOffset: log.snapshot.lastStableOffset)
     }
 
-    func watch(_ partition: GroupPartition, _ isWatched: Bool) {
+    func setWatched(_ partition: GroupPartition, _ isWatched: Bool) {
         if isWatched { watched.insert(partition) } else { watched.remove(partition) }
     }
 
-    func catchUp(then completion: @escaping Completion<Void>) {
-        lanes.run(in: .lookups, then: completion) { [self] finish in
+    func catchUpWithMetadata(then completion: @escaping Completion<Void>) {
+        callLimiter.run(for: .lookups, then: completion) { [self] finish in
             process.control.request(
                 "catch up", { $0.proposals.catchUp(then: $1) }, reply: thread.returning(finish))
         }
@@ -156,8 +156,8 @@ final class SharePort: ShareHost, SimulatedNodeHost {
             of: partition.log, then: thread.returning { completion($0.map { _ in }) })
     }
 
-    func read(
-        _ reads: [ShareRead], then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void
+    func readLogs(
+        _ reads: [ShareLogRead], then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void
     ) {
         let results = reads.map { read in
             inspect(read.partition) { log throws(UnifiedLogError) in
@@ -168,12 +168,12 @@ final class SharePort: ShareHost, SimulatedNodeHost {
         process.after(process.diskTime()) { [self] in thread.submit { completion(results) } }
     }
 
-    func find(
+    func findOffset(
         in partition: GroupPartition,
         _ query: @escaping @Sendable (UnifiedLog, Int) throws(UnifiedLogError) -> Offset,
         then completion: @escaping Completion<Offset>
     ) {
-        lanes.run(in: .lookups, then: completion) { [self] finish in
+        callLimiter.run(for: .lookups, then: completion) { [self] finish in
             process.after(process.diskTime()) { [self] in
                 thread.returning(finish)(
                     inspect(partition) { log throws(UnifiedLogError) in try query(log, 1 << 20) })
@@ -190,7 +190,7 @@ final class SharePort: ShareHost, SimulatedNodeHost {
         }
     }
 
-    func call(
+    func callCoordinator(
         _ call: ShareStateCall, then completion: @escaping Completion<ShareStateRequest.Answer>
     ) {
         if case .write(let state) = call.step { epochs[call.key.partition] = state.epoch }
@@ -203,17 +203,17 @@ final class SharePort: ShareHost, SimulatedNodeHost {
         guard let server = leader(of: process.shareLog), server != process.number else {
             return send(call, to: process.shareLog, then: thread.returning(completion))
         }
-        lanes.run(in: .server(server), then: completion) { [self] finish in
+        callLimiter.run(for: .server(server), then: completion) { [self] finish in
             send(call, to: process.shareLog, then: thread.returning(finish))
         }
     }
 
-    func write(_ letters: DeadLetters, then completion: @escaping Completion<Int64>) {
+    func writeDeadLetters(_ letters: DeadLetters, then completion: @escaping Completion<Int64>) {
         // After the turn, in which a new leader also begins its first write.
         process.after(0) { [self] in
             guard !hasEnded else { return }
             let epoch = epochs[letters.key.partition] ?? 0
-            lanes.run(in: .deadLetters(topic: letters.target), then: completion) { [self] finish in
+            callLimiter.run(for: .deadLetters(topic: letters.deadLetterTopic), then: completion) { [self] finish in
                 append(letters, epoch: epoch, then: thread.returning(finish))
             }
         }
@@ -227,11 +227,11 @@ final class SharePort: ShareHost, SimulatedNodeHost {
         guard let state = process.control.node?.view.state else { return }
         do throws(Fault) {
             let found = try DeadLetterTopic.find(
-                letters.target, in: state, prefix: DeadLetterTopic.defaultPrefix)
+                letters.deadLetterTopic, in: state, prefix: DeadLetterTopic.defaultPrefix)
             let topic = GroupTopic(
                 id: found.id.number, name: found.name, partitionCount: found.partitionCount)
             let batch = try inspect(source) { log throws(UnifiedLogError) in
-                try letters.batch(
+                try letters.buildBatch(
                     for: topic, sizeMax: 1024, from: log, inflatedSizeMax: 1 << 20,
                     at: process.time.wall)
             }.get()
@@ -299,7 +299,7 @@ final class SharePort: ShareHost, SimulatedNodeHost {
             let call = ResumeShareCall(decoding: payload)
         {
             if !watched.contains(call.key.partition) { process.timeline.mark(.shareResumed) }
-            thread.submit { [self] in node.resume(call.key) }
+            thread.submit { [self] in node.loadOrVerifyState(of: call.key) }
             respond(.success([]))
         } else {
             process.timeline.fail("\(process.name) cannot decode a call of kind \(kind)")
