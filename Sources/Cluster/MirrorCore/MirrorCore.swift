@@ -4,8 +4,8 @@
 // ends the copying and opens the topic to producers.
 //
 //                        ┌─ leaders:      Fetcher ─────────▶ HostCore's ReplicaMirrors ─▶ logs
-//     SourceCluster ─────┼─ controller:   TopicWatcher ────▶ events of the metadata log
-//     Kafka's protocol   │                OffsetImporter ──▶ ImportGate ─▶ coordinators
+//     SourceClient ─────┼─ controller:   TopicWatcher ────▶ events of the metadata log
+//     Kafka's protocol   │                OffsetImporter ──▶ OffsetImportHandler ─▶ coordinators
 //                        └─ any server:   MirrorCommands ──▶ Promotion ─▶ PromotionDriver
 //
 // A `MirrorNode` holds these components for one server. It stores nothing: the progress of copying

@@ -20,7 +20,7 @@ internal import Threading
 /// It never waits for the disk or for the network: results come back in later turns.
 final class BrokerMirrorHost: MirrorHost, NodeHost {
     private(set) lazy var node = MirrorNode(
-        self, settings: settings, own: broker.own, hasPeers: broker.hasPeers)
+        self, settings: settings, ownServer: broker.own, hasPeers: broker.hasPeers)
     private(set) var time: NodeTime
 
     private let service: MirrorService
@@ -55,7 +55,7 @@ final class BrokerMirrorHost: MirrorHost, NodeHost {
 
     func leader(of group: RaftGroupID) -> ClusterView.Leader? { broker.leader(of: group) }
 
-    func coordinator(ofPart part: Int) -> Coordinator? {
+    func coordinator(ofGroupsPartition part: Int) -> Coordinator? {
         guard let port = broker.coordinator(ofPart: part) else { return nil }
         return { [unowned self] in port($0, thread.returning($1)) }
     }
@@ -70,7 +70,7 @@ final class BrokerMirrorHost: MirrorHost, NodeHost {
         link.send(request, then: thread.returning(completion))
     }
 
-    func perform(_ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>) {
+    func performOnLogs(_ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>) {
         let finish = thread.returning { [unowned self] (result: Result<HostResponse, Fault>) in
             if case .success(let response) = result { count(steps, response.mirrored) }
             completion(result.map(\.mirrored))
@@ -107,7 +107,7 @@ final class BrokerMirrorHost: MirrorHost, NodeHost {
         partition.confirmLeadership(thread.returning(completion))
     }
 
-    func control(
+    func runOnControlPlane(
         _ operation: @escaping ControlNode.Operation, then completion: @escaping Completion<Void>
     ) {
         broker.request(operation, then: thread.returning(completion))

@@ -18,7 +18,7 @@ extension RequestScope {
     {
         let broker = try recording(AuditChange("remove mirror \(name), delete topics"))
             .broker(for: .alter)
-        let topics = try await broker.operateMirrors { $0.topics(abandoning: name, then: $1) }
+        let topics = try await broker.operateMirrors { $0.findTopicsToDelete(removing: name, then: $1) }
         for topic in topics {
             _ = try self.topic(topic.name, for: .delete)
             guard confirmed?.contains(topic.name) == false else { continue }
@@ -31,7 +31,7 @@ extension RequestScope {
         for topic in topics {
             try recording(.deleteTopic).require(.delete, on: Resource(.topic, topic.name))
         }
-        try await broker.operateMirrors { $0.abandon(name, deleting: topics.map(\.id), then: $1) }
+        try await broker.operateMirrors { $0.remove(name, deleting: topics.map(\.id), then: $1) }
         // A topic that was promoted meanwhile has stayed.
         let remaining = Set(broker.clusterState.topics.map(\.id))
         return topics.filter { !remaining.contains($0.id) }.map(\.name)

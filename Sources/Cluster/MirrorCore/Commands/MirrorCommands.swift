@@ -12,7 +12,7 @@ internal import Records
 /// The operators' commands for mirrors; any server can run them.
 package final class MirrorCommands {
     /// The result of `mirror sync`, which imports committed offsets from the source.
-    package struct Synced: Sendable {
+    package struct OffsetImportResult: Sendable {
         /// A consumer group's committed offset in one partition, and the outcome of its import.
         package struct Offset: Sendable {
             package var group: String
@@ -32,7 +32,7 @@ package final class MirrorCommands {
     }
 
     /// The ACLs of a source cluster, converted to this cluster's access rules.
-    package struct Rules: Sendable {
+    package struct SourceAccessRules: Sendable {
         package var rules: [AccessRule] = []
         /// The rules that this cluster does not support, each with the reason.
         package var refused: [String] = []
@@ -46,7 +46,7 @@ package final class MirrorCommands {
     ///
     /// Afterwards the server has applied all metadata changes that were acknowledged before the
     /// request.
-    private var caughtUp: Steps<Void> { Steps(context.catchUp) }
+    private var metadataCatchUp: Steps<Void> { Steps(context.catchUpWithMetadata) }
 
     // MARK: Adding
 
@@ -61,38 +61,38 @@ package final class MirrorCommands {
             Mirror(name: name, clusterID: clusterID, topics: topics, groups: groups)
         }
         let planned =
-            caughtUp
+            metadataCatchUp
             .map { _ throws(Fault) in try mirror(of: "").check() }
             .then { [self] _, next in checkFeatureLevel(then: next) }
-            .then { [self] _, next in probe(name, then: next) }
+            .then { [self] _, next in probeSource(name, then: next) }
             .then { [self] id, next throws(Fault) in try plan(mirror(of: id), then: next) }
         guard !isDryRun else { return planned.run(then: completion) }
         planned
-            .then { [self] plan, next in create(mirror(of: plan.clusterID), plan, then: next) }
+            .then { [self] plan, next in createMirror(mirror(of: plan.clusterID), plan, then: next) }
             .run(then: completion)
     }
 
     private func checkFeatureLevel(then completion: @escaping Completion<Void>) {
-        context.host.control(
+        context.host.runOnControlPlane(
             { node, done throws(Fault) in done(.success(try node.mirrors.checkLevel())) },
             then: completion)
     }
 
     /// Makes all servers connect to a source, and passes the source's cluster id to `completion`.
-    private func probe(_ name: String, then completion: @escaping Completion<String>) {
+    private func probeSource(_ name: String, then completion: @escaping Completion<String>) {
         let servers = context.servers
         gather(servers) { [self] server, done in
-            probe(name, from: server, then: done)
+            probeSource(name, from: server, then: done)
         } then: { results in
             completion(values(of: results).flatMap { Self.commonClusterID($0, of: servers) })
         }
     }
 
     /// Asks one server to connect to a source, and passes the source's cluster id to `completion`.
-    private func probe(
+    private func probeSource(
         _ name: String, from server: UInt32, then completion: @escaping Completion<String>
     ) {
-        context.call(server, ProbeCall(source: name)) { result in
+        context.call(server, ProbeSourceCall(source: name)) { result in
             switch result {
             case .success(let response): completion(.success(response.clusterID))
             case .failure(let cause):
@@ -129,19 +129,19 @@ package final class MirrorCommands {
     /// Commits a new mirror to the metadata log, and asks the controller to create its topics.
     ///
     /// `completion` gets `plan` unchanged.
-    private func create(
+    private func createMirror(
         _ mirror: Mirror, _ plan: MirrorPlan, then completion: @escaping Completion<MirrorPlan>
     ) {
         let add: ControlNode.Operation = { node, done throws(Fault) in
             try node.mirrors.add(mirror, then: done)
         }
-        let refresh = RefreshCall(mirror: mirror.name, readsTopics: true)
-        context.host.control(add) { [context] result in
+        let refresh = RefreshMirrorCall(mirror: mirror.name, readsTopics: true)
+        context.host.runOnControlPlane(add) { [context] result in
             if let fault = result.failure { return completion(.failure(fault)) }
             // The mirror exists now, so ignore later failures. `mirror status` lists the topics
             // that could not be created.
             context.callController(refresh) { _ in
-                context.catchUp { _ in completion(.success(plan)) }
+                context.catchUpWithMetadata { _ in completion(.success(plan)) }
             }
         }
     }
@@ -150,12 +150,12 @@ package final class MirrorCommands {
 
     /// Reports on one mirror, or on all mirrors if `name` is `nil`.
     package func status(of name: String?, then completion: @escaping Completion<[MirrorStatus]>) {
-        Steps { [context] next in ClusterReport.read(of: [], in: context, then: next) }
+        Steps { [context] next in CombinedMirrorReport.read(of: [], in: context, then: next) }
             .map { [self] report throws(Fault) in try status(of: name, in: report) }
             .run(then: completion)
     }
 
-    private func status(of name: String?, in report: ClusterReport) throws(Fault) -> [MirrorStatus]
+    private func status(of name: String?, in report: CombinedMirrorReport) throws(Fault) -> [MirrorStatus]
     {
         let mirrors =
             if let name { [try context.state.mirror(name)] } else { context.state.mirrors }
@@ -163,7 +163,7 @@ package final class MirrorCommands {
     }
 
     package func pause(_ name: String, then completion: @escaping Completion<Void>) {
-        caughtUp
+        metadataCatchUp
             .map { [context] _ throws(Fault) in try context.state.mirror(name) }
             .then { [self] mirror, next in commit([.setPaused(mirror.name, true)], then: next) }
             .run(then: completion)
@@ -171,14 +171,14 @@ package final class MirrorCommands {
 
     /// Resumes a paused mirror.
     ///
-    /// - Parameter accepts: Whether the operator accepts the loss of records that the source
+    /// - Parameter acceptsLoss: Whether the operator accepts the loss of records that the source
     ///   deleted or compacted before they were copied. If so, partitions that stopped for such a
     ///   loss resume too.
-    package func resume(_ name: String, accepts: Bool, then completion: @escaping Completion<Void>)
+    package func resume(_ name: String, acceptsLoss: Bool, then completion: @escaping Completion<Void>)
     {
-        caughtUp
+        metadataCatchUp
             .map { [context] _ throws(Fault) in try context.state.mirror(name) }
-            .then { [self] mirror, next in resume(mirror, accepts: accepts, then: next) }
+            .then { [self] mirror, next in resume(mirror, acceptsLoss: acceptsLoss, then: next) }
             .run(then: completion)
     }
 
@@ -186,15 +186,15 @@ package final class MirrorCommands {
     ///
     /// Afterwards the call fails if an open transaction has kept a partition from resuming.
     private func resume(
-        _ mirror: Mirror, accepts: Bool, then completion: @escaping Completion<Void>
+        _ mirror: Mirror, acceptsLoss: Bool, then completion: @escaping Completion<Void>
     ) {
         var actions = [MirrorChange.Action.setPaused(mirror.name, false)]
         var refusal: Fault?
         for topic in context.topics(of: mirror.name)
-        where accepts && topic.mirror?.phase == .copying {
+        where acceptsLoss && topic.mirror?.phase == .copying {
             let stops = (topic.mirror?.stops ?? []).filter { $0.holds && $0.kind != .diverged }
             if stops.contains(where: \.isAcceptable) {
-                actions.append(.accept(topic.id, time: context.wall.rawValue))
+                actions.append(.accept(topic.id, time: context.wallTime.rawValue))
             }
             guard refusal == nil, let open = stops.first(where: \.hasOpenTransaction) else {
                 continue
@@ -212,17 +212,17 @@ package final class MirrorCommands {
 
     /// Removes a mirror whose topics are all promoted.
     package func remove(_ name: String, then completion: @escaping Completion<Void>) {
-        caughtUp
+        metadataCatchUp
             .map { [context] _ throws(Fault) in try context.state.check(removing: name) }
             .then { [self] _, next in commit([.remove(name)], then: next) }
             .run(then: completion)
     }
 
-    /// Finds the topics that ``abandon(_:deleting:then:)`` would delete.
-    package func topics(
-        abandoning name: String, then completion: @escaping Completion<[ClusterState.Topic]>
+    /// Finds the topics that ``remove(_:deleting:then:)`` would delete.
+    package func findTopicsToDelete(
+        removing name: String, then completion: @escaping Completion<[ClusterState.Topic]>
     ) {
-        caughtUp
+        metadataCatchUp
             .map { [context] _ throws(Fault) in try context.state.topics(abandoning: name) }
             .run(then: completion)
     }
@@ -230,15 +230,15 @@ package final class MirrorCommands {
     /// Atomically removes a mirror and deletes the topics that it still copies.
     ///
     /// - Parameter ids: The topics that may be deleted; the removal fails if the mirror copies others.
-    package func abandon(
+    package func remove(
         _ name: String, deleting ids: [TopicID], then completion: @escaping Completion<Void>
     ) {
         guard !ids.isEmpty else { return remove(name, then: completion) }
         let abandon: ControlNode.Operation = { node, done throws(Fault) in
             try node.mirrors.abandon(name, deleting: ids, then: done)
         }
-        Steps { [context] next in context.host.control(abandon, then: next) }
-            .then { [context] _, next in context.awaitEffect(then: next) }
+        Steps { [context] next in context.host.runOnControlPlane(abandon, then: next) }
+            .then { [context] _, next in context.awaitMetadataApplied(then: next) }
             .run(then: completion)
     }
 
@@ -248,7 +248,7 @@ package final class MirrorCommands {
         _ actions: [MirrorChange.Action], then completion: @escaping Completion<Void>
     ) {
         Steps { [context] next in context.commit(actions, then: next) }
-            .then { [context] _, next in context.awaitEffect(then: next) }
+            .then { [context] _, next in context.awaitMetadataApplied(then: next) }
             .run(then: completion)
     }
 
@@ -257,46 +257,46 @@ package final class MirrorCommands {
     /// Imports the committed offsets of consumer groups now.
     ///
     /// - Parameter groups: Patterns of group ids; if empty, the mirror's own patterns apply.
-    package func sync(
-        _ name: String, groups: [String], then completion: @escaping Completion<Synced>
+    package func importOffsets(
+        _ name: String, groups: [String], then completion: @escaping Completion<OffsetImportResult>
     ) {
-        caughtUp
+        metadataCatchUp
             .map { _ throws(Fault) in try Mirror.check(patterns: groups) }
             .map { [context] _ throws(Fault) in try context.state.mirror(name) }
             .then { [self] mirror, next in
-                sync(mirror, patterns: groups.isEmpty ? mirror.groups : groups, then: next)
+                importOffsets(mirror, patterns: groups.isEmpty ? mirror.groups : groups, then: next)
             }
             .run(then: completion)
     }
 
-    private func sync(
-        _ mirror: Mirror, patterns: [String], then completion: @escaping Completion<Synced>
+    private func importOffsets(
+        _ mirror: Mirror, patterns: [String], then completion: @escaping Completion<OffsetImportResult>
     ) {
-        let source = context.source(mirror.name)
+        let source = context.sourceClient(mirror.name)
         let topics = context.topics(of: mirror.name).filter(\.isMirror)
         let names = topics.map(\.name)
-        let refresh = RefreshCall(mirror: mirror.name, readsTopics: false, groups: patterns)
-        Steps { next in source.metadata(of: names, clusterID: mirror.clusterID, then: next) }
-            .map { metadata in SourceGroups(source: source, metadata: metadata) }
-            .then { groups, next in groups.consumers(of: Set(names), matching: patterns, then: next)
+        let refresh = RefreshMirrorCall(mirror: mirror.name, readsTopics: false, groups: patterns)
+        Steps { next in source.readMetadata(of: names, clusterID: mirror.clusterID, then: next) }
+            .map { metadata in SourceGroupReader(source: source, metadata: metadata) }
+            .then { groups, next in groups.findActiveGroups(consuming: Set(names), matching: patterns, then: next)
             }
-            .then { [context] (consumers, next: @escaping Completion<Synced>) in
+            .then { [context] (consumers, next: @escaping Completion<OffsetImportResult>) in
                 let active = consumers.map(\.group.id)
                 context.callController(refresh) { result in
                     let offsets = result.map { Self.offsets(in: $0.groups, of: topics) }
-                    next(offsets.map { Synced(offsets: $0, activeGroups: active) })
+                    next(offsets.map { OffsetImportResult(offsets: $0, activeGroups: active) })
                 }
             }
             .run(then: completion)
     }
 
     private static func offsets(in groups: [GroupOffsets], of topics: [ClusterState.Topic])
-        -> [Synced.Offset]
+        -> [OffsetImportResult.Offset]
     {
         let names = Dictionary(topics.map { ($0.id, $0.name) }) { first, _ in first }
         return groups.flatMap { group in
             group.entries.map {
-                Synced.Offset(
+                OffsetImportResult.Offset(
                     group: group.group, topic: names[$0.topic] ?? "", partition: Int($0.partition),
                     offset: $0.offset.rawValue, isImported: $0.error == nil)
             }
@@ -317,10 +317,10 @@ package final class MirrorCommands {
         _ patterns: [String], isForced: Bool, gap: Int64, isDryRun: Bool,
         then completion: @escaping Completion<[MirrorStatus.Topic]>
     ) {
-        caughtUp
-            .map { [context] _ throws(Fault) -> Promotion in
+        metadataCatchUp
+            .map { [context] _ throws(Fault) -> PromotionRequest in
                 let topics = try Self.topics(matching: patterns, in: context.state)
-                return try Promotion(of: topics, isForced: isForced, gap: gap, context)
+                return try PromotionRequest(of: topics, isForced: isForced, gap: gap, context)
             }
             .then { promotion, next in promotion.run(isDryRun: isDryRun, then: next) }
             .run(then: completion)
@@ -349,7 +349,7 @@ package final class MirrorCommands {
     /// Reads the ACLs of a source cluster.
     ///
     /// The source must be defined in the settings, but needs no mirror.
-    package func rules(of name: String, then completion: @escaping Completion<Rules>) {
+    package func readAccessRules(of name: String, then completion: @escaping Completion<SourceAccessRules>) {
         let anyCode: Int8 = 1
         var describe = DescribeAclsRequest()
         describe.resourceTypeFilter = anyCode
@@ -360,16 +360,16 @@ package final class MirrorCommands {
         describe.principalFilter = nil
         describe.hostFilter = nil
         let request = SourceRequest(describe, .describeAcls, 1...3, to: nil)
-        Steps { [context] next in context.source(name).send(request, then: next) }
-            .map(Self.rules(in:))
+        Steps { [context] next in context.sourceClient(name).send(request, then: next) }
+            .map(Self.convertACLs(in:))
             .run(then: completion)
     }
 
-    private static func rules(in response: DescribeAclsResponse) throws(Fault) -> Rules {
+    private static func convertACLs(in response: DescribeAclsResponse) throws(Fault) -> SourceAccessRules {
         guard response.errorCode == .none else {
             throw Fault(source: response.errorCode, about: "its cluster", needing: "Describe")
         }
-        var found = Rules()
+        var found = SourceAccessRules()
         for resource in response.resources {
             for acl in resource.acls {
                 do throws(Fault) {

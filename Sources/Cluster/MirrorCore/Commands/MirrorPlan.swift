@@ -17,7 +17,7 @@ package struct MirrorPlan: Sendable {
         /// The source reports sizes only to a client with the Describe permission on the cluster.
         package var bytes: Int64?
         /// The reason why the topic is left out; `nil` if it is copied.
-        package var obstacle: String?
+        package var skipReason: String?
         /// The source's topic settings that are not copied, each with the reason.
         package var refusedSettings: [String]
     }
@@ -44,14 +44,14 @@ package struct MirrorPlan: Sendable {
 
     /// The estimated duration of the copy at the rate limit; `nil` if a size is unknown.
     package var seconds: Int64? {
-        let copied = topics.filter { $0.obstacle == nil }
+        let copied = topics.filter { $0.skipReason == nil }
         guard copied.allSatisfy({ $0.bytes != nil }) else { return nil }
         let bytes = copied.reduce(0.0) { $0 + Double($1.bytes ?? 0) }
         return Int64((bytes / Double(max(1, bytesPerSecond))).rounded(.up))
     }
 
     /// Adds a fault's message to `missingRights` or to `warnings`, unless it is listed already.
-    mutating func record(_ fault: Fault?) {
+    mutating func addProblem(_ fault: Fault?) {
         guard let fault, missingRights.count + warnings.count < Self.messagesMax,
             !(missingRights + warnings).contains(fault.message)
         else { return }

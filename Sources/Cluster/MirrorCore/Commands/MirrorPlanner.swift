@@ -15,7 +15,7 @@ final class MirrorPlanner {
     private static let sizeMax: Int64 = 1 << 46
 
     private let mirror: Mirror
-    private let source: SourceCluster
+    private let source: SourceClient
     private let metadata: SourceMetadata
     private var plan: MirrorPlan
 
@@ -23,19 +23,19 @@ final class MirrorPlanner {
         _ mirror: Mirror, in context: MirrorContext,
         then completion: @escaping Completion<MirrorPlan>
     ) {
-        Steps { next in TopicSurvey.read(for: mirror, in: context, then: next) }
-            .then { survey, next in MirrorPlanner(mirror, survey, context).run(then: next) }
+        Steps { next in SourceTopicListing.read(for: mirror, in: context, then: next) }
+            .then { listing, next in MirrorPlanner(mirror, listing, context).run(then: next) }
             .run(then: completion)
     }
 
-    private init(_ mirror: Mirror, _ survey: TopicSurvey, _ context: MirrorContext) {
+    private init(_ mirror: Mirror, _ listing: SourceTopicListing, _ context: MirrorContext) {
         self.mirror = mirror
-        source = context.source(mirror.name)
-        metadata = survey.metadata
-        let topics = survey.entries.map { entry in
+        source = context.sourceClient(mirror.name)
+        metadata = listing.metadata
+        let topics = listing.entries.map { entry in
             MirrorPlan.Topic(
                 name: entry.sourceTopic.name, partitionCount: entry.sourceTopic.leaders.count,
-                obstacle: entry.settings.failure?.message,
+                skipReason: entry.settings.failure?.message,
                 refusedSettings: entry.settings.value?.refused ?? [])
         }
         // Only leaders fetch, so no more servers fetch than there are partitions.
@@ -43,14 +43,14 @@ final class MirrorPlanner {
         let serverCount = min(context.servers.count, max(1, partitionCount))
         let rate = Int64(context.settings(of: mirror.name).bytesPerSecond) * Int64(serverCount)
         plan = MirrorPlan(clusterID: mirror.clusterID, topics: topics, bytesPerSecond: rate)
-        for entry in survey.entries {
+        for entry in listing.entries {
             if entry.sourceTopic.isUnreadable {
-                plan.record(
+                plan.addProblem(
                     Fault(
                         source: .topicAuthorizationFailed, about: "topic \(entry.sourceTopic.name)")
                 )
             }
-            if entry.settings.failure?.code == .accessDenied { plan.record(entry.settings.failure) }
+            if entry.settings.failure?.code == .accessDenied { plan.addProblem(entry.settings.failure) }
         }
         warnOfUnmatched(
             mirror.topics, among: metadata.topics.map(\.name).filter(mirror.covers), kind: "topic")
@@ -66,7 +66,7 @@ final class MirrorPlanner {
 
     /// The indices of the plan's topics that would be copied.
     private var copiedIndices: [Int] {
-        plan.topics.indices.filter { plan.topics[$0].obstacle == nil }
+        plan.topics.indices.filter { plan.topics[$0].skipReason == nil }
     }
 
     private var copiedNames: [String] { copiedIndices.map { plan.topics[$0].name } }
@@ -84,15 +84,15 @@ final class MirrorPlanner {
     /// Reads the source's start and end offsets, and sets each topic's offset count in the plan.
     private func countOffsets(then completion: @escaping Completion<Void>) {
         let partitions = copiedNames.compactMap { metadata[$0] }.flatMap(metadata.partitions)
-        source.offsets(at: .earliest, of: partitions) { [self] starts in
-            source.offsets(at: .latest, of: partitions) { [self] ends in
+        source.listOffsets(at: .earliest, of: partitions) { [self] starts in
+            source.listOffsets(at: .latest, of: partitions) { [self] ends in
                 var rest = zip(starts, ends).map(Self.offsetCount)[...]
                 for index in copiedIndices {
                     let partitionCount = plan.topics[index].partitionCount
                     let counts = values(of: Array(rest.prefix(partitionCount)))
                     rest = rest.dropFirst(partitionCount)
                     plan.topics[index].offsetCount = counts.value?.reduce(0, +)
-                    plan.record(counts.failure)
+                    plan.addProblem(counts.failure)
                 }
                 completion(.success(()))
             }
@@ -151,16 +151,16 @@ final class MirrorPlanner {
 
     /// Adds to the plan the matching consumer groups that have committed offsets in its topics.
     private func findGroups(then completion: @escaping Completion<Void>) {
-        let reader = SourceGroups(source: source, metadata: metadata)
+        let reader = SourceGroupReader(source: source, metadata: metadata)
         let names = Set(copiedNames)
-        reader.list(matching: mirror.groups) { [self] groups, fault in
-            plan.record(fault)
+        reader.listGroups(matching: mirror.groups) { [self] groups, fault in
+            plan.addProblem(fault)
             warnOfUnmatched(mirror.groups, among: groups.map(\.id), kind: "group")
             gather(groups) { group, done in
-                reader.offsets(of: group, in: names, then: done)
+                reader.fetchOffsets(of: group, in: names, then: done)
             } then: { [self] results in
                 for (group, result) in zip(groups, results) {
-                    plan.record(result.failure)
+                    plan.addProblem(result.failure)
                     guard let count = result.value?.count, count > 0 else { continue }
                     plan.groups.append(MirrorPlan.Group(id: group.id, partitionCount: count))
                 }

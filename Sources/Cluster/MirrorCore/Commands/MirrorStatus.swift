@@ -61,19 +61,19 @@ package struct MirrorStatus: Sendable {
     /// The number of consumer groups in the last successful import of committed offsets.
     package var groupCount: Int
 
-    init(of mirror: Mirror, topics: [ClusterState.Topic], _ report: ClusterReport) {
+    init(of mirror: Mirror, topics: [ClusterState.Topic], _ report: CombinedMirrorReport) {
         self.mirror = mirror
         self.topics = topics.map { Topic($0, isPaused: mirror.isPaused, report) }
         skipped = []
         groupCount = 0
         var reasons: Set<String> = []
-        for note in report.notes where note.mirror == mirror.name {
-            switch note.finding {
+        for entry in report.findings where entry.mirror == mirror.name {
+            switch entry.finding {
             case .failure(let reason): reasons.insert(reason)
-            case .skipped(let topic, let reason): skipped.append((topic, reason))
+            case .notCopied(let topic, let reason): skipped.append((topic, reason))
             case .importAge(let milliseconds): importAge = milliseconds
             case .groupCount(let count): groupCount = count
-            case .refusedSetting, .surplus: break
+            case .refusedSetting, .grownAfterPromotion: break
             }
         }
         failures = reasons.sorted()
@@ -81,15 +81,15 @@ package struct MirrorStatus: Sendable {
 }
 
 extension MirrorStatus.Topic {
-    init(_ topic: ClusterState.Topic, isPaused: Bool, _ report: ClusterReport) {
+    init(_ topic: ClusterState.Topic, isPaused: Bool, _ report: CombinedMirrorReport) {
         name = topic.name
         phase = topic.mirror?.phase ?? .promoted
         refusedSettings = []
         sourceSurplus = 0
-        for note in report.notes {
-            switch note.finding {
+        for entry in report.findings {
+            switch entry.finding {
             case .refusedSetting(topic.name, let reason): refusedSettings.append(reason)
-            case .surplus(topic.name, let offsetCount): sourceSurplus = offsetCount
+            case .grownAfterPromotion(topic.name, let offsetCount): sourceSurplus = offsetCount
             default: break
             }
         }
@@ -102,24 +102,24 @@ extension MirrorStatus.Topic {
 
 extension MirrorStatus.Partition {
     fileprivate init(
-        _ number: Int, of topic: ClusterState.Topic, isPaused: Bool, _ report: ClusterReport
+        _ number: Int, of topic: ClusterState.Topic, isPaused: Bool, _ report: CombinedMirrorReport
     ) {
         self.init(number: number, state: .unknown)
         let isCopying = topic.mirror?.phase == .copying
-        if let (server, row) = report.rows[RaftGroupID(topic: topic.id, partition: number)] {
+        if let (server, progress) = report.partitions[RaftGroupID(topic: topic.id, partition: number)] {
             leader = server
-            start = row.start
-            end = row.end
-            sourceEnd = row.sourceEnd
-            lagMilliseconds = row.lag
-            missed = row.missed
-            reason = row.failure
+            start = progress.logStartOffset
+            end = progress.highWatermark
+            sourceEnd = progress.sourceEnd
+            lagMilliseconds = progress.lag
+            missed = progress.missedOffsets
+            reason = progress.failure
             if !isCopying {
                 state = .promoting
             } else if isPaused {
                 state = .paused
             } else {
-                state = row.failure.isEmpty ? .copying : .retrying
+                state = progress.failure.isEmpty ? .copying : .retrying
             }
         }
         guard isCopying, let stop = topic.mirror?.stop(of: number), stop.holds else { return }

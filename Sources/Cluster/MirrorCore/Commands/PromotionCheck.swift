@@ -14,12 +14,12 @@ internal import Records
 /// - no mirrored consumer group still consumes the topics at the source.
 struct PromotionCheck {
     /// The source's end offset of each partition, by topic.
-    typealias Ends = [TopicID: [Int64]]
+    typealias EndOffsets = [TopicID: [Int64]]
 
     /// The source's metadata and end offsets at one moment.
-    private struct Reading {
+    private struct SourceSnapshot {
         var metadata: SourceMetadata
-        var ends: Ends
+        var ends: EndOffsets
     }
 
     private static let hint =
@@ -28,33 +28,33 @@ struct PromotionCheck {
     private let topics: [ClusterState.Topic]
     private let mirror: Mirror
     private let context: MirrorContext
-    private let source: SourceCluster
+    private let source: SourceClient
 
     init(of topics: [ClusterState.Topic], in mirror: Mirror, _ context: MirrorContext) {
         self.topics = topics
         self.mirror = mirror
         self.context = context
-        source = context.source(mirror.name)
+        source = context.sourceClient(mirror.name)
     }
 
     /// Runs the check, and passes the source's end offsets to `completion`.
     ///
     /// The check includes a final import of the committed offsets.
-    func run(then completion: @escaping Completion<Ends>) {
+    func run(then completion: @escaping Completion<EndOffsets>) {
         Steps { next in readSource(expecting: [:], then: next) }
-            .then { first, next in confirm(first, then: next) }
+            .then { first, next in confirmSourceIsIdle(first, then: next) }
             .run(then: completion)
     }
 
     /// Confirms that the topics have been idle at the source since the reading `first`.
     ///
-    /// After waiting for ``MirrorSettings/quietTime``, it checks the local logs and the source's
+    /// After waiting for ``MirrorSettings/promotionQuietTime``, it checks the local logs and the source's
     /// consumers. It then imports the committed offsets, and checks that the source's end offsets
     /// have not changed.
-    private func confirm(_ first: Reading, then completion: @escaping Completion<Ends>) {
-        let lastImport = RefreshCall(
+    private func confirmSourceIsIdle(_ first: SourceSnapshot, then completion: @escaping Completion<EndOffsets>) {
+        let lastImport = RefreshMirrorCall(
             mirror: mirror.name, readsTopics: true, groups: mirror.groups, topics: topics.map(\.id))
-        Steps<Void> { next in context.after(context.settings.quietTime) { next(.success(())) } }
+        Steps<Void> { next in context.schedule(after: context.settings.promotionQuietTime) { next(.success(())) } }
             .then { _, next in checkLogs(reach: first.ends, then: next) }
             .then { _, next in checkNoConsumers(in: first.metadata, then: next) }
             .then { _, next in context.callController(lastImport, then: next) }
@@ -67,34 +67,34 @@ struct PromotionCheck {
 
     /// Reads the source's end offsets, and fails if they differ from the expected offsets.
     private func readSource(
-        expecting expected: Ends, then completion: @escaping Completion<Reading>
+        expecting expected: EndOffsets, then completion: @escaping Completion<SourceSnapshot>
     ) {
         let names = topics.map(\.name)
-        Steps { next in source.metadata(of: names, clusterID: mirror.clusterID, then: next) }
+        Steps { next in source.readMetadata(of: names, clusterID: mirror.clusterID, then: next) }
             .then { metadata, next throws(Fault) in
-                try readEnds(in: metadata, expecting: expected, then: next)
+                try readEndOffsets(in: metadata, expecting: expected, then: next)
             }
             .run(then: completion)
     }
 
-    private func readEnds(
-        in metadata: SourceMetadata, expecting expected: Ends,
-        then completion: @escaping Completion<Reading>
+    private func readEndOffsets(
+        in metadata: SourceMetadata, expecting expected: EndOffsets,
+        then completion: @escaping Completion<SourceSnapshot>
     ) throws(Fault) {
         let partitions = try topics.map { topic throws(Fault) in
             metadata.partitions(of: try metadata.sourceTopic(of: topic))
         }
-        source.offsets(at: .latest, of: Array(partitions.joined())) { results in
+        source.listOffsets(at: .latest, of: Array(partitions.joined())) { results in
             do throws(Fault) {
                 var rest = try values(of: results).get().map(\.rawValue)[...]
-                var ends: Ends = [:]
+                var ends: EndOffsets = [:]
                 for (topic, partitions) in zip(topics, partitions) {
                     let found = Array(rest.prefix(partitions.count))
                     rest = rest.dropFirst(found.count)
-                    try Self.checkEnds(found, of: topic, expecting: expected[topic.id])
+                    try Self.checkEndOffsets(found, of: topic, expecting: expected[topic.id])
                     ends[topic.id] = found
                 }
-                completion(.success(Reading(metadata: metadata, ends: ends)))
+                completion(.success(SourceSnapshot(metadata: metadata, ends: ends)))
             } catch {
                 completion(.failure(error))
             }
@@ -102,7 +102,7 @@ struct PromotionCheck {
     }
 
     /// Throws if the source has a different number of partitions, or unexpected end offsets.
-    private static func checkEnds(
+    private static func checkEndOffsets(
         _ found: [Int64], of topic: ClusterState.Topic, expecting expected: [Int64]?
     ) throws(Fault) {
         guard found.count == topic.partitionCount else {
@@ -124,13 +124,13 @@ struct PromotionCheck {
     private func checkNoConsumers(
         in metadata: SourceMetadata, then completion: @escaping Completion<Void>
     ) {
-        let groups = SourceGroups(source: source, metadata: metadata)
+        let groups = SourceGroupReader(source: source, metadata: metadata)
         let names = Set(topics.map(\.name))
-        Steps { next in groups.consumers(of: names, matching: mirror.groups, then: next) }
+        Steps { next in groups.findActiveGroups(consuming: names, matching: mirror.groups, then: next) }
             .map { consumers throws(Fault) -> Void in
                 guard let (group, topic) = consumers.first else { return }
                 throw Fault(
-                    .invalidArgument, "\(group.subject) still consumes \(topic) at the source",
+                    .invalidArgument, "\(group.displayName) still consumes \(topic) at the source",
                     hint: Self.hint)
             }
             .run(then: completion)
@@ -139,13 +139,13 @@ struct PromotionCheck {
     // MARK: The local logs
 
     /// Fails unless every local log has caught up with the source and can be promoted.
-    private func checkLogs(reach ends: Ends, then completion: @escaping Completion<Void>) {
-        Steps { next in ClusterReport.read(of: topics.map(\.id), in: context, then: next) }
+    private func checkLogs(reach ends: EndOffsets, then completion: @escaping Completion<Void>) {
+        Steps { next in CombinedMirrorReport.read(of: topics.map(\.id), in: context, then: next) }
             .map { report throws(Fault) -> Void in
                 for topic in topics {
-                    let pairs = zip(report.rows(of: topic), ends[topic.id] ?? [])
-                    for (partition, (row, end)) in pairs.enumerated() {
-                        try checkLog(partition, of: topic, row, sourceEnd: end)
+                    let pairs = zip(report.progress(of: topic), ends[topic.id] ?? [])
+                    for (partition, (progress, end)) in pairs.enumerated() {
+                        try checkLog(partition, of: topic, progress, sourceEnd: end)
                     }
                 }
             }
@@ -155,7 +155,7 @@ struct PromotionCheck {
     /// Throws unless a local partition ends at `sourceEnd`, is not stopped, and has no open
     /// transaction.
     private func checkLog(
-        _ partition: Int, of topic: ClusterState.Topic, _ row: MirrorReport.Row?, sourceEnd: Int64
+        _ partition: Int, of topic: ClusterState.Topic, _ progress: MirrorReport.PartitionProgress?, sourceEnd: Int64
     ) throws(Fault) {
         let name = "\(topic.name)-\(partition)"
         if let stop = context.state.topic(id: topic.id)?.mirror?.stop(of: partition), stop.holds {
@@ -163,23 +163,23 @@ struct PromotionCheck {
                 .invalidArgument, "\(name) is \(stop.kind): \(stop.reason)",
                 hint: "With --force the topic is promoted as it is.")
         }
-        guard let row else { throw Fault(.unreachable, "\(name) currently has no leader") }
-        guard row.end <= sourceEnd else {
+        guard let progress else { throw Fault(.unreachable, "\(name) currently has no leader") }
+        guard progress.highWatermark <= sourceEnd else {
             throw Fault(
                 .invalidArgument,
-                "\(name) still grows at the source, from offset \(sourceEnd) to \(row.end)",
+                "\(name) still grows at the source, from offset \(sourceEnd) to \(progress.highWatermark)",
                 hint: Self.hint)
         }
-        guard row.end == sourceEnd else {
+        guard progress.highWatermark == sourceEnd else {
             throw Fault(
                 .invalidArgument,
-                "\(name) ends at offset \(row.end), and at \(sourceEnd) at the source",
+                "\(name) ends at offset \(progress.highWatermark), and at \(sourceEnd) at the source",
                 hint: "Wait until cordwood mirror status shows no lag.")
         }
-        guard row.lastStableOffset >= row.end else {
+        guard progress.lastStableOffset >= progress.highWatermark else {
             throw Fault(
                 .invalidArgument,
-                "\(name) has an open transaction from offset \(row.lastStableOffset)",
+                "\(name) has an open transaction from offset \(progress.lastStableOffset)",
                 hint: "Wait until the source commits or aborts it.")
         }
     }

@@ -11,7 +11,7 @@ internal import Records
 /// Unless it is forced, the request first runs a ``PromotionCheck`` for each mirror. It then
 /// commits the start of the promotion, and waits until the controller's ``PromotionDriver`` has
 /// completed the promotion.
-final class Promotion {
+final class PromotionRequest {
     /// The milliseconds for which the request waits for the controller to complete the promotion.
     private static let timeout: Int64 = 30_000
     /// The milliseconds between two checks of whether the promotion has finished.
@@ -25,7 +25,7 @@ final class Promotion {
     /// The number of offsets that each partition skips in a forced promotion.
     private let gap: Int64
     /// The source's end offsets for the topics that have passed the ``PromotionCheck``.
-    private var checkedEnds: PromotionCheck.Ends = [:]
+    private var checkedEnds: PromotionCheck.EndOffsets = [:]
 
     init(of topics: [ClusterState.Topic], isForced: Bool, gap: Int64, _ context: MirrorContext)
         throws(Fault)
@@ -64,14 +64,14 @@ final class Promotion {
     private func promote(then completion: @escaping Completion<Void>) {
         Steps(checkMirrors)
             .then { [self] _, next in readReport(then: next) }
-            .then { [self] report, next in commit(with: report, then: next) }
-            .then { [self] _, next in awaitSeals(until: context.now + Self.timeout, then: next) }
-            .then { [context] _, next in context.awaitEffect(then: next) }
+            .then { [self] report, next in commitPromotions(with: report, then: next) }
+            .then { [self] _, next in awaitCompletion(until: context.now + Self.timeout, then: next) }
+            .then { [context] _, next in context.awaitMetadataApplied(then: next) }
             .run(then: completion)
     }
 
-    private func readReport(then completion: @escaping Completion<ClusterReport>) {
-        ClusterReport.read(of: ids, in: context, then: completion)
+    private func readReport(then completion: @escaping Completion<CombinedMirrorReport>) {
+        CombinedMirrorReport.read(of: ids, in: context, then: completion)
     }
 
     /// Runs a ``PromotionCheck`` for each mirror that copies a requested topic.
@@ -93,11 +93,11 @@ final class Promotion {
     }
 
     /// Commits the start of each topic's promotion, together with the source's end offsets.
-    private func commit(with report: ClusterReport, then completion: @escaping Completion<Void>) {
+    private func commitPromotions(with report: CombinedMirrorReport, then completion: @escaping Completion<Void>) {
         let actions = copyingTopics.map { topic -> MirrorChange.Action in
             // A forced promotion does not ask the source, so it uses the end offsets that the local
             // leaders last saw.
-            let lastSeen = report.rows(of: topic).map { max($0?.sourceEnd ?? 0, $0?.end ?? 0) }
+            let lastSeen = report.progress(of: topic).map { max($0?.sourceEnd ?? 0, $0?.highWatermark ?? 0) }
             let ends = checkedEnds[topic.id] ?? lastSeen
             return .promote(topic.id, .init(isForced: isForced, gap: gap, sourceEnds: ends))
         }
@@ -105,7 +105,7 @@ final class Promotion {
     }
 
     /// Waits until the controller has completed the promotion of all requested topics.
-    private func awaitSeals(until deadline: Int64, then completion: @escaping Completion<Void>) {
+    private func awaitCompletion(until deadline: Int64, then completion: @escaping Completion<Void>) {
         guard let topic = topics.first(where: \.isMirror) else {
             guard topics.count == ids.count else {
                 let fault = Fault(
@@ -124,6 +124,6 @@ final class Promotion {
             )
             return completion(.failure(fault))
         }
-        context.after(Self.pollInterval) { [self] in awaitSeals(until: deadline, then: completion) }
+        context.schedule(after: Self.pollInterval) { [self] in awaitCompletion(until: deadline, then: completion) }
     }
 }

@@ -10,13 +10,13 @@ internal import Records
 /// It creates and updates mirrored topics, imports committed offsets, and completes promotions.
 final class MirrorController {
     /// The topic watcher and the offset importer of one mirror.
-    private struct Workers {
+    private struct MirrorTasks {
         /// The mirror's definition at the last tick.
         var mirror: Mirror
         /// The number of the mirror's local topics at the last tick.
         var topicCount = 0
-        let topics: TopicWatcher
-        let offsets: OffsetImporter
+        let topicWatcher: TopicWatcher
+        let offsetImporter: OffsetImporter
     }
 
     let term: Term
@@ -25,7 +25,7 @@ final class MirrorController {
     /// The time at which this server began to work as the controller of mirrors.
     private let startTime: Int64
     /// The topic watcher and the offset importer of each mirror, by the mirror's name.
-    private var workers: [String: Workers] = [:]
+    private var tasks: [String: MirrorTasks] = [:]
 
     init(in term: Term, _ context: MirrorContext) {
         self.term = term
@@ -37,35 +37,35 @@ final class MirrorController {
     /// Returns a mirror's topic watcher and offset importer.
     ///
     /// They are created anew if the mirror was added again for another source cluster.
-    private func workers(of mirror: Mirror) -> Workers {
-        if let known = workers[mirror.name], known.mirror.clusterID == mirror.clusterID {
+    private func tasks(of mirror: Mirror) -> MirrorTasks {
+        if let known = tasks[mirror.name], known.mirror.clusterID == mirror.clusterID {
             return known
         }
-        let created = Workers(
-            mirror: mirror, topics: TopicWatcher(of: mirror.name, context),
-            offsets: OffsetImporter(of: mirror.name, in: term, context))
-        workers[mirror.name] = created
+        let created = MirrorTasks(
+            mirror: mirror, topicWatcher: TopicWatcher(of: mirror.name, context),
+            offsetImporter: OffsetImporter(of: mirror.name, in: term, context))
+        tasks[mirror.name] = created
         return created
     }
 
     /// Advances the promotions, and starts the topic reads and offset imports that are due.
     func tick(_ mirrors: [(mirror: Mirror, topics: [ClusterState.Topic])]) {
-        workers = workers.filter { name, _ in mirrors.contains { $0.mirror.name == name } }
+        tasks = tasks.filter { name, _ in mirrors.contains { $0.mirror.name == name } }
         promotions.tick(mirrors.flatMap(\.topics))
         for (mirror, topics) in mirrors where !mirror.isPaused {
-            let known = workers(of: mirror)
+            let known = tasks(of: mirror)
             // Read the source at once if the mirror has changed, or a local topic was deleted.
             if known.mirror != mirror || topics.count < known.topicCount {
-                known.topics.rounds.makeDue()
+                known.topicWatcher.task.makeDue()
             }
-            workers[mirror.name]?.mirror = mirror
-            workers[mirror.name]?.topicCount = topics.count
+            tasks[mirror.name]?.mirror = mirror
+            tasks[mirror.name]?.topicCount = topics.count
             let settings = context.settings(of: mirror.name)
-            known.topics.rounds.tick(at: context.now, every: settings.topicInterval) { done in
-                known.topics.run(then: done)
+            known.topicWatcher.task.tick(at: context.now, every: settings.topicInterval) { done in
+                known.topicWatcher.syncTopics(then: done)
             }
-            known.offsets.rounds.tick(at: context.now, every: settings.offsetInterval) { done in
-                known.offsets.importChanges(then: done)
+            known.offsetImporter.task.tick(at: context.now, every: settings.offsetInterval) { done in
+                known.offsetImporter.importChanges(then: done)
             }
         }
     }
@@ -73,53 +73,53 @@ final class MirrorController {
     /// Reads a source's topics and committed offsets at an operator's request.
     ///
     /// The caller has confirmed that this server is still the controller.
-    func refresh(_ call: RefreshCall, then completion: @escaping Completion<RefreshCall.Response>)
+    func refresh(_ call: RefreshMirrorCall, then completion: @escaping Completion<RefreshMirrorCall.Response>)
         throws(Fault)
     {
-        let known = workers(of: try context.state.mirror(call.mirror))
-        Steps { next in Self.refreshTopics(for: call, with: known.topics, then: next) }
-            .then { _, next in Self.refreshOffsets(for: call, with: known.offsets, then: next) }
-            .map { groups in RefreshCall.Response(groups: call.topics.isEmpty ? groups : []) }
+        let known = tasks(of: try context.state.mirror(call.mirror))
+        Steps { next in Self.refreshTopics(for: call, with: known.topicWatcher, then: next) }
+            .then { _, next in Self.refreshOffsets(for: call, with: known.offsetImporter, then: next) }
+            .map { groups in RefreshMirrorCall.Response(groups: call.topics.isEmpty ? groups : []) }
             .run(then: completion)
     }
 
     private static func refreshTopics(
-        for call: RefreshCall, with watcher: TopicWatcher,
+        for call: RefreshMirrorCall, with watcher: TopicWatcher,
         then completion: @escaping Completion<Void>
     ) {
         guard call.readsTopics else { return completion(.success(())) }
-        watcher.rounds.enqueue({ watcher.run(requiring: call.topics, then: $0) }, then: completion)
+        watcher.task.enqueue({ watcher.syncTopics(requiring: call.topics, then: $0) }, then: completion)
     }
 
     private static func refreshOffsets(
-        for call: RefreshCall, with importer: OffsetImporter,
+        for call: RefreshMirrorCall, with importer: OffsetImporter,
         then completion: @escaping Completion<[GroupOffsets]>
     ) {
-        importer.rounds.enqueue(
+        importer.task.enqueue(
             { importer.importAll(groups: call.groups, topics: call.topics, then: $0) },
             then: completion)
     }
 
     /// The controller's problems and statistics for all mirrors, as status reports show them.
-    var notes: [MirrorReport.Note] {
+    var findings: [MirrorReport.MirrorFinding] {
         context.state.mirrors.flatMap { mirror in
-            findings(about: mirror).map { MirrorReport.Note(mirror: mirror.name, finding: $0) }
+            findings(about: mirror).map { MirrorReport.MirrorFinding(mirror: mirror.name, finding: $0) }
         }
     }
 
     /// Returns the problems and statistics of one mirror, for status reports.
     private func findings(about mirror: Mirror) -> [MirrorReport.Finding] {
-        guard let known = workers[mirror.name] else { return [] }
+        guard let known = tasks[mirror.name] else { return [] }
         var findings: [MirrorReport.Finding] = []
         if !mirror.isPaused {
-            let faults = [known.topics.rounds.failure, known.offsets.rounds.failure]
+            let faults = [known.topicWatcher.task.failure, known.offsetImporter.task.failure]
             for case let fault? in faults { findings.append(.failure(reason: fault.message)) }
         }
         if !mirror.groups.isEmpty {
-            let last = known.offsets.lastSuccess
+            let last = known.offsetImporter.lastSuccess
             findings.append(.importAge(milliseconds: context.now - (last?.startTime ?? startTime)))
             findings.append(.groupCount(last?.groupCount ?? 0))
         }
-        return findings + known.topics.findings
+        return findings + known.topicWatcher.findings
     }
 }

@@ -18,7 +18,7 @@ internal import Replication
 /// - The import chose a later coordinator. It sees the promotion, and leaves the topic out.
 /// - The import chose an earlier coordinator. That coordinator can no longer commit.
 /// - The import chose the same coordinator. The ``EndImportsCall`` waits for the import.
-final class ImportGate {
+final class OffsetImportHandler {
     private static let noCoordinator = Fault(
         .notLeader, "some groups currently have no coordinator")
     /// The milliseconds between two checks of whether a topic's offset imports have completed.
@@ -33,7 +33,7 @@ final class ImportGate {
     init(_ context: MirrorContext) { self.context = context }
 
     func register(in handlers: inout PeerHandlers) {
-        handlers.add(ImportCall.self) { [unowned self] call, _, completion throws(Fault) in
+        handlers.add(ImportOffsetsCall.self) { [unowned self] call, _, completion throws(Fault) in
             try handle(call, then: completion)
         }
         handlers.add(EndImportsCall.self) { [unowned self] call, _, completion throws(Fault) in
@@ -42,8 +42,8 @@ final class ImportGate {
     }
 
     /// Returns this server's coordinator for a partition of the internal topic for consumer groups.
-    private func coordinator(ofPart part: Int) throws(Fault) -> MirrorHost.Coordinator {
-        guard let coordinator = context.host.coordinator(ofPart: part) else {
+    private func coordinator(ofGroupsPartition groupsPartition: Int) throws(Fault) -> MirrorHost.Coordinator {
+        guard let coordinator = context.host.coordinator(ofGroupsPartition: groupsPartition) else {
             throw Self.noCoordinator
         }
         return coordinator
@@ -58,21 +58,21 @@ final class ImportGate {
     // MARK: Importing
 
     private func handle(
-        _ call: ImportCall, then completion: @escaping Completion<ImportCall.Response>
+        _ call: ImportOffsetsCall, then completion: @escaping Completion<ImportOffsetsCall.Response>
     ) throws(Fault) {
-        let coordinator = try coordinator(ofPart: call.part)
-        Steps(context.catchUp)
+        let coordinator = try coordinator(ofGroupsPartition: call.groupsPartition)
+        Steps(context.catchUpWithMetadata)
             .then { [self] _, next in commitOffsets(of: call, at: coordinator, then: next) }
             .run(then: completion)
     }
 
     private func commitOffsets(
-        of call: ImportCall, at coordinator: @escaping MirrorHost.Coordinator,
-        then completion: @escaping Completion<ImportCall.Response>
+        of call: ImportOffsetsCall, at coordinator: @escaping MirrorHost.Coordinator,
+        then completion: @escaping Completion<ImportOffsetsCall.Response>
     ) {
         let copying = context.state.topics.filter { $0.mirror?.phase == .copying }
         let topics = Dictionary(copying.map { ($0.id, $0) }) { first, _ in first }
-        var groups = call.groups.filter { context.part(of: $0.group) == call.part }
+        var groups = call.groups.filter { context.groupsPartition(of: $0.group) == call.groupsPartition }
         var pendingCount = groups.count
         guard pendingCount > 0 else { return completion(.success(.init(groups: []))) }
         // Send all offset commits now: a promotion may have begun by the next iteration of the
@@ -81,10 +81,10 @@ final class ImportGate {
             groups[index].entries.removeAll {
                 topics[$0.topic]?.importsOffsets(of: Int($0.partition)) != true
             }
-            let commit = Self.commit(of: groups[index], in: topics, round: call.round)
-            countInFlight(groups[index], change: 1)
+            let commit = Self.offsetCommit(for: groups[index], in: topics, round: call.round)
+            updateInFlightCounts(groups[index], change: 1)
             coordinator(.offsetCommit(commit)) { [self] response in
-                countInFlight(groups[index], change: -1)
+                updateInFlightCounts(groups[index], change: -1)
                 guard case .offsetCommit(let answer) = response else {
                     preconditionFailure("the coordinator has answered another request")
                 }
@@ -98,8 +98,8 @@ final class ImportGate {
     }
 
     /// Builds the OffsetCommit request that imports one consumer group's offsets.
-    private static func commit(
-        of group: GroupOffsets, in topics: [TopicID: ClusterState.Topic], round: UInt64
+    private static func offsetCommit(
+        for group: GroupOffsets, in topics: [TopicID: ClusterState.Topic], round: UInt64
     ) -> OffsetCommit {
         // Drop the source's leader epochs: in this cluster they would make consumers stall or rewind.
         var commit = OffsetCommit(
@@ -115,7 +115,7 @@ final class ImportGate {
     }
 
     /// Adds `change` to a topic's count in `inFlightCounts`, once for each of the group's offsets.
-    private func countInFlight(_ group: GroupOffsets, change: Int) {
+    private func updateInFlightCounts(_ group: GroupOffsets, change: Int) {
         for entry in group.entries {
             let count = inFlightCounts[entry.topic, default: 0] + change
             precondition(count >= 0, "an import of topic \(entry.topic) has completed twice")
@@ -128,9 +128,9 @@ final class ImportGate {
     private func handle(
         _ call: EndImportsCall, then completion: @escaping Completion<EndImportsCall.Response>
     ) throws(Fault) {
-        let coordinator = try coordinator(ofPart: call.part)
-        Steps(context.catchUp)
-            .then { [self] _, next in confirmLeadership(ofPart: call.part, then: next) }
+        let coordinator = try coordinator(ofGroupsPartition: call.groupsPartition)
+        Steps(context.catchUpWithMetadata)
+            .then { [self] _, next in confirmLeadership(ofGroupsPartition: call.groupsPartition, then: next) }
             .then { [self] _, next in awaitImports(of: call.topic, then: next) }
             .then { topic, next in Self.findHighestOffsets(in: topic, at: coordinator, then: next) }
             .map { offsets in EndImportsCall.Response(offsets: offsets) }
@@ -138,9 +138,9 @@ final class ImportGate {
     }
 
     /// Confirms that this server still leads a partition of the internal topic for consumer groups.
-    private func confirmLeadership(ofPart part: Int, then completion: @escaping Completion<Void>) {
+    private func confirmLeadership(ofGroupsPartition groupsPartition: Int, then completion: @escaping Completion<Void>) {
         guard context.hasPeers else { return completion(.success(())) }
-        let log = RaftGroupID(topic: GroupsTopic.id, partition: part)
+        let log = RaftGroupID(topic: GroupsTopic.id, partition: groupsPartition)
         context.host.confirmLeadership(of: log, then: completion)
     }
 
@@ -154,7 +154,7 @@ final class ImportGate {
             return completion(.failure(Fault(.invalidArgument, "the topic is not being promoted")))
         }
         if inFlightCounts[id] == nil { return completion(.success(topic)) }
-        context.after(Self.pollInterval) { [self] in awaitImports(of: id, then: completion) }
+        context.schedule(after: Self.pollInterval) { [self] in awaitImports(of: id, then: completion) }
     }
 
     /// Finds the highest imported offset in each partition of a topic, over all consumer groups of

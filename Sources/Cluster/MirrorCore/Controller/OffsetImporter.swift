@@ -11,7 +11,7 @@ internal import Records
 /// It runs on the controller, and sends the offsets to this cluster's group coordinators.
 final class OffsetImporter {
     /// Identifies a committed offset by consumer group, topic and partition.
-    private struct Key: Hashable {
+    private struct OffsetKey: Hashable {
         var group: [UInt8]
         var topic: TopicID
         var partition: Int32
@@ -24,7 +24,7 @@ final class OffsetImporter {
     }
 
     /// The state of one import of committed offsets.
-    private final class Round {
+    private final class ImportRound {
         /// The import's sequence number.
         ///
         /// A coordinator rejects this import once it has applied an import with a higher number.
@@ -50,24 +50,24 @@ final class OffsetImporter {
         }
 
         /// Remembers a fault as the import's failure, unless the import has failed already.
-        func record(_ fault: Fault?) { failure = failure ?? fault }
+        func recordFailure(_ fault: Fault?) { failure = failure ?? fault }
 
         func recordFailure<Value>(in results: [Result<Value, Fault>]) {
-            record(results.lazy.compactMap(\.failure).first)
+            recordFailure(results.lazy.compactMap(\.failure).first)
         }
     }
 
     /// The milliseconds after which unchanged offsets are imported again, so that they do not expire.
     private static let resendInterval: Int64 = 3_600_000
-    /// The size in bytes at which an ``ImportCall`` is full and takes no more consumer groups.
+    /// The size in bytes at which an ``ImportOffsetsCall`` is full and takes no more consumer groups.
     private static let callSize = 256 << 10
-    /// The approximate bytes that one committed offset adds to an ``ImportCall``.
+    /// The approximate bytes that one committed offset adds to an ``ImportOffsetsCall``.
     ///
     /// The offset's metadata string is counted separately.
     private static let entrySize = 32
 
     /// Schedules the imports, so that only one runs at a time.
-    let rounds = Rounds()
+    let task = PeriodicTask()
     /// The last periodic import that succeeded: when it began, and how many consumer groups it
     /// found.
     private(set) var lastSuccess: (startTime: Int64, groupCount: Int)?
@@ -77,9 +77,9 @@ final class OffsetImporter {
     private let term: Term
     private let context: MirrorContext
     /// The offsets that this cluster's coordinators have stored, which need not be sent again.
-    private var stored: [Key: GroupOffsets.Entry] = [:]
-    /// The time at which the cache `stored` was last emptied.
-    private var storedSince: Int64
+    private var storedOffsets: [OffsetKey: GroupOffsets.Entry] = [:]
+    /// The time at which the cache `storedOffsets` was last emptied.
+    private var cacheResetTime: Int64
 
     /// Creates the importer of a mirror.
     ///
@@ -88,20 +88,20 @@ final class OffsetImporter {
         self.name = name
         self.term = term
         self.context = context
-        storedSince = context.now
+        cacheResetTime = context.now
     }
 
     /// Imports the committed offsets that have changed since their last import, for the mirror's
     /// consumer groups.
     func importChanges(then completion: @escaping Completion<Void>) {
         let startTime = context.now
-        if startTime - storedSince > Self.resendInterval {
-            stored = [:]
-            storedSince = startTime
+        if startTime - cacheResetTime > Self.resendInterval {
+            storedOffsets = [:]
+            cacheResetTime = startTime
         }
         let patterns = context.mirror(name)?.groups ?? []
-        let round = Round(context.nextImportRound(in: term), patterns: patterns, isFull: false)
-        Steps { [self] next in run(round, topics: [], then: next) }
+        let round = ImportRound(context.nextImportRound(in: term), patterns: patterns, isFull: false)
+        Steps { [self] next in runImport(round, topics: [], then: next) }
             .map { [self] _ in lastSuccess = (startTime, round.groupCount) }
             .run(then: completion)
     }
@@ -112,12 +112,12 @@ final class OffsetImporter {
     func importAll(
         groups: [String], topics: [TopicID], then completion: @escaping Completion<[GroupOffsets]>
     ) {
-        let round = Round(context.nextImportRound(in: term), patterns: groups, isFull: true)
-        run(round, topics: topics, then: completion)
+        let round = ImportRound(context.nextImportRound(in: term), patterns: groups, isFull: true)
+        runImport(round, topics: topics, then: completion)
     }
 
-    private func run(
-        _ round: Round, topics ids: [TopicID], then completion: @escaping Completion<[GroupOffsets]>
+    private func runImport(
+        _ round: ImportRound, topics ids: [TopicID], then completion: @escaping Completion<[GroupOffsets]>
     ) {
         let topics = context.topics(of: name).filter {
             $0.mirror?.phase == .copying && (ids.isEmpty || ids.contains($0.id))
@@ -125,19 +125,19 @@ final class OffsetImporter {
         guard let mirror = context.mirror(name), !topics.isEmpty, !round.patterns.isEmpty else {
             return completion(.success([]))
         }
-        let source = context.source(name)
+        let source = context.sourceClient(name)
         let names = topics.map(\.name)
-        Steps { next in source.metadata(of: names, clusterID: mirror.clusterID, then: next) }
+        Steps { next in source.readMetadata(of: names, clusterID: mirror.clusterID, then: next) }
             .then { [self] (metadata, next: @escaping Completion<[GroupOffsets]>) in
-                select(topics, in: metadata, for: round, areRequired: !ids.isEmpty)
-                transfer(round, from: SourceGroups(source: source, metadata: metadata), then: next)
+                selectTopics(topics, in: metadata, for: round, areRequired: !ids.isEmpty)
+                transferOffsets(round, from: SourceGroupReader(source: source, metadata: metadata), then: next)
             }
             .run(then: completion)
     }
 
     /// Adds to the import each of the topics that still exists at the source.
-    private func select(
-        _ topics: [ClusterState.Topic], in metadata: SourceMetadata, for round: Round,
+    private func selectTopics(
+        _ topics: [ClusterState.Topic], in metadata: SourceMetadata, for round: ImportRound,
         areRequired: Bool
     ) {
         for topic in topics {
@@ -147,7 +147,7 @@ final class OffsetImporter {
             } catch {
                 // A topic that the source has deleted or recreated has no offsets left to import.
                 let isGone = error.code == .topicNotFound || error.code == .dataLoss
-                if areRequired || !isGone { round.record(error) }
+                if areRequired || !isGone { round.recordFailure(error) }
             }
         }
     }
@@ -155,13 +155,13 @@ final class OffsetImporter {
     /// Reads the source's committed offsets, and sends them to this cluster's coordinators.
     ///
     /// An offset beyond the end of its partition at the source is lowered to that end.
-    private func transfer(
-        _ round: Round, from source: SourceGroups,
+    private func transferOffsets(
+        _ round: ImportRound, from source: SourceGroupReader,
         then completion: @escaping Completion<[GroupOffsets]>
     ) {
         Steps { [self] next in readOffsets(for: round, from: source, then: next) }
-            .then { [self] groups, next in clamp(groups, in: round, source.metadata, then: next) }
-            .then { [self] groups, next in deliver(groups, in: round, then: next) }
+            .then { [self] groups, next in clampOffsets(groups, in: round, source.metadata, then: next) }
+            .then { [self] groups, next in sendToCoordinators(groups, in: round, then: next) }
             .map { groups throws(Fault) -> [GroupOffsets] in
                 if let fault = round.failure { throw fault }
                 return groups
@@ -172,14 +172,14 @@ final class OffsetImporter {
     // MARK: Reading
 
     private func readOffsets(
-        for round: Round, from source: SourceGroups,
+        for round: ImportRound, from source: SourceGroupReader,
         then completion: @escaping Completion<[GroupOffsets]>
     ) {
         let names = Set(round.topics.keys)
-        source.list(matching: round.patterns) { [self] groups, fault in
-            round.record(fault)
+        source.listGroups(matching: round.patterns) { [self] groups, fault in
+            round.recordFailure(fault)
             gather(groups) { [self] (group, done: @escaping Completion<GroupOffsets>) in
-                source.offsets(of: group, in: names) { [self] result in
+                source.fetchOffsets(of: group, in: names) { [self] result in
                     done(result.map { offsetsToImport($0, of: group.id, in: round) })
                 }
             } then: { results in
@@ -190,7 +190,7 @@ final class OffsetImporter {
     }
 
     private func offsetsToImport(
-        _ commits: [SourceGroups.Commit], of group: String, in round: Round
+        _ commits: [SourceGroupReader.FetchedOffset], of group: String, in round: ImportRound
     )
         -> GroupOffsets
     {
@@ -206,11 +206,11 @@ final class OffsetImporter {
                 let entry = GroupOffsets.Entry(
                     topic: topic.id, partition: partition, offset: offset, metadata: commit.metadata
                 )
-                if round.isFull || stored[Key(entry, of: group)] != entry { entries.append(entry) }
+                if round.isFull || storedOffsets[OffsetKey(entry, of: group)] != entry { entries.append(entry) }
             case .failure(let fault):
                 // A transactional application often has an open transaction, which makes its
                 // offsets unreadable. A later periodic import reads them.
-                if round.isFull || fault.code != .unreachable { round.record(fault) }
+                if round.isFull || fault.code != .unreachable { round.recordFailure(fault) }
             }
         }
         return GroupOffsets(group: group, entries: entries)
@@ -219,8 +219,8 @@ final class OffsetImporter {
     /// Lowers each committed offset to at most the end offset of its partition at the source.
     ///
     /// Clamping to the local end offsets would make consumers repeat records while the mirror lags.
-    private func clamp(
-        _ groups: [GroupOffsets], in round: Round, _ metadata: SourceMetadata,
+    private func clampOffsets(
+        _ groups: [GroupOffsets], in round: ImportRound, _ metadata: SourceMetadata,
         then completion: @escaping Completion<[GroupOffsets]>
     ) {
         let names = Dictionary(round.topics.map { ($1.id, $0) }) { first, _ in first }
@@ -228,7 +228,7 @@ final class OffsetImporter {
             TopicPartition(topic: names[entry.topic] ?? "", partition: entry.partition)
         }
         let keys = Set(groups.flatMap(\.entries).map(key)).sorted()
-        context.source(name).offsets(at: .latest, of: keys.map(metadata.partition)) { results in
+        context.sourceClient(name).listOffsets(at: .latest, of: keys.map(metadata.partition)) { results in
             round.recordFailure(in: results)
             let ends = Dictionary(uniqueKeysWithValues: zip(keys, results))
             let clamped = groups.map { group in
@@ -247,17 +247,17 @@ final class OffsetImporter {
     // MARK: Delivering
 
     /// Sends committed offsets to their group coordinators, and remembers which were stored.
-    private func deliver(
-        _ groups: [GroupOffsets], in round: Round,
+    private func sendToCoordinators(
+        _ groups: [GroupOffsets], in round: ImportRound,
         then completion: @escaping Completion<[GroupOffsets]>
     ) {
         // Forget the cached offsets first: after a call without a response, the coordinator may
         // have either the old or the new offset.
         for group in groups {
-            for entry in group.entries { stored[Key(entry, of: group.group)] = nil }
+            for entry in group.entries { storedOffsets[OffsetKey(entry, of: group.group)] = nil }
         }
-        gather(calls(for: groups, in: round)) { [context] call, done in
-            context.call(context.coordinator(ofPart: call.part), call, then: done)
+        gather(buildCalls(for: groups, in: round)) { [context] call, done in
+            context.call(context.coordinator(ofGroupsPartition: call.groupsPartition), call, then: done)
         } then: { [self] results in
             round.recordFailure(in: results)
             let answered = results.compactMap(\.value).flatMap(\.groups)
@@ -267,33 +267,33 @@ final class OffsetImporter {
     }
 
     /// Batches the offsets of consumer groups into calls, each for a single group coordinator.
-    private func calls(for groups: [GroupOffsets], in round: Round) -> [ImportCall] {
-        var calls: [ImportCall] = []
+    private func buildCalls(for groups: [GroupOffsets], in round: ImportRound) -> [ImportOffsetsCall] {
+        var calls: [ImportOffsetsCall] = []
         var unfilled: [Int: (index: Int, size: Int)] = [:]
         for group in groups where !group.entries.isEmpty {
-            let part = context.part(of: group.group)
-            var batch = unfilled[part] ?? (index: calls.count, size: 0)
+            let groupsPartition = context.groupsPartition(of: group.group)
+            var batch = unfilled[groupsPartition] ?? (index: calls.count, size: 0)
             if batch.index == calls.count {
-                calls.append(ImportCall(part: part, round: round.number, groups: []))
+                calls.append(ImportOffsetsCall(groupsPartition: groupsPartition, round: round.number, groups: []))
             }
             calls[batch.index].groups.append(group)
             batch.size += group.group.utf8.count
             for entry in group.entries { batch.size += Self.entrySize + entry.metadata.utf8.count }
-            unfilled[part] = batch.size < Self.callSize ? batch : nil
+            unfilled[groupsPartition] = batch.size < Self.callSize ? batch : nil
         }
         return calls
     }
 
-    private func processResponse(for group: GroupOffsets, in round: Round) {
+    private func processResponse(for group: GroupOffsets, in round: ImportRound) {
         for entry in group.entries {
             switch entry.error {
-            case nil: stored[Key(entry, of: group.group)] = entry
+            case nil: storedOffsets[OffsetKey(entry, of: group.group)] = entry
             // The local consumer group keeps its own committed offset.
             case .groupSubscribedToTopic: break
             // A local share group has the same id.
             case .groupIDNotFound: break
             case let error?:
-                round.record(
+                round.recordFailure(
                     Fault(
                         .unreachable,
                         "the coordinator here refuses the offsets of group \(TopicName.quoted(group.group)): \(error)",

@@ -10,11 +10,11 @@ internal import Faults
 /// new controller can safely repeat the step.
 final class PromotionDriver {
     /// The driver takes up no further promotion while this many topics have a step in flight.
-    private static let busyMax = 16
+    private static let topicsInProgressMax = 16
 
     private let context: MirrorContext
     /// The topics for which a step of the promotion is in flight.
-    private var busy: Set<TopicID> = []
+    private var topicsInProgress: Set<TopicID> = []
 
     init(_ context: MirrorContext) { self.context = context }
 
@@ -22,33 +22,33 @@ final class PromotionDriver {
     ///
     /// A step that has failed is repeated at the next tick.
     func tick(_ topics: [ClusterState.Topic]) {
-        let idle = topics.filter { !busy.contains($0.id) }
+        let idle = topics.filter { !topicsInProgress.contains($0.id) }
         let promoting = idle.filter { $0.mirror?.phase == .promoting }
-        for topic in promoting.prefix(max(0, Self.busyMax - busy.count)) { beginSealing(topic) }
+        for topic in promoting.prefix(max(0, Self.topicsInProgressMax - topicsInProgress.count)) { endImportsAndCommitBounds(topic) }
         let sealing = idle.filter { $0.mirror?.phase == .sealing }
-        if !sealing.isEmpty { finishIfSealed(sealing) }
+        if !sealing.isEmpty { finishPromotions(sealing) }
     }
 
     /// Ends the import of a topic's committed offsets, and commits where new records may begin.
     ///
     /// For each partition, the metadata log gets a lower bound for the offsets of new records.
-    private func beginSealing(_ topic: ClusterState.Topic) {
-        busy.insert(topic.id)
+    private func endImportsAndCommitBounds(_ topic: ClusterState.Topic) {
+        topicsInProgress.insert(topic.id)
         Steps { [self] next in endImports(of: topic.id, then: next) }
-            .map { responses in Self.floors(of: topic, responses) }
-            .then { [context] floors, next in
-                context.commit([.seal(topic.id, floors: floors)], then: next)
+            .map { responses in Self.offsetLowerBounds(of: topic, responses) }
+            .then { [context] bounds, next in
+                context.commit([.seal(topic.id, floors: bounds)], then: next)
             }
-            .run { [self] _ in busy.remove(topic.id) }
+            .run { [self] _ in topicsInProgress.remove(topic.id) }
     }
 
     /// Asks every group coordinator to confirm that it imports no more offsets of a topic.
     private func endImports(
         of topic: TopicID, then completion: @escaping Completion<[EndImportsCall.Response]>
     ) {
-        gather(Array(0..<context.partCount)) { [context] part, done in
+        gather(Array(0..<context.groupsPartitionCount)) { [context] groupsPartition, done in
             context.call(
-                context.coordinator(ofPart: part), EndImportsCall(part: part, topic: topic),
+                context.coordinator(ofGroupsPartition: groupsPartition), EndImportsCall(groupsPartition: groupsPartition, topic: topic),
                 then: done)
         } then: { results in
             completion(values(of: results))
@@ -58,25 +58,25 @@ final class PromotionDriver {
     /// Returns, for each partition, a lower bound for the offsets of records that producers append.
     ///
     /// The bound is the source's end offset or the highest imported offset, whichever is higher.
-    private static func floors(of topic: ClusterState.Topic, _ responses: [EndImportsCall.Response])
+    private static func offsetLowerBounds(of topic: ClusterState.Topic, _ responses: [EndImportsCall.Response])
         -> [Int64]
     {
-        var floors = topic.mirror?.promotion?.sourceEnds ?? []
-        for response in responses { floors = zip(floors, response.offsets).map(max) }
-        return floors
+        var bounds = topic.mirror?.promotion?.sourceEnds ?? []
+        for response in responses { bounds = zip(bounds, response.offsets).map(max) }
+        return bounds
     }
 
     /// Marks a topic as promoted in the metadata log once all of its partitions accept producers.
-    private func finishIfSealed(_ topics: [ClusterState.Topic]) {
+    private func finishPromotions(_ topics: [ClusterState.Topic]) {
         let ids = topics.map(\.id)
-        busy.formUnion(ids)
-        Steps { [context] next in ClusterReport.read(of: ids, in: context, then: next) }
+        topicsInProgress.formUnion(ids)
+        Steps { [context] next in CombinedMirrorReport.read(of: ids, in: context, then: next) }
             .map { report in
-                topics.filter { report.rows(of: $0).allSatisfy { $0?.isSealed == true } }
+                topics.filter { report.progress(of: $0).allSatisfy { $0?.isSealed == true } }
             }
             .then { [context] sealed, next in
                 context.commit(sealed.map { .finish($0.id) }, then: next)
             }
-            .run { [self] _ in busy.subtract(ids) }
+            .run { [self] _ in topicsInProgress.subtract(ids) }
     }
 }

@@ -15,7 +15,7 @@ final class TopicWatcher {
     private static let findingsMax = 2000
 
     /// Schedules the reads of the source's topics, so that only one runs at a time.
-    let rounds = Rounds()
+    let task = PeriodicTask()
     /// The problems that the last read of the source's topics has found.
     private(set) var findings: [MirrorReport.Finding] = []
 
@@ -32,10 +32,10 @@ final class TopicWatcher {
     ///
     /// - Parameter required: The call fails if one of these topics cannot be updated. Failures of
     ///   other topics are only listed in ``findings``.
-    func run(requiring required: [TopicID] = [], then completion: @escaping Completion<Void>) {
+    func syncTopics(requiring required: [TopicID] = [], then completion: @escaping Completion<Void>) {
         guard let mirror = context.mirror(name) else { return completion(.success(())) }
-        Steps { [context] next in TopicSurvey.read(for: mirror, in: context, then: next) }
-            .then { [self] survey, next in apply(survey, isPaused: mirror.isPaused, then: next) }
+        Steps { [context] next in SourceTopicListing.read(for: mirror, in: context, then: next) }
+            .then { [self] listing, next in updateTopics(listing, isPaused: mirror.isPaused, then: next) }
             .map { [context] failures throws(Fault) -> Void in
                 let names = required.compactMap { context.state.topic(id: $0)?.name }
                 for (topic, fault) in failures where names.contains(topic) { throw fault }
@@ -46,29 +46,29 @@ final class TopicWatcher {
     /// Updates the local topics to match the source's topics, and refreshes ``findings``.
     ///
     /// `completion` gets the topics that could not be created or updated.
-    private func apply(
-        _ survey: TopicSurvey, isPaused: Bool,
+    private func updateTopics(
+        _ listing: SourceTopicListing, isPaused: Bool,
         then completion: @escaping Completion<[(topic: String, fault: Fault)]>
     ) {
-        gather(survey.entries) { [self] (entry, done: @escaping Completion<Void>) in
-            update(entry, in: survey.metadata, isPaused: isPaused) { [context] result in
+        gather(listing.entries) { [self] (entry, done: @escaping Completion<Void>) in
+            createOrUpdateTopic(entry, in: listing.metadata, isPaused: isPaused) { [context] result in
                 // Call back from a timer, so that many unchanged topics cause no deep recursion.
-                context.after(0) { done(result) }
+                context.schedule(after: 0) { done(result) }
             }
         } then: { [self] results in
-            let failures = zip(survey.entries, results).compactMap { entry, result in
+            let failures = zip(listing.entries, results).compactMap { entry, result in
                 result.failure.map { (topic: entry.sourceTopic.name, fault: $0) }
             }
-            findSurplus(in: survey.metadata) { [self] surplus in
-                var all = surplus + survey.entries.flatMap(Self.refusedSettings)
-                all += failures.map { .skipped(topic: $0.topic, reason: $0.fault.message) }
+            findGrowthAfterPromotion(in: listing.metadata) { [self] surplus in
+                var all = surplus + listing.entries.flatMap(Self.refusedSettings)
+                all += failures.map { .notCopied(topic: $0.topic, reason: $0.fault.message) }
                 findings = Array(all.prefix(Self.findingsMax))
                 completion(.success(failures))
             }
         }
     }
 
-    private static func refusedSettings(of entry: TopicSurvey.Entry) -> [MirrorReport.Finding] {
+    private static func refusedSettings(of entry: SourceTopicListing.Entry) -> [MirrorReport.Finding] {
         let reasons = entry.settings.value?.refused ?? []
         return reasons.map { .refusedSetting(topic: entry.sourceTopic.name, reason: $0) }
     }
@@ -76,12 +76,12 @@ final class TopicWatcher {
     /// Creates or updates the local copy of one source topic.
     ///
     /// If the source has deleted and recreated the topic, copying of the topic stops instead.
-    private func update(
-        _ entry: TopicSurvey.Entry, in metadata: SourceMetadata, isPaused: Bool,
+    private func createOrUpdateTopic(
+        _ entry: SourceTopicListing.Entry, in metadata: SourceMetadata, isPaused: Bool,
         then completion: @escaping Completion<Void>
     ) {
         let local = context.state.topic(entry.sourceTopic.name)
-        if let local, local.mirror?.source == name, metadata.hasRecreated(local) {
+        if let local, local.mirror?.source == name, metadata.wasRecreated(local) {
             return stopAllPartitions(of: local, then: completion)
         }
         guard let settings = entry.settings.value?.values else {
@@ -89,10 +89,10 @@ final class TopicWatcher {
         }
         guard let local else {
             guard !isPaused else { return completion(.success(())) }
-            return create(entry.sourceTopic, settings: settings, then: completion)
+            return createTopic(entry.sourceTopic, settings: settings, then: completion)
         }
-        Steps { [self] next in copy(settings, to: local, then: next) }
-            .then { [self] _, next in grow(local, to: entry.sourceTopic.leaders.count, then: next) }
+        Steps { [self] next in copySettings(settings, to: local, then: next) }
+            .then { [self] _, next in addPartitions(to: local, total: entry.sourceTopic.leaders.count, then: next) }
             .run(then: completion)
     }
 
@@ -106,12 +106,12 @@ final class TopicWatcher {
         context.commit([.stop(topic.id, stop)], then: completion)
     }
 
-    private func create(
+    private func createTopic(
         _ sourceTopic: SourceMetadata.Topic, settings: [TopicOverride],
         then completion: @escaping Completion<Void>
     ) {
         let mirrored = MirroredTopic(source: name, sourceID: sourceTopic.id ?? 0, settings: settings)
-        context.host.control(
+        context.host.runOnControlPlane(
             { node, done throws(Fault) in
                 try node.topics.create(
                     sourceTopic.name, partitionCount: sourceTopic.leaders.count, settings: [],
@@ -121,7 +121,7 @@ final class TopicWatcher {
     }
 
     /// Applies the source's topic settings to the local topic, if they have changed.
-    private func copy(
+    private func copySettings(
         _ settings: [TopicOverride], to topic: ClusterState.Topic,
         then completion: @escaping Completion<Void>
     ) {
@@ -130,11 +130,11 @@ final class TopicWatcher {
     }
 
     /// Adds partitions to the local topic until it has `count` partitions.
-    private func grow(
-        _ topic: ClusterState.Topic, to count: Int, then completion: @escaping Completion<Void>
+    private func addPartitions(
+        to topic: ClusterState.Topic, total count: Int, then completion: @escaping Completion<Void>
     ) {
         guard count > topic.partitionCount else { return completion(.success(())) }
-        context.host.control(
+        context.host.runOnControlPlane(
             { node, done throws(Fault) in
                 try node.topics.grow(
                     topic.name, to: count, mirrored: topic.id
@@ -143,14 +143,14 @@ final class TopicWatcher {
     }
 
     /// Finds the promoted topics to which producers still write at the source.
-    private func findSurplus(
+    private func findGrowthAfterPromotion(
         in metadata: SourceMetadata, then resume: @escaping ([MirrorReport.Finding]) -> Void
     ) {
         let promoted = context.topics(of: name).filter { $0.mirror?.promotion != nil }
         // Ignore the topics that the source has deleted or recreated.
         let sourceTopics = promoted.compactMap { try? metadata.sourceTopic(of: $0) }
         let partitions = sourceTopics.flatMap(metadata.partitions)
-        context.source(name).offsets(at: .latest, of: partitions) { [context] ends in
+        context.sourceClient(name).listOffsets(at: .latest, of: partitions) { [context] ends in
             var surplus: [String: Int64] = [:]
             for case (let partition, .success(let end)) in zip(partitions, ends) {
                 let key = partition.key
@@ -159,7 +159,7 @@ final class TopicWatcher {
                 let growth = min(end.rawValue - promotedEnd, MirroredTopic.gapMax)
                 if growth > 0 { surplus[key.topic, default: 0] += growth }
             }
-            resume(surplus.sorted { $0.key < $1.key }.map { .surplus(topic: $0, offsetCount: $1) })
+            resume(surplus.sorted { $0.key < $1.key }.map { .grownAfterPromotion(topic: $0, offsetCount: $1) })
         }
     }
 }

@@ -11,7 +11,7 @@ struct AppendQueue {
         let append: MirrorStep.Append
         /// The memory reservations of the fetch responses, which are held until the append
         /// completes.
-        fileprivate let claims: [any Sendable]
+        fileprivate let memoryReservations: [any Sendable]
     }
 
     private(set) var batches: [SourceBatch] = []
@@ -20,10 +20,10 @@ struct AppendQueue {
     /// It is `nil` while the log accepts appends.
     private(set) var blockedSince: Int64?
     /// The memory reservations of the fetch responses from which the queued batches come.
-    private var claims: [any Sendable] = []
+    private var memoryReservations: [any Sendable] = []
     /// The offset to which the local log must skip, because the source has deleted the earlier
     /// records.
-    private var padEnd = Offset.zero
+    private var skipEnd = Offset.zero
     /// The highest log start offset that the source has reported.
     private var sourceStart = Offset.zero
     /// Whether an append is needed even if no batches are queued.
@@ -40,17 +40,17 @@ struct AppendQueue {
     /// A fetch waits until the queue is empty, which bounds the queue's memory.
     var hasRoom: Bool { batches.isEmpty && blockedSince == nil }
 
-    /// Queues fetched batches, and keeps `claim`, the memory reservation of their fetch response.
-    mutating func add(_ fetched: [SourceBatch], claim: (any Sendable)?) {
+    /// Queues fetched batches, and keeps `memoryReservation`, the memory reservation of their fetch response.
+    mutating func add(_ fetched: [SourceBatch], memoryReservation: (any Sendable)?) {
         guard !fetched.isEmpty else { return }
         batches += fetched
-        if let claim { claims.append(claim) }
+        if let memoryReservation { memoryReservations.append(memoryReservation) }
     }
 
     /// Requests that the log skip to an offset, because the source has deleted the earlier records.
-    mutating func pad(to offset: Offset) {
-        precondition(offset > padEnd, "padding to \(offset) after padding to \(padEnd)")
-        padEnd = offset
+    mutating func skipDeletedOffsets(to offset: Offset) {
+        precondition(offset > skipEnd, "padding to \(offset) after padding to \(skipEnd)")
+        skipEnd = offset
         needsEmptyAppend = true
     }
 
@@ -63,18 +63,18 @@ struct AppendQueue {
 
     /// Requests an append even without batches, so that the log gets the entry that marks it as a
     /// mirror.
-    mutating func requestMark() { needsEmptyAppend = true }
+    mutating func requestMirrorMark() { needsEmptyAppend = true }
 
     /// Moves all queued batches into one append.
     mutating func beginAppend(after position: MirrorPosition, caughtUp: Timestamp?) -> InFlight {
         precondition(!isDrained, "there is nothing to append")
         var append = MirrorStep.Append(after: position, caughtUp: caughtUp ?? .none)
         append.batches = batches
-        append.padEnd = padEnd
+        append.padEnd = skipEnd
         append.sourceStart = sourceStart
-        let inFlight = InFlight(append: append, claims: claims)
+        let inFlight = InFlight(append: append, memoryReservations: memoryReservations)
         batches = []
-        claims = []
+        memoryReservations = []
         needsEmptyAppend = false
         return inFlight
     }
@@ -88,12 +88,12 @@ struct AppendQueue {
     ) -> Bool {
         let sent = inFlight.append.batches
         precondition(takenCount <= sent.count, "\(takenCount) of \(sent.count) batches were taken")
-        if takenCount == sent.count, let mark = position.mark, mark.padEnd >= padEnd {
+        if takenCount == sent.count, let mark = position.mark, mark.padEnd >= skipEnd {
             blockedSince = nil
             return true
         }
         batches = sent[takenCount...] + batches
-        claims = inFlight.claims + claims
+        memoryReservations = inFlight.memoryReservations + memoryReservations
         needsEmptyAppend = true
         if blockedSince == nil || position.end > inFlight.append.end { blockedSince = now }
         return false
@@ -111,6 +111,6 @@ struct AppendQueue {
                 last.offsets.upperBound == nextOffset,
                 "the queue ends with \(last.offsets), and the next offset is \(nextOffset)")
         }
-        precondition(padEnd <= nextOffset, "padding to \(padEnd) passes offset \(nextOffset)")
+        precondition(skipEnd <= nextOffset, "padding to \(skipEnd) passes offset \(nextOffset)")
     }
 }

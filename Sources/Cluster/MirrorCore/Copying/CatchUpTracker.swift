@@ -7,7 +7,7 @@ internal import Records
 /// Under load a log never reaches the source's current end offset. So the clock keeps an earlier
 /// high watermark of the source as a target. When the log reaches the target, the clock advances to
 /// the time at which the target was observed.
-struct CatchUpClock {
+struct CatchUpTracker {
     /// The source's high watermark at some time.
     private struct Sample {
         var end: Offset
@@ -17,8 +17,8 @@ struct CatchUpClock {
     /// The local log has every record that the source had at this time.
     ///
     /// It is `nil` until such a time is known.
-    private(set) var time: Timestamp?
-    /// The source's high watermark that the log must reach before `time` advances.
+    private(set) var caughtUpTime: Timestamp?
+    /// The source's high watermark that the log must reach before `caughtUpTime` advances.
     private var target: Sample?
     /// The source's high watermark in the last fetch response, and the time of that fetch.
     private var latest: Sample?
@@ -28,7 +28,7 @@ struct CatchUpClock {
 
     /// Advances the clock to a time at which the log is known to have had all of the source's
     /// records.
-    mutating func raise(to known: Timestamp) { time = max(time ?? known, known) }
+    mutating func markCaughtUp(at known: Timestamp) { caughtUpTime = max(caughtUpTime ?? known, known) }
 
     /// Records the source's high watermark from a fetch response.
     mutating func observe(sourceEnd: Offset, at now: Timestamp) {
@@ -43,10 +43,10 @@ struct CatchUpClock {
     mutating func observe(logEnd: Offset) {
         guard let reached = target, logEnd >= reached.end, let latest else { return }
         if logEnd >= latest.end {
-            time = latest.time
+            caughtUpTime = latest.time
             target = nil
         } else {
-            time = reached.time
+            caughtUpTime = reached.time
             target = latest
         }
     }

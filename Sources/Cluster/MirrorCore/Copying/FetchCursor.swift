@@ -4,9 +4,9 @@ internal import Records
 
 /// The leader at the source from which a partition is fetched, and the offset to fetch next.
 struct FetchCursor: Equatable {
-    /// The partition's leader at the source; the ``HistoryCheck`` found no divergence from its log.
+    /// The partition's leader at the source; the ``DivergenceCheck`` found no divergence from its log.
     let leader: SourceMetadata.Leader
-    /// The source's log start offset, as read during the ``HistoryCheck``.
+    /// The source's log start offset, as read during the ``DivergenceCheck``.
     ///
     /// A value above `nextOffset` means that deleted records still have to be skipped.
     var sourceStart: Offset

@@ -7,10 +7,10 @@ internal import Records
 /// The valid batches of one partition in a fetch response, up to the first batch that is rejected.
 struct FetchedRecords {
     /// The reason why a batch and all later batches are rejected.
-    enum Flaw: Equatable {
+    enum Rejection: Equatable {
         /// A batch begins before the local log's end and ends after it, so the source has diverged
         /// from the local log.
-        case straddles(Range<Offset>)
+        case straddlesLogEnd(Range<Offset>)
         /// Compaction at the source has removed records from this offset on.
         ///
         /// The mirror has lagged for so long that it may have missed tombstones or transaction
@@ -25,7 +25,7 @@ struct FetchedRecords {
 
     private(set) var batches: [SourceBatch] = []
     /// The reason why a batch was rejected; `nil` if no batch was rejected.
-    private(set) var flaw: Flaw?
+    private(set) var rejection: Rejection?
     /// The offset after the last batch.
     private(set) var end: Offset
 
@@ -44,20 +44,20 @@ struct FetchedRecords {
     ) {
         end = start
         var position = 0
-        while flaw == nil, batches.count < countMax, bytes.count - position > Self.magicPosition {
+        while rejection == nil, batches.count < countMax, bytes.count - position > Self.magicPosition {
             let rest = unsafe UnsafeRawBufferPointer(rebasing: bytes[position...])
             let magic = unsafe Int8(bitPattern: rest[Self.magicPosition])
             guard magic == BatchHeader.magicValue else {
-                flaw = .invalid(
+                rejection = .invalid(
                     "the record at offset \(end) has message format \(magic), and only 2 is supported"
                 )
                 return
             }
             guard rest.count >= BatchHeader.size else { return }
             let header = unsafe BatchHeader(reading: rest)
-            flaw = Self.defect(in: header).map { .invalid("the batch at offset \(end) \($0)") }
-            guard flaw == nil, header.totalSize <= rest.count else { return }
-            flaw = unsafe validateAndAppend(
+            rejection = Self.defect(in: header).map { .invalid("the batch at offset \(end) \($0)") }
+            guard rejection == nil, header.totalSize <= rest.count else { return }
+            rejection = unsafe validateAndAppend(
                 UnsafeRawBufferPointer(rebasing: rest[..<header.totalSize]), header,
                 allowsCompaction: allowsCompaction)
             position += header.totalSize
@@ -81,7 +81,7 @@ struct FetchedRecords {
 
     private mutating func validateAndAppend(
         _ bytes: UnsafeRawBufferPointer, _ header: BatchHeader, allowsCompaction: Bool
-    ) -> Flaw? {
+    ) -> Rejection? {
         guard unsafe RecordBatch.checksum(of: bytes) == header.checksum else {
             return .invalid("the batch at offset \(header.baseOffset) has a wrong checksum")
         }
@@ -92,7 +92,7 @@ struct FetchedRecords {
         // Skip the offsets of an empty batch instead of copying it. A copy could open a transaction
         // whose commit or abort marker the source has already removed.
         let isGap = header.recordCount == 0 || header.attributes.isControl && !isMarker
-        guard offsets.lowerBound >= end || isGap else { return .straddles(offsets) }
+        guard offsets.lowerBound >= end || isGap else { return .straddlesLogEnd(offsets) }
         guard offsets.lowerBound.distance(from: end) <= MirroredTopic.gapMax else {
             return .invalid("the source leaves out more than 2^42 offsets after \(end)")
         }

@@ -11,10 +11,10 @@ internal import Replication
 
 /// Copies the partitions of one mirror that this server leads.
 ///
-/// Each partition has a ``PartitionCopy``, and the fetcher batches their requests. Each broker of
+/// Each partition has a ``PartitionCopier``, and the fetcher batches their requests. Each broker of
 /// the source has at most one fetch in flight. The next fetch from a broker begins while the
 /// fetched batches are being appended.
-final class Fetcher {
+final class MirrorFetcher {
     /// When the next fetch from one broker of the source may begin.
     private enum BrokerState: Equatable {
         /// The next fetch may begin at once.
@@ -32,7 +32,7 @@ final class Fetcher {
     }
 
     /// The longest time for which a fetch waits for records, in milliseconds.
-    static let waitMax: Int32 = 500
+    static let fetchWaitMax: Int32 = 500
     /// The minimum milliseconds between two fetches from a broker, after a small response.
     ///
     /// The delay lets records accumulate at the source.
@@ -44,21 +44,21 @@ final class Fetcher {
     /// The limit exists because each batch costs memory in addition to its bytes.
     private static let batchesMax = 32_768
     /// The minimum milliseconds between two Metadata requests.
-    private static let metadataPause: Int64 = 100
+    private static let metadataIntervalMin: Int64 = 100
     /// The longest throttle time in a source's response that the fetcher obeys, in milliseconds.
     private static let throttleTimeMax: Int32 = 60_000
     /// The rate limit saves up unused bandwidth for at most this many milliseconds.
     ///
     /// Later fetches use the saved bandwidth, which makes up for timers that fire late.
-    private static let rateCredit: Int64 = 200
+    private static let burstTimeMax: Int64 = 200
 
     /// The state machines of the partitions that this server leads, ordered by topic and partition.
-    private(set) var copies: [PartitionCopy] = []
+    private(set) var copiers: [PartitionCopier] = []
     /// The time at which delayed work becomes due; `nil` if no work is delayed.
     private(set) var wakeTime: Int64?
 
     private let context: MirrorContext
-    private let source: SourceCluster
+    private let source: SourceClient
     private let settings: MirrorSettings.Source
     private let clusterID: String
     private var isReadingMetadata = false
@@ -67,74 +67,74 @@ final class Fetcher {
     private var brokers: [SourceAddress: BrokerState] = [:]
     /// The time from which the rate limit allows the next fetch, in milliseconds.
     private var rateLimitEnd = 0.0
-    /// The highest ``PartitionCopy/fetchRank`` that was assigned so far.
+    /// The highest ``PartitionCopier/fetchRank`` that was assigned so far.
     private var lastFetchRank = 0
 
     init(_ mirror: Mirror, _ context: MirrorContext) {
         self.context = context
-        source = context.source(mirror.name)
+        source = context.sourceClient(mirror.name)
         settings = context.settings(of: mirror.name)
         clusterID = mirror.clusterID
     }
 
-    /// Keeps one ``PartitionCopy`` for each partition that this server leads.
+    /// Keeps one ``PartitionCopier`` for each partition that this server leads.
     ///
-    /// Each ``PartitionCopy`` also gets the current state of its topic.
+    /// Each ``PartitionCopier`` also gets the current state of its topic.
     func updatePartitions(of mirror: Mirror, topics: [ClusterState.Topic]) {
-        let earlier = copies
+        let earlier = copiers
         let known = Dictionary(earlier.map { ($0.group, $0) }) { first, _ in first }
-        copies = []
+        copiers = []
         for topic in topics where topic.isMirror {
             let retention = topic.mirror?.tombstoneRetention
             for partition in 0..<topic.partitionCount {
                 let group = RaftGroupID(topic: topic.id, partition: partition)
                 guard let term = context.term(leading: group) else { continue }
-                let copy =
+                let copier =
                     known[group].flatMap { $0.term == term ? $0 : nil }
-                    ?? PartitionCopy(partition, of: topic, term: term, at: context.wall)
-                copy.update(topic: topic, tombstoneRetention: retention, isPaused: mirror.isPaused)
-                copies.append(copy)
+                    ?? PartitionCopier(partition, of: topic, term: term, at: context.wallTime)
+                copier.update(topic: topic, tombstoneRetention: retention, isPaused: mirror.isPaused)
+                copiers.append(copier)
             }
         }
-        let kept = Set(copies.map(ObjectIdentifier.init))
-        for copy in earlier where !kept.contains(ObjectIdentifier(copy)) { copy.deactivate() }
+        let kept = Set(copiers.map(ObjectIdentifier.init))
+        for copier in earlier where !kept.contains(ObjectIdentifier(copier)) { copier.deactivate() }
     }
 
     /// Begins all local writes and all requests to the source that are due.
-    func advance() {
+    func beginDueRequests() {
         wakeTime = nil
-        var steps: [(copy: PartitionCopy, step: MirrorStep)] = []
-        var leaderless: [PartitionCopy.Run] = []
-        var fetchable: [SourceAddress: [PartitionCopy]] = [:]
+        var steps: [(copier: PartitionCopier, step: MirrorStep)] = []
+        var leaderless: [PartitionCopier.Attempt] = []
+        var fetchable: [SourceAddress: [PartitionCopier]] = [:]
         var backlogged: Set<SourceAddress> = []
-        for copy in copies {
-            if !copy.isWriting, isDueOrWake(at: copy.nextWriteTime) {
-                switch copy.beginWrite() {
-                case .step(let step): steps.append((copy, step))
-                case .proposal(let stop): propose(stop, of: copy)
+        for copier in copiers {
+            if !copier.isWriting, isDueElseScheduleWakeUp(at: copier.nextWriteTime) {
+                switch copier.beginWrite() {
+                case .logRequest(let step): steps.append((copier, step))
+                case .stopProposal(let stop): proposeStop(stop, of: copier)
                 case nil: break
                 }
             }
-            switch copy.state {
-            case .findingLeader: leaderless.append(copy.run)
-            case .fetchable(let cursor) where copy.queue.hasRoom:
-                fetchable[cursor.leader.address, default: []].append(copy)
+            switch copier.state {
+            case .findingLeader: leaderless.append(copier.attempt)
+            case .fetchable(let cursor) where copier.queue.hasRoom:
+                fetchable[cursor.leader.address, default: []].append(copier)
             case .fetchable(let cursor): backlogged.insert(cursor.leader.address)
-            case .inactive, .readingPosition, .checkingHistory, .fetching, .stopping: break
+            case .inactive, .readingPosition, .checkingDivergence, .fetching, .stopping: break
             }
         }
-        perform(steps)
+        sendToLogs(steps)
         maybeFindLeaders(for: leaderless)
-        for (address, copies) in fetchable.sorted(by: { $0.key < $1.key })
+        for (address, copiers) in fetchable.sorted(by: { $0.key < $1.key })
         where mayFetch(from: address) {
             // Do not long-poll while other partitions of this broker wait for their appends: the
             // poll would delay their next fetch.
-            fetch(copies, from: address, mayLongPoll: !backlogged.contains(address))
+            fetch(copiers, from: address, mayLongPoll: !backlogged.contains(address))
         }
     }
 
     /// Returns `true` if `time` has come or is `nil`; otherwise schedules a wake-up for `time`.
-    private func isDueOrWake(at time: Int64?) -> Bool {
+    private func isDueElseScheduleWakeUp(at time: Int64?) -> Bool {
         guard let time, time > context.now else { return true }
         wakeTime = min(wakeTime ?? time, time)
         return false
@@ -143,12 +143,12 @@ final class Fetcher {
     // MARK: Writes
 
     /// Sends appends and state reads to the local logs, and passes each result to its partition.
-    private func perform(_ steps: [(copy: PartitionCopy, step: MirrorStep)]) {
+    private func sendToLogs(_ steps: [(copier: PartitionCopier, step: MirrorStep)]) {
         guard !steps.isEmpty else { return }
-        context.host.perform(steps.map(\.step)) { [context] result in
+        context.host.performOnLogs(steps.map(\.step)) { [context] result in
             let found = result.value ?? []
             let positions = Dictionary(found.map { ($0.group, $0) }) { first, _ in first }
-            for (copy, _) in steps { copy.endStep(with: positions[copy.group], at: context.now) }
+            for (copier, _) in steps { copier.endLogRequest(with: positions[copier.group], at: context.now) }
         }
     }
 
@@ -156,15 +156,15 @@ final class Fetcher {
     ///
     /// This server first confirms that it still leads the partition: a new leader may have copied
     /// more records.
-    private func propose(_ stop: MirrorStop, of copy: PartitionCopy) {
-        Steps { [context] next in context.host.confirmLeadership(of: copy.group, then: next) }
+    private func proposeStop(_ stop: MirrorStop, of copier: PartitionCopier) {
+        Steps { [context] next in context.host.confirmLeadership(of: copier.group, then: next) }
             .map { [context] _ throws(Fault) -> Void in
-                guard context.term(leading: copy.group) == copy.term else {
+                guard context.term(leading: copier.group) == copier.term else {
                     throw Fault(.notLeader, "deposed")
                 }
             }
-            .then { [context] _, next in context.commit([.stop(copy.topic.id, stop)], then: next) }
-            .run { [context] _ in copy.endProposal(at: context.now) }
+            .then { [context] _, next in context.commit([.stop(copier.topic.id, stop)], then: next) }
+            .run { [context] _ in copier.endStopProposal(at: context.now) }
     }
 
     // MARK: Finding leaders
@@ -172,35 +172,35 @@ final class Fetcher {
     /// Sends a Metadata request to find the source's leaders of the given partitions.
     ///
     /// Does nothing if a Metadata request is in flight, or was sent too recently.
-    private func maybeFindLeaders(for runs: [PartitionCopy.Run]) {
-        guard !runs.isEmpty, !isReadingMetadata, isDueOrWake(at: nextMetadataTime) else { return }
+    private func maybeFindLeaders(for attempts: [PartitionCopier.Attempt]) {
+        guard !attempts.isEmpty, !isReadingMetadata, isDueElseScheduleWakeUp(at: nextMetadataTime) else { return }
         isReadingMetadata = true
-        nextMetadataTime = context.now + Self.metadataPause
-        let topics = SourceCluster.groupByTopic(runs, topic: \.copy.key.topic).map(\.topic)
-        source.metadata(of: topics, clusterID: clusterID) { [self] result in
+        nextMetadataTime = context.now + Self.metadataIntervalMin
+        let topics = SourceClient.groupByTopic(attempts, topic: \.copier.key.topic).map(\.topic)
+        source.readMetadata(of: topics, clusterID: clusterID) { [self] result in
             isReadingMetadata = false
-            checkHistories(of: runs.filter(\.isCurrent), in: result)
+            beginDivergenceChecks(of: attempts.filter(\.isCurrent), in: result)
         }
     }
 
-    /// Starts a ``HistoryCheck`` for each partition, to detect divergence from the source's log.
-    private func checkHistories(
-        of runs: [PartitionCopy.Run], in metadata: Result<SourceMetadata, Fault>
+    /// Starts a ``DivergenceCheck`` for each partition, to detect divergence from the source's log.
+    private func beginDivergenceChecks(
+        of attempts: [PartitionCopier.Attempt], in metadata: Result<SourceMetadata, Fault>
     ) {
-        var checks: [SourceAddress: [HistoryCheck]] = [:]
-        for run in runs {
+        var checks: [SourceAddress: [DivergenceCheck]] = [:]
+        for attempt in attempts {
             do throws(Fault) {
-                guard let check = try HistoryCheck.begin(for: run, in: metadata.get()) else {
+                guard let check = try DivergenceCheck.begin(for: attempt, in: metadata.get()) else {
                     continue
                 }
                 checks[check.leader.address, default: []].append(check)
             } catch {
-                run.copy.fail(error.message, at: context.now)
+                attempt.copier.failAttempt(error.message, at: context.now)
             }
         }
         // Check each broker separately, so that an unresponsive broker delays no other broker.
         for (_, checks) in checks.sorted(by: { $0.key < $1.key }) {
-            HistoryCheck.perform(checks, at: source, in: context)
+            DivergenceCheck.run(checks, at: source, in: context)
         }
     }
 
@@ -208,50 +208,50 @@ final class Fetcher {
 
     private func mayFetch(from address: SourceAddress) -> Bool {
         switch brokers[address, default: .idle] {
-        case .idle: isDueOrWake(at: Int64(rateLimitEnd))
-        case .delayed(let time): isDueOrWake(at: max(time, Int64(rateLimitEnd)))
+        case .idle: isDueElseScheduleWakeUp(at: Int64(rateLimitEnd))
+        case .delayed(let time): isDueElseScheduleWakeUp(at: max(time, Int64(rateLimitEnd)))
         case .fetching: false
         }
     }
 
-    private func fetch(_ ready: [PartitionCopy], from address: SourceAddress, mayLongPoll: Bool) {
+    private func fetch(_ ready: [PartitionCopier], from address: SourceAddress, mayLongPoll: Bool) {
         let alone = ready.first(where: \.needsOwnFetch)
-        let copies = alone.map { [$0] } ?? ready.sorted { $0.fetchRank < $1.fetchRank }
+        let copiers = alone.map { [$0] } ?? ready.sorted { $0.fetchRank < $1.fetchRank }
         let request = buildFetch(
-            for: copies.map { ($0, $0.beginFetch()) }, isLongPoll: mayLongPoll && alone == nil)
-        let runs = copies.map(\.run)
+            for: copiers.map { ($0, $0.beginFetch()) }, isLongPoll: mayLongPoll && alone == nil)
+        let attempts = copiers.map(\.attempt)
         let sendTime = context.host.time
         brokers[address] = .fetching
         // Version 13 names topics by id, so it cannot return the records of a recreated topic.
         let versionMax: Int16 = request.topics.allSatisfy { $0.topicId != .zero } ? 13 : 12
-        source.exchange(SourceRequest(request, .fetch, 10...versionMax, to: address)) {
+        source.sendKeepingRawResponse(SourceRequest(request, .fetch, 10...versionMax, to: address)) {
             [self] result in
             brokers[address] = .delayed(until: sendTime.milliseconds + Self.lingerTime)
-            let copies = runs.filter(\.isCurrent).map(\.copy)
-            for copy in copies { copy.endFetch() }
-            processFetchResult(result, for: copies, from: address, sendTime: sendTime.wall)
+            let copiers = attempts.filter(\.isCurrent).map(\.copier)
+            for copier in copiers { copier.endFetch() }
+            processFetchResult(result, for: copiers, from: address, sendTime: sendTime.wall)
         }
     }
 
     private func buildFetch(
-        for partitions: [(copy: PartitionCopy, cursor: FetchCursor)], isLongPoll: Bool
+        for partitions: [(copier: PartitionCopier, cursor: FetchCursor)], isLongPoll: Bool
     ) -> FetchRequest {
         let size = Int32(clamping: min(settings.fetchBytes, max(settings.bytesPerSecond / 8, 1)))
         var request = FetchRequest()
         request.minBytes = 1
         request.maxBytes = size
-        request.maxWaitMs = isLongPoll ? Self.waitMax : Int32(Self.lingerTime)
-        for (name, partitions) in SourceCluster.groupByTopic(partitions, topic: \.copy.key.topic) {
-            let id = TopicID(number: partitions[0].copy.topic.mirror?.sourceID ?? 0)
+        request.maxWaitMs = isLongPoll ? Self.fetchWaitMax : Int32(Self.lingerTime)
+        for (name, partitions) in SourceClient.groupByTopic(partitions, topic: \.copier.key.topic) {
+            let id = TopicID(number: partitions[0].copier.topic.mirror?.sourceID ?? 0)
             var topic = FetchRequest.FetchTopic()
             topic.topic = name
             topic.topicId = KafkaUUID(high: id.high, low: id.low)
-            topic.partitions = partitions.map { copy, cursor in
+            topic.partitions = partitions.map { copier, cursor in
                 var item = FetchRequest.FetchPartition()
-                item.partition = copy.key.partition
+                item.partition = copier.key.partition
                 item.partitionMaxBytes = max(1, size / 2)
                 item.fetchOffset = cursor.fetchOffset.rawValue
-                item.currentLeaderEpoch = cursor.leader.epoch ?? SourceCluster.unknownLeaderEpoch
+                item.currentLeaderEpoch = cursor.leader.epoch ?? SourceClient.unknownLeaderEpoch
                 return item
             }
             request.topics.append(topic)
@@ -262,7 +262,7 @@ final class Fetcher {
     // MARK: Fetch responses
 
     private func processFetchResult(
-        _ result: Result<(FetchResponse, SourceResponse), Fault>, for copies: [PartitionCopy],
+        _ result: Result<(FetchResponse, SourceResponse), Fault>, for copiers: [PartitionCopier],
         from address: SourceAddress, sendTime: Timestamp
     ) {
         do throws(Fault) {
@@ -271,16 +271,16 @@ final class Fetcher {
                 throw Fault(source: response.errorCode, about: "a fetch")
             }
             delayNextFetch(from: address, size: raw.bytes.count, throttle: response.throttleTimeMs)
-            processPartitions(of: response, raw, for: copies, sendTime: sendTime)
+            processPartitions(of: response, raw, for: copiers, sendTime: sendTime)
         } catch {
-            for copy in copies { copy.handleFetchFailure(error, at: context.now) }
+            for copier in copiers { copier.handleFetchFailure(error, at: context.now) }
         }
     }
 
     /// Applies the mirror's rate limit and the source's throttle time after a response.
     private func delayNextFetch(from address: SourceAddress, size: Int, throttle: Int32) {
         let duration = 1000 * Double(size) / Double(settings.bytesPerSecond)
-        rateLimitEnd = max(rateLimitEnd, Double(context.now - Self.rateCredit)) + duration
+        rateLimitEnd = max(rateLimitEnd, Double(context.now - Self.burstTimeMax)) + duration
         if throttle > 0 {
             let pause = Int64(min(throttle, Self.throttleTimeMax))
             brokers[address] = .delayed(until: context.now + pause)
@@ -290,73 +290,73 @@ final class Fetcher {
     }
 
     private func processPartitions(
-        of response: FetchResponse, _ raw: SourceResponse, for copies: [PartitionCopy],
+        of response: FetchResponse, _ raw: SourceResponse, for copiers: [PartitionCopier],
         sendTime: Timestamp
     ) {
         func key(_ name: String, _ id: UInt128, _ partition: Int32) -> PartitionKey {
             raw.version >= 13 ? .id(id, partition: partition) : .name(name, partition: partition)
         }
-        let keys = copies.map {
+        let keys = copiers.map {
             key($0.key.topic, $0.topic.mirror?.sourceID ?? 0, $0.key.partition)
         }
-        var unanswered = Dictionary(zip(keys, copies)) { first, _ in first }
+        var unanswered = Dictionary(zip(keys, copiers)) { first, _ in first }
         var batchesLeft = Self.batchesMax
         for topic in response.responses {
             for data in topic.partitions {
                 let answered = key(topic.topic, UInt128(topic.topicId), data.partitionIndex)
-                guard let copy = unanswered.removeValue(forKey: answered) else { continue }
+                guard let copier = unanswered.removeValue(forKey: answered) else { continue }
                 processPartitionData(
-                    data, of: raw, for: copy, sendTime: sendTime, batchesLeft: &batchesLeft)
+                    data, of: raw, for: copier, sendTime: sendTime, batchesLeft: &batchesLeft)
             }
         }
         // A throttled response lists no partitions, so a missing partition is not an error then.
         guard response.throttleTimeMs <= 0 else { return }
-        for (key, copy) in zip(keys, copies) where unanswered[key] === copy {
-            copy.fail("the source's response leaves the partition out", at: context.now)
+        for (key, copier) in zip(keys, copiers) where unanswered[key] === copier {
+            copier.failAttempt("the source's response leaves the partition out", at: context.now)
         }
     }
 
     private func processPartitionData(
-        _ data: FetchResponse.PartitionData, of response: SourceResponse, for copy: PartitionCopy,
+        _ data: FetchResponse.PartitionData, of response: SourceResponse, for copier: PartitionCopier,
         sendTime: Timestamp, batchesLeft: inout Int
     ) {
-        var name: String { "\(copy.key.topic)-\(copy.key.partition)" }
+        var name: String { "\(copier.key.topic)-\(copier.key.partition)" }
         if data.errorCode == .offsetOutOfRange {
-            return copy.handleOffsetOutOfRange(at: context.now)
+            return copier.handleOffsetOutOfRange(at: context.now)
         }
         guard data.errorCode == .none else {
-            return copy.fail(Fault(source: data.errorCode, about: name).message, at: context.now)
+            return copier.failAttempt(Fault(source: data.errorCode, about: name).message, at: context.now)
         }
         guard (0...MirroredTopic.offsetMax).contains(data.highWatermark),
             data.logStartOffset <= data.highWatermark
         else {
-            return copy.fail("the source states impossible offsets of \(name)", at: context.now)
+            return copier.failAttempt("the source states impossible offsets of \(name)", at: context.now)
         }
         let bounds = Offset(max(0, data.logStartOffset))..<Offset(data.highWatermark)
         let range = if case .slice(let range) = data.records { range } else { 0..<0 }
         let count = unsafe response.bytes.withUnsafeBytes { bytes in
-            unsafe copy.enqueue(
+            unsafe copier.enqueueRecords(
                 UnsafeRawBufferPointer(rebasing: bytes[range]), bounds: bounds,
-                claim: response.claim, countMax: batchesLeft, sendTime: sendTime,
+                memoryReservation: response.memoryReservation, countMax: batchesLeft, sendTime: sendTime,
                 at: context.host.time)
         }
         guard count > 0 else { return }
         batchesLeft -= count
         lastFetchRank += 1
-        copy.moveToEndOfFetch(rank: lastFetchRank)
+        copier.moveToEndOfFetch(rank: lastFetchRank)
     }
 
     // MARK: Invariants
 
     func checkInvariants() {
         precondition(
-            Set(copies.map(\.group)).count == copies.count, "a partition has several copies")
-        for copy in copies {
-            copy.checkInvariants()
-            guard case .fetching(let cursor) = copy.state else { continue }
+            Set(copiers.map(\.group)).count == copiers.count, "a partition has several copies")
+        for copier in copiers {
+            copier.checkInvariants()
+            guard case .fetching(let cursor) = copier.state else { continue }
             precondition(
                 brokers[cursor.leader.address] == .fetching,
-                "\(copy.key) waits for \(cursor.leader.address), which has no fetch in flight")
+                "\(copier.key) waits for \(cursor.leader.address), which has no fetch in flight")
         }
     }
 }

@@ -12,22 +12,22 @@ internal import Replication
 /// The state machine that copies one partition, during one term of its local leader.
 ///
 /// ```
-/// inactive ─▶ readingPosition ─▶ findingLeader ─▶ checkingHistory ─▶ fetchable ⇄ fetching
+/// inactive ─▶ readingPosition ─▶ findingLeader ─▶ checkingDivergence ─▶ fetchable ⇄ fetching
 ///                   ▲                  │                 │               │
 ///                   │                  └─────────────────┴───────────────┴─▶ stopping
 ///                   └── from any active state: after a failure, or after proposing to stop
 /// ```
 ///
-/// A copy attempt, a ``Run``, lasts from `findingLeader` until a failure or a deactivation. Any
+/// A copy attempt, a ``Attempt``, lasts from `findingLeader` until a failure or a deactivation. Any
 /// state becomes `inactive` when the mirror is paused, the partition is stopped or the topic is
-/// promoted. The ``Fetcher`` performs all requests, and reports their results to this type.
+/// promoted. The ``MirrorFetcher`` performs all requests, and reports their results to this type.
 ///
 /// Invariants, which ``checkInvariants()`` checks:
 /// - at most one write is in flight, and none between reading the position and the first fetch;
-/// - only an attempt that has passed its ``HistoryCheck`` has queued batches;
+/// - only an attempt that has passed its ``DivergenceCheck`` has queued batches;
 /// - queued batches ascend and end at the next offset to fetch, which the local log never passes;
 /// - an inactive partition reports no failure.
-final class PartitionCopy {
+final class PartitionCopier {
     enum State: Equatable {
         /// No records are to be copied.
         case inactive
@@ -36,8 +36,8 @@ final class PartitionCopy {
         case readingPosition
         /// The copy attempt waits for a Metadata response that names the leader at the source.
         case findingLeader
-        /// The copy attempt waits for the result of its ``HistoryCheck``.
-        case checkingHistory
+        /// The copy attempt waits for the result of its ``DivergenceCheck``.
+        case checkingDivergence
         /// The partition can join the next fetch, once its queue has room.
         case fetchable(FetchCursor)
         /// A fetch is in flight; earlier batches may be appended meanwhile.
@@ -56,7 +56,7 @@ final class PartitionCopy {
         /// The offset after the last fetched batch.
         var offset: Offset
         /// Whether the reason to stop was found in a fetch response, rather than by the
-        /// ``HistoryCheck``.
+        /// ``DivergenceCheck``.
         var isFromFetch: Bool
     }
 
@@ -64,32 +64,32 @@ final class PartitionCopy {
     ///
     /// Each request to the source remembers its attempt, so that a response to an earlier attempt
     /// can be ignored.
-    struct Run {
-        let copy: PartitionCopy
+    struct Attempt {
+        let copier: PartitionCopier
         fileprivate let number: Int
 
-        var isCurrent: Bool { copy.runNumber == number }
+        var isCurrent: Bool { copier.attemptNumber == number }
     }
 
     /// A request to the local log or to the metadata log, which the fetcher has to perform.
     enum Write {
         /// Append to the local log, or only read the log's offsets and mirroring state.
-        case step(MirrorStep)
+        case logRequest(MirrorStep)
         /// Record in the metadata log that copying has stopped.
-        case proposal(MirrorStop)
+        case stopProposal(MirrorStop)
     }
 
     /// The kind of ``Write`` that the fetcher has begun and not yet completed.
     private enum WriteInFlight {
         case positionRead
         case append(AppendQueue.InFlight)
-        case proposal(MirrorStop)
+        case stopProposal(MirrorStop)
     }
 
     /// The milliseconds to wait before the local log's offsets are read again.
-    private static let positionPause: Int64 = 50
+    private static let positionReadDelay: Int64 = 50
     /// The milliseconds to wait before retrying an append that the log has refused.
-    private static let appendPause: Int64 = 3
+    private static let appendRetryDelay: Int64 = 3
     /// The milliseconds for which the log may refuse appends before the copy attempt fails.
     private static let appendTimeout: Int64 = 1000
 
@@ -106,7 +106,7 @@ final class PartitionCopy {
 
     private(set) var state = State.inactive
     /// The number of the current copy attempt.
-    private var runNumber = 0
+    private var attemptNumber = 0
     /// The offsets and the mirroring state of the local log, after the last read or append.
     ///
     /// It is `nil` until the log has been read in this term.
@@ -114,7 +114,7 @@ final class PartitionCopy {
     private(set) var queue = AppendQueue()
     private var writeInFlight: WriteInFlight?
     /// Tracks the time up to which the local log has all records of the source.
-    private(set) var clock = CatchUpClock()
+    private(set) var catchUpTracker = CatchUpTracker()
 
     /// The reason of the last failure, and the time of the first failure since the last success.
     private(set) var failure: (reason: String, since: Int64)?
@@ -141,7 +141,7 @@ final class PartitionCopy {
     }
 
     /// The current copy attempt.
-    var run: Run { Run(copy: self, number: runNumber) }
+    var attempt: Attempt { Attempt(copier: self, number: attemptNumber) }
 
     /// Whether a request to the local log, or a proposal to stop the partition, is in flight.
     var isWriting: Bool { writeInFlight != nil }
@@ -156,25 +156,25 @@ final class PartitionCopy {
     /// - Parameter storedTime: The time at which the log last caught up, as the log stores it. Pass
     ///   it if `position` may not have been read yet.
     func lag(at now: Timestamp, storedTime: Timestamp? = nil) -> Int64 {
-        let caughtUpTime = [clock.time, storedTime].compactMap(\.self).max()
+        let caughtUpTime = [catchUpTracker.caughtUpTime, storedTime].compactMap(\.self).max()
         let lag = max(0, now.milliseconds(since: caughtUpTime ?? creationTime))
         // Report a short lag as zero if the log has reached the source's end: the long poll would
         // have returned any new record.
-        let isAtEnd = failure == nil && hasCheckedHistory && position?.end == clock.sourceEnd
-        return isAtEnd && lag <= 3 * Int64(Fetcher.waitMax) ? 0 : lag
+        let isAtEnd = failure == nil && hasPassedDivergenceCheck && position?.end == catchUpTracker.sourceEnd
+        return isAtEnd && lag <= 3 * Int64(MirrorFetcher.fetchWaitMax) ? 0 : lag
     }
 
-    /// Whether the current copy attempt has passed its ``HistoryCheck`` for divergence.
-    private var hasCheckedHistory: Bool {
+    /// Whether the current copy attempt has passed its ``DivergenceCheck`` for divergence.
+    private var hasPassedDivergenceCheck: Bool {
         switch state {
-        case .inactive, .readingPosition, .findingLeader, .checkingHistory: false
+        case .inactive, .readingPosition, .findingLeader, .checkingDivergence: false
         case .fetchable, .fetching: true
         case .stopping(let stop): stop.isFromFetch
         }
     }
 
     /// The offsets and the mirroring state of the local log; call only during a copy attempt.
-    var runPosition: MirrorPosition {
+    var attemptPosition: MirrorPosition {
         guard let position else { preconditionFailure("\(key) has no position in \(state)") }
         return position
     }
@@ -198,7 +198,7 @@ final class PartitionCopy {
     }
 
     /// Ends the copy attempt, and delays the next attempt with exponential backoff.
-    func fail(_ reason: String, at now: Int64) {
+    func failAttempt(_ reason: String, at now: Int64) {
         guard state != .inactive else { return }
         transition(to: .readingPosition)
         failure = (reason, failure?.since ?? now)
@@ -216,11 +216,11 @@ final class PartitionCopy {
     private func transition(to next: State) {
         switch (state, next) {
         case (_, .inactive), (_, .readingPosition):
-            runNumber += 1
+            attemptNumber += 1
             queue = AppendQueue()
-        case (.readingPosition, .findingLeader), (.findingLeader, .checkingHistory),
-            (.checkingHistory, .fetchable), (.fetchable, .fetching), (.fetching, .fetchable),
-            (.fetchable, .fetchable), (.findingLeader, .stopping), (.checkingHistory, .stopping),
+        case (.readingPosition, .findingLeader), (.findingLeader, .checkingDivergence),
+            (.checkingDivergence, .fetchable), (.fetchable, .fetching), (.fetching, .fetchable),
+            (.fetchable, .fetchable), (.findingLeader, .stopping), (.checkingDivergence, .stopping),
             (.fetchable, .stopping):
             break
         default: preconditionFailure("\(key) cannot go from \(state) to \(next)")
@@ -239,61 +239,61 @@ final class PartitionCopy {
             return position == nil ? beginPositionRead() : nil
         case .readingPosition:
             return beginPositionRead()
-        case .findingLeader, .checkingHistory:
+        case .findingLeader, .checkingDivergence:
             return nil
         case .fetchable, .fetching:
             return queue.isDrained ? nil : beginAppend()
         case .stopping(let stop):
             guard queue.isDrained else { return beginAppend() }
-            let isCommitted = runPosition.highWatermark == runPosition.end
-            return isCommitted ? beginProposal(of: stop) : beginPositionRead()
+            let isCommitted = attemptPosition.highWatermark == attemptPosition.end
+            return isCommitted ? beginStopProposal(of: stop) : beginPositionRead()
         }
     }
 
     /// Begins a request that reads the local log's offsets and mirroring state.
     private func beginPositionRead() -> Write {
         writeInFlight = .positionRead
-        return .step(MirrorStep(group))
+        return .logRequest(MirrorStep(group))
     }
 
     private func beginAppend() -> Write {
-        let inFlight = queue.beginAppend(after: runPosition, caughtUp: clock.time)
+        let inFlight = queue.beginAppend(after: attemptPosition, caughtUp: catchUpTracker.caughtUpTime)
         writeInFlight = .append(inFlight)
-        return .step(MirrorStep(group, inFlight.append))
+        return .logRequest(MirrorStep(group, inFlight.append))
     }
 
     /// Begins the request that records the partition as stopped in the metadata log.
-    private func beginProposal(of pending: PendingStop) -> Write {
+    private func beginStopProposal(of pending: PendingStop) -> Write {
         let stop = MirrorStop(
             pending.kind, of: group.partition, at: pending.offset.rawValue,
-            hasOpenTransaction: runPosition.hasOpenTransaction, pending.reason)
-        writeInFlight = .proposal(stop)
-        return .proposal(stop)
+            hasOpenTransaction: attemptPosition.hasOpenTransaction, pending.reason)
+        writeInFlight = .stopProposal(stop)
+        return .stopProposal(stop)
     }
 
     /// Handles the result of an append to the local log, or of a read of the log's offsets.
     ///
     /// - Parameter found: The log's state afterwards; `nil` if the local replica is not the leader.
-    func endStep(with found: MirrorPosition?, at now: Int64) {
+    func endLogRequest(with found: MirrorPosition?, at now: Int64) {
         let step = writeInFlight.take()
         guard let found, found.term == term else {
             position = nil
             if state != .inactive { transition(to: .readingPosition) }
-            nextWriteTime = now + Self.positionPause
+            nextWriteTime = now + Self.positionReadDelay
             return
         }
         position = found
-        if let storedTime = found.caughtUpTime { clock.raise(to: storedTime) }
-        clock.observe(logEnd: found.end)
+        if let storedTime = found.caughtUpTime { catchUpTracker.markCaughtUp(at: storedTime) }
+        catchUpTracker.observe(logEnd: found.end)
         switch (state, step) {
         case (.inactive, .positionRead), (.inactive, .append), (.readingPosition, .append):
             // The copy attempt that sent this request has ended.
             break
         case (.readingPosition, .positionRead):
-            if let obstacle = found.obstacle { return fail(obstacle, at: now) }
+            if let obstacle = found.obstacle { return failAttempt(obstacle, at: now) }
             transition(to: .findingLeader)
         case (.stopping, .positionRead):
-            nextWriteTime = now + Self.positionPause
+            nextWriteTime = now + Self.positionReadDelay
         case (.fetchable, .append(let inFlight)), (.fetching, .append(let inFlight)),
             (.stopping, .append(let inFlight)):
             endAppend(inFlight, with: found, at: now)
@@ -305,54 +305,54 @@ final class PartitionCopy {
         _ inFlight: AppendQueue.InFlight, with found: MirrorPosition, at now: Int64
     ) {
         guard let takenCount = found.takenCount else {
-            return fail(found.obstacle ?? "the log has changed", at: now)
+            return failAttempt(found.obstacle ?? "the log has changed", at: now)
         }
         let isComplete = queue.endAppend(inFlight, takenCount: takenCount, position: found, at: now)
         if isComplete || found.end > inFlight.append.end { clearFailure() }
         guard let blockedSince = queue.blockedSince else { return }
         guard now - blockedSince <= Self.appendTimeout else {
-            return fail(found.obstacle ?? "the log waits for a commit", at: now)
+            return failAttempt(found.obstacle ?? "the log waits for a commit", at: now)
         }
-        nextWriteTime = now + Self.appendPause
+        nextWriteTime = now + Self.appendRetryDelay
     }
 
     /// Ends the proposal to record the partition as stopped, whatever its result.
     ///
     /// If the proposal was committed, the new cluster state deactivates the partition. Otherwise
     /// the next copy attempt finds the same reason to stop.
-    func endProposal(at now: Int64) {
-        guard case .proposal(let stop) = writeInFlight.take() else {
+    func endStopProposal(at now: Int64) {
+        guard case .stopProposal(let stop) = writeInFlight.take() else {
             preconditionFailure("\(key) has proposed no stop")
         }
-        fail(stop.reason, at: now)
+        failAttempt(stop.reason, at: now)
     }
 
     // MARK: The history check
 
-    func beginHistoryCheck() { transition(to: .checkingHistory) }
+    func beginDivergenceCheck() { transition(to: .checkingDivergence) }
 
     /// Stops copying the partition, because the source no longer has the records that the local log
     /// has copied.
     func stopAsDiverged(_ reason: String) {
-        let offset = runPosition.nextSourceOffset
+        let offset = attemptPosition.nextSourceOffset
         let stop = PendingStop(kind: .diverged, reason: reason, offset: offset, isFromFetch: false)
         transition(to: .stopping(stop))
     }
 
-    /// Lets fetching begin after a ``HistoryCheck`` has found no divergence in the leader epochs.
-    func endHistoryCheck(leader: SourceMetadata.Leader, sourceStart: Offset) {
-        precondition(state == .checkingHistory, "\(key) checks no history in \(state)")
-        let nextOffset = runPosition.nextSourceOffset
+    /// Lets fetching begin after a ``DivergenceCheck`` has found no divergence in the leader epochs.
+    func endDivergenceCheck(leader: SourceMetadata.Leader, sourceStart: Offset) {
+        precondition(state == .checkingDivergence, "\(key) checks no history in \(state)")
+        let nextOffset = attemptPosition.nextSourceOffset
         // Without leader epochs, a source log that is shorter than the local log shows only as an
         // out-of-range error of the last fetch.
-        if runPosition.lastSourceEpoch == nil, let outOfRange, outOfRange.epoch == leader.epoch,
+        if attemptPosition.lastSourceEpoch == nil, let outOfRange, outOfRange.epoch == leader.epoch,
             outOfRange.offset == nextOffset, sourceStart <= nextOffset
         {
             return stopAsDiverged("the source ends before offset \(nextOffset)")
         }
         let cursor = FetchCursor(
             leader: leader, sourceStart: sourceStart, nextOffset: nextOffset,
-            isLogNew: runPosition.hasCopiedNothing)
+            isLogNew: attemptPosition.hasCopiedNothing)
         transition(to: .fetchable(cursor))
     }
 
@@ -385,15 +385,15 @@ final class PartitionCopy {
     /// Fails the copy attempt, because the whole fetch request has failed.
     func handleFetchFailure(_ fault: Fault, at now: Int64) {
         if fault.code == .batchTooLarge { needsOwnFetch = true }
-        fail(fault.message, at: now)
+        failAttempt(fault.message, at: now)
     }
 
     /// Fails the copy attempt, because the source has rejected the fetch offset as out of range.
     ///
-    /// The next attempt's ``HistoryCheck`` finds the cause.
+    /// The next attempt's ``DivergenceCheck`` finds the cause.
     func handleOffsetOutOfRange(at now: Int64) {
         outOfRange = (cursor.fetchOffset, cursor.leader.epoch)
-        fail("offset \(cursor.nextOffset) is out of range at the source", at: now)
+        failAttempt("offset \(cursor.nextOffset) is out of range at the source", at: now)
     }
 
     /// Lists the partition last in later fetch requests.
@@ -410,13 +410,13 @@ final class PartitionCopy {
     ///   - bounds: The source's log start offset and high watermark.
     ///   - sendTime: When the fetch was sent; the response may be much older than its arrival.
     /// - Returns: The number of queued batches.
-    func enqueue(
-        _ records: UnsafeRawBufferPointer, bounds: Range<Offset>, claim: (any Sendable)?,
+    func enqueueRecords(
+        _ records: UnsafeRawBufferPointer, bounds: Range<Offset>, memoryReservation: (any Sendable)?,
         countMax: Int, sendTime: Timestamp, at time: NodeTime
     ) -> Int {
         needsOwnFetch = false
         outOfRange = nil
-        if cursor.isLogNew { clock.raise(to: sendTime) }
+        if cursor.isLogNew { catchUpTracker.markCaughtUp(at: sendTime) }
         if cursor.sourceStart > cursor.nextOffset {
             // The source's log start offset may lie inside a batch, so skip only to the first
             // fetched batch. Without a batch, skip only if the source's log is empty.
@@ -427,20 +427,20 @@ final class PartitionCopy {
         }
         guard case .fetchable(var cursor) = state else { return 0 }
         let fetched = unsafe FetchedRecords(
-            records, after: cursor.nextOffset, allowsCompaction: !isStale(at: time.wall),
+            records, after: cursor.nextOffset, allowsCompaction: !mayHaveMissedTombstones(at: time.wall),
             countMax: countMax)
-        if let flaw = fetched.flaw, fetched.batches.isEmpty {
-            stopOrFail(for: flaw, at: time.milliseconds)
+        if let rejection = fetched.rejection, fetched.batches.isEmpty {
+            stopOrFail(for: rejection, at: time.milliseconds)
             return 0
         }
-        queue.add(fetched.batches, claim: claim)
+        queue.add(fetched.batches, memoryReservation: memoryReservation)
         queue.raiseSourceStart(to: bounds.lowerBound)
-        if runPosition.mark == nil { queue.requestMark() }
+        if attemptPosition.mark == nil { queue.requestMirrorMark() }
         cursor.nextOffset = fetched.end
         cursor.isLogNew = false
         transition(to: .fetchable(cursor))
-        clock.observe(sourceEnd: bounds.upperBound, at: sendTime)
-        clock.observe(logEnd: runPosition.end)
+        catchUpTracker.observe(sourceEnd: bounds.upperBound, at: sendTime)
+        catchUpTracker.observe(logEnd: attemptPosition.end)
         // While batches are waiting, keep the failure: only a successful append clears it.
         if queue.batches.isEmpty, !isWriting { clearFailure() }
         return fetched.batches.count
@@ -455,7 +455,7 @@ final class PartitionCopy {
         let next = cursor.nextOffset
         if offset > next {
             guard offset.distance(from: next) <= MirroredTopic.gapMax else {
-                return fail("the source starts more than 2^42 offsets after \(next)", at: now)
+                return failAttempt("the source starts more than 2^42 offsets after \(next)", at: now)
             }
             let isAccepted = lastStop?.kind == .overtaken && lastStop?.offset == next.rawValue
             guard cursor.isLogNew || isAccepted || topic.mirrorSettings?.followsSource == true
@@ -465,7 +465,7 @@ final class PartitionCopy {
                     "the source has deleted offsets \(next) to \(offset.rawValue - 1) before they were copied"
                 )
             }
-            queue.pad(to: offset)
+            queue.skipDeletedOffsets(to: offset)
             cursor.nextOffset = offset
         }
         // Skip only once per copy attempt: a second skip would pass over the batches of this
@@ -476,11 +476,11 @@ final class PartitionCopy {
 
     /// Whether the source may have removed tombstones or transaction markers since the partition
     /// last caught up.
-    private func isStale(at now: Timestamp) -> Bool {
+    private func mayHaveMissedTombstones(at now: Timestamp) -> Bool {
         guard let tombstoneRetention else { return false }
         let acceptTime = lastStop?.acceptTime.map { Timestamp(rawValue: $0) }
         // A partition that has never caught up has been behind since the beginning of time.
-        let behindSince = [clock.time, acceptTime].compactMap(\.self).max()
+        let behindSince = [catchUpTracker.caughtUpTime, acceptTime].compactMap(\.self).max()
         return now.milliseconds(since: behindSince ?? Timestamp(rawValue: 0)) > tombstoneRetention
     }
 
@@ -488,10 +488,10 @@ final class PartitionCopy {
     ///
     /// An invalid batch fails the copy attempt, which is retried. Any other flaw stops the copying
     /// of the partition.
-    private func stopOrFail(for flaw: FetchedRecords.Flaw, at now: Int64) {
-        switch flaw {
-        case .invalid(let reason): fail(reason, at: now)
-        case .straddles(let offsets):
+    private func stopOrFail(for rejection: FetchedRecords.Rejection, at now: Int64) {
+        switch rejection {
+        case .invalid(let reason): failAttempt(reason, at: now)
+        case .straddlesLogEnd(let offsets):
             stopFetching(
                 .diverged,
                 "the source has a batch from offset \(offsets.lowerBound) to \(offsets.upperBound.rawValue - 1), across the end here at \(cursor.nextOffset)"
@@ -514,7 +514,7 @@ final class PartitionCopy {
     // MARK: Invariants
 
     func checkInvariants() {
-        clock.checkInvariants()
+        catchUpTracker.checkInvariants()
         if let position {
             precondition(position.term == term, "\(key) has a position of term \(position.term)")
         }
@@ -522,7 +522,7 @@ final class PartitionCopy {
             precondition(topic.mirror?.phase == .copying, "\(key) is copied during a promotion")
             precondition(lastStop?.holds != true, "\(key) is copied although it is stopped")
         }
-        precondition(hasCheckedHistory || queue.isDrained, "\(key) has queued appends in \(state)")
+        precondition(hasPassedDivergenceCheck || queue.isDrained, "\(key) has queued appends in \(state)")
         if queue.blockedSince != nil {
             precondition(!queue.isDrained || isWriting, "\(key) is blocked without an append")
         }
@@ -530,14 +530,14 @@ final class PartitionCopy {
         case .inactive:
             precondition(failure == nil, "\(key) is inactive, and reports a failure")
         case .readingPosition: break
-        case .findingLeader, .checkingHistory:
+        case .findingLeader, .checkingDivergence:
             precondition(position != nil, "\(key) has no position in \(state)")
             precondition(!isWriting, "\(key) has a write in flight in \(state)")
         case .fetchable(let cursor), .fetching(let cursor):
             queue.checkInvariants(nextOffset: cursor.nextOffset)
             precondition(
-                runPosition.end <= cursor.nextOffset,
-                "\(key) ends at \(runPosition.end), after the next offset \(cursor.nextOffset)")
+                attemptPosition.end <= cursor.nextOffset,
+                "\(key) ends at \(attemptPosition.end), after the next offset \(cursor.nextOffset)")
         case .stopping(let stop):
             precondition(position != nil, "\(key) has no position in \(state)")
             queue.checkInvariants(nextOffset: stop.offset)

@@ -14,7 +14,7 @@ final class MirrorContext {
     unowned let host: any MirrorHost
     let settings: MirrorSettings
     /// This server's number in its cluster.
-    let own: UInt32
+    let ownServer: UInt32
     /// Whether the server is a member of a cluster, rather than standalone.
     let hasPeers: Bool
 
@@ -22,27 +22,27 @@ final class MirrorContext {
     private var importCount: UInt32 = 0
     private var timers: [(time: Int64, action: () -> Void)] = []
     /// The client of each configured source cluster that has been used, by the source's name.
-    private var sources: [String: SourceCluster] = [:]
+    private var sources: [String: SourceClient] = [:]
 
-    init(_ host: any MirrorHost, _ settings: MirrorSettings, own: UInt32, hasPeers: Bool) {
+    init(_ host: any MirrorHost, _ settings: MirrorSettings, ownServer: UInt32, hasPeers: Bool) {
         self.host = host
         self.settings = settings
-        self.own = own
+        self.ownServer = ownServer
         self.hasPeers = hasPeers
     }
 
     /// The monotonic time, in milliseconds.
     var now: Int64 { host.time.milliseconds }
     /// The wall-clock time.
-    var wall: Timestamp { host.time.wall }
+    var wallTime: Timestamp { host.time.wall }
     var state: ClusterState { host.state }
 
     /// The numbers of all servers, ascending.
-    var servers: [UInt32] { Set(state.servers.map(\.number) + [own]).sorted() }
+    var servers: [UInt32] { Set(state.servers.map(\.number) + [ownServer]).sorted() }
 
     /// Returns the client that sends requests to the source cluster with the given name.
-    func source(_ name: String) -> SourceCluster {
-        let source = sources[name] ?? SourceCluster(name, self)
+    func sourceClient(_ name: String) -> SourceClient {
+        let source = sources[name] ?? SourceClient(name, self)
         // Cache only configured sources: requests can name any number of other sources.
         if settings.sources[name] != nil { sources[name] = source }
         return source
@@ -64,7 +64,7 @@ final class MirrorContext {
     ///
     /// The result is `nil` if another server leads the group, or no leader is known.
     func term(leading group: RaftGroupID) -> Term? {
-        host.leader(of: group).flatMap { $0.server == own ? $0.term : nil }
+        host.leader(of: group).flatMap { $0.server == ownServer ? $0.term : nil }
     }
 
     // MARK: Consumer groups
@@ -72,18 +72,18 @@ final class MirrorContext {
     /// The number of partitions of the internal topic that stores consumer groups.
     ///
     /// Each partition has its own group coordinator.
-    var partCount: Int { hasPeers ? GroupsTopic.partitionCount : 1 }
+    var groupsPartitionCount: Int { hasPeers ? GroupsTopic.partitionCount : 1 }
 
     /// Returns the partition of the internal groups topic that stores a consumer group.
-    func part(of group: String) -> Int { hasPeers ? GroupsTopic.partition(of: group) : 0 }
+    func groupsPartition(of group: String) -> Int { hasPeers ? GroupsTopic.partition(of: group) : 0 }
 
     /// Returns the server that is the group coordinator for a partition of the internal groups
     /// topic.
     ///
     /// The coordinator is the partition's leader. If no leader is known, the result is this server,
     /// which then rejects the call.
-    func coordinator(ofPart part: Int) -> UInt32 {
-        host.leader(of: RaftGroupID(topic: GroupsTopic.id, partition: part))?.server ?? own
+    func coordinator(ofGroupsPartition groupsPartition: Int) -> UInt32 {
+        host.leader(of: RaftGroupID(topic: GroupsTopic.id, partition: groupsPartition))?.server ?? ownServer
     }
 
     /// Returns the sequence number for a new import of committed offsets.
@@ -98,7 +98,7 @@ final class MirrorContext {
     // MARK: Timers
 
     /// Schedules an action to run after a delay.
-    func after(_ milliseconds: Int64, _ action: @escaping () -> Void) {
+    func schedule(after milliseconds: Int64, _ action: @escaping () -> Void) {
         timers.append((now + milliseconds, action))
     }
 
@@ -112,7 +112,7 @@ final class MirrorContext {
     }
 
     /// Drops the timers and sources, to break their reference cycles with the node.
-    func abandon() {
+    func dropCallbacks() {
         timers = []
         sources = [:]
     }
@@ -130,24 +130,24 @@ final class MirrorContext {
     func callController<Call: PeerCall>(
         _ call: Call, then completion: @escaping Completion<Call.Response>
     ) {
-        self.call(host.leader(of: .metadata)?.server ?? own, call, then: completion)
+        self.call(host.leader(of: .metadata)?.server ?? ownServer, call, then: completion)
     }
 
     /// Calls `completion` once this server has applied every metadata change that was acknowledged
     /// before the call.
-    func catchUp(then completion: @escaping Completion<Void>) {
-        host.control({ $0.proposals.catchUp(then: $1) }, then: completion)
+    func catchUpWithMetadata(then completion: @escaping Completion<Void>) {
+        host.runOnControlPlane({ $0.proposals.catchUp(then: $1) }, then: completion)
     }
 
     /// Calls `completion` once the servers have applied the metadata changes that this server has
     /// committed.
-    func awaitEffect(then completion: @escaping Completion<Void>) {
-        host.control({ $0.proposals.awaitEffect(then: $1) }, then: completion)
+    func awaitMetadataApplied(then completion: @escaping Completion<Void>) {
+        host.runOnControlPlane({ $0.proposals.awaitEffect(then: $1) }, then: completion)
     }
 
     /// Commits changes of mirrors and mirrored topics to the metadata log.
     func commit(_ actions: [MirrorChange.Action], then completion: @escaping Completion<Void>) {
-        host.control(
+        host.runOnControlPlane(
             { node, done throws(Fault) in try node.mirrors.commit(actions, then: done) },
             then: completion)
     }

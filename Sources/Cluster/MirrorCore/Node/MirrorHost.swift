@@ -25,7 +25,7 @@ package protocol MirrorHost: AnyObject {
     /// Returns the group coordinator for a partition of the internal topic that stores groups.
     ///
     /// The result is `nil` unless that coordinator runs on this server.
-    func coordinator(ofPart part: Int) -> Coordinator?
+    func coordinator(ofGroupsPartition groupsPartition: Int) -> Coordinator?
 
     /// Sends a request to a source cluster that is defined in the settings.
     func send(
@@ -34,10 +34,10 @@ package protocol MirrorHost: AnyObject {
     /// Asks this server's replicas to append batches, or to report their offsets.
     ///
     /// The replicas perform the requests in the order of the calls.
-    func perform(_ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>)
+    func performOnLogs(_ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>)
     func confirmLeadership(of group: RaftGroupID, then completion: @escaping Completion<Void>)
     /// Runs an operation of the control plane.
-    func control(
+    func runOnControlPlane(
         _ operation: @escaping ControlNode.Operation, then completion: @escaping Completion<Void>)
     /// Calls a server, which may be this server.
     func call(

@@ -21,9 +21,9 @@ package final class MirrorNode {
         .mirrorProbe, .mirrorReport, .mirrorRefresh, .importOffsets, .endImports,
     ]
 
-    /// The milliseconds between two calls of ``review()`` while the cluster's state does not
+    /// The milliseconds between two calls of ``applyClusterState()`` while the cluster's state does not
     /// change.
-    private static let reviewInterval: Int64 = 200
+    private static let updateInterval: Int64 = 200
     /// The milliseconds for which a partition must keep failing before it is reported, so that a
     /// leader election causes no report.
     private static let failureReportDelay: Int64 = 3000
@@ -37,33 +37,33 @@ package final class MirrorNode {
 
     private let context: MirrorContext
     /// Passes imported offsets to this server's group coordinators.
-    private let gate: ImportGate
+    private let importHandler: OffsetImportHandler
     private var handlers = PeerHandlers()
     /// The fetcher of each mirror, in the order of the mirrors in the cluster's state.
-    private var fetchers: [(mirror: Mirror, fetcher: Fetcher)] = []
+    private var fetchers: [(mirror: Mirror, fetcher: MirrorFetcher)] = []
     /// The controller's work on mirrors; `nil` unless this server is the controller.
     private var controller: MirrorController?
-    /// When ``review()`` last ran, and which revision of the cluster's state it saw.
-    private var lastReview: (time: Int64, revision: UInt64)?
+    /// When ``applyClusterState()`` last ran, and which revision of the cluster's state it saw.
+    private var lastUpdate: (time: Int64, revision: UInt64)?
 
     /// Creates the node of a server.
     ///
-    /// - Parameter own: This server's number in its cluster.
-    package init(_ host: any MirrorHost, settings: MirrorSettings, own: UInt32, hasPeers: Bool) {
-        context = MirrorContext(host, settings, own: own, hasPeers: hasPeers)
+    /// - Parameter ownServer: This server's number in its cluster.
+    package init(_ host: any MirrorHost, settings: MirrorSettings, ownServer: UInt32, hasPeers: Bool) {
+        context = MirrorContext(host, settings, ownServer: ownServer, hasPeers: hasPeers)
         commands = MirrorCommands(context)
-        gate = ImportGate(context)
-        gate.register(in: &handlers)
-        handlers.add(ProbeCall.self) { [context] call, _, completion in
-            context.source(call.source).metadata(of: [], clusterID: nil) {
+        importHandler = OffsetImportHandler(context)
+        importHandler.register(in: &handlers)
+        handlers.add(ProbeSourceCall.self) { [context] call, _, completion in
+            context.sourceClient(call.source).readMetadata(of: [], clusterID: nil) {
                 completion($0.map { .init(clusterID: $0.clusterID) })
             }
         }
         handlers.add(MirrorReportCall.self) { [unowned self] call, _, completion in
-            report(on: call.topics, then: completion)
+            reportProgress(of: call.topics, then: completion)
         }
-        handlers.add(RefreshCall.self) { [unowned self] call, _, completion in
-            refresh(call, then: completion)
+        handlers.add(RefreshMirrorCall.self) { [unowned self] call, _, completion in
+            handleRefresh(call, then: completion)
         }
     }
 
@@ -79,8 +79,8 @@ package final class MirrorNode {
     package var nextDeadline: Int64? {
         var deadlines = fetchers.compactMap(\.fetcher.wakeTime)
         if let timer = context.nextDeadline { deadlines.append(timer) }
-        if !fetchers.isEmpty, let lastReview {
-            deadlines.append(lastReview.time + Self.reviewInterval)
+        if !fetchers.isEmpty, let lastUpdate {
+            deadlines.append(lastUpdate.time + Self.updateInterval)
         }
         return deadlines.min()
     }
@@ -88,13 +88,13 @@ package final class MirrorNode {
     /// Runs the timers, and begins all work that is due.
     package func endTurn() {
         context.runTimers()
-        if needsReview { review() }
-        for (_, fetcher) in fetchers { fetcher.advance() }
+        if needsUpdate { applyClusterState() }
+        for (_, fetcher) in fetchers { fetcher.beginDueRequests() }
     }
 
     /// Drops all callbacks; the host must not call the node afterwards.
     package func stop() {
-        context.abandon()
+        context.dropCallbacks()
         fetchers = []
         controller = nil
     }
@@ -106,28 +106,28 @@ package final class MirrorNode {
             "the fetchers do not match the mirrors in the cluster's state")
         for (mirror, fetcher) in fetchers {
             precondition(
-                !mirror.isPaused || fetcher.copies.allSatisfy { $0.state == .inactive },
+                !mirror.isPaused || fetcher.copiers.allSatisfy { $0.state == .inactive },
                 "mirror \(mirror.name) is paused, and copies a partition")
             fetcher.checkInvariants()
         }
-        gate.checkInvariants()
+        importHandler.checkInvariants()
     }
 
     // MARK: Following the cluster's state
 
-    /// Whether ``review()`` is due, because the cluster's state has changed or its interval has
+    /// Whether ``applyClusterState()`` is due, because the cluster's state has changed or its interval has
     /// passed.
-    private var needsReview: Bool {
-        guard let lastReview else { return true }
-        return lastReview.revision != context.state.revision
-            || lastReview.time + Self.reviewInterval <= context.now
+    private var needsUpdate: Bool {
+        guard let lastUpdate else { return true }
+        return lastUpdate.revision != context.state.revision
+            || lastUpdate.time + Self.updateInterval <= context.now
     }
 
     /// Updates the fetchers and the controller to match the cluster's state and the current
     /// leaders.
-    private func review() {
+    private func applyClusterState() {
         let state = context.state
-        lastReview = (context.now, state.revision)
+        lastUpdate = (context.now, state.revision)
         let topics = Dictionary(grouping: state.topics.filter { $0.mirror != nil }) {
             $0.mirror?.source ?? ""
         }
@@ -135,7 +135,7 @@ package final class MirrorNode {
             let known = fetchers.first {
                 $0.mirror.name == mirror.name && $0.mirror.clusterID == mirror.clusterID
             }
-            let fetcher = known?.fetcher ?? Fetcher(mirror, context)
+            let fetcher = known?.fetcher ?? MirrorFetcher(mirror, context)
             fetcher.updatePartitions(of: mirror, topics: topics[mirror.name] ?? [])
             return (mirror, fetcher)
         }
@@ -146,15 +146,15 @@ package final class MirrorNode {
     }
 
     /// Handles an operator's request that the controller read a source now.
-    private func refresh(
-        _ call: RefreshCall, then completion: @escaping Completion<RefreshCall.Response>
+    private func handleRefresh(
+        _ call: RefreshMirrorCall, then completion: @escaping Completion<RefreshMirrorCall.Response>
     ) {
         // Confirm leadership first. That proves that no newer controller had begun an offset import
         // before this request arrived.
-        Steps(context.catchUp)
+        Steps(context.catchUpWithMetadata)
             .then { [context] _, next in context.host.confirmLeadership(of: .metadata, then: next) }
             .map { [self] _ throws(Fault) -> MirrorController in
-                review()
+                applyClusterState()
                 guard let controller else { throw Proposals.noController }
                 return controller
             }
@@ -168,27 +168,27 @@ package final class MirrorNode {
         var next = MirrorStats()
         var failures: [String] = []
         for (mirror, fetcher) in fetchers {
-            for copy in fetcher.copies {
-                let failure = copy.failure.flatMap {
+            for copier in fetcher.copiers {
+                let failure = copier.failure.flatMap {
                     context.now - $0.since >= Self.failureReportDelay ? $0.reason : nil
                 }
-                next.add(copy, of: mirror.name, isFailing: failure != nil, at: context.wall)
+                next.add(copier, of: mirror.name, isFailing: failure != nil, at: context.wallTime)
                 if let failure {
                     failures.append(
-                        "mirror \(mirror.name) cannot copy topic \(copy.key.topic): \(failure)")
+                        "mirror \(mirror.name) cannot copy topic \(copier.key.topic): \(failure)")
                 }
             }
         }
-        for note in controller?.notes ?? [] {
-            switch note.finding {
-            case .importAge(let milliseconds): next.importAges.append((note.mirror, milliseconds))
+        for entry in controller?.findings ?? [] {
+            switch entry.finding {
+            case .importAge(let milliseconds): next.importAges.append((entry.mirror, milliseconds))
             case .failure(let reason):
-                failures.append("mirror \(note.mirror) cannot read its source: \(reason)")
-            case .surplus(let topic, _):
+                failures.append("mirror \(entry.mirror) cannot read its source: \(reason)")
+            case .grownAfterPromotion(let topic, _):
                 failures.append(
-                    "mirror \(note.mirror): topic \(topic) is promoted, but still grows at the source"
+                    "mirror \(entry.mirror): topic \(topic) is promoted, but still grows at the source"
                 )
-            case .skipped, .refusedSetting, .groupCount: break
+            case .notCopied, .refusedSetting, .groupCount: break
             }
         }
         next.failures = Array(Set(failures).sorted().prefix(Self.failuresMax))
@@ -204,37 +204,37 @@ package final class MirrorNode {
     /// Reports the progress of the mirrored partitions that this server leads.
     ///
     /// - Parameter topics: The topics to report on; all topics if empty.
-    private func report(on topics: [TopicID], then completion: @escaping Completion<MirrorReport>) {
-        review()
+    private func reportProgress(of topics: [TopicID], then completion: @escaping Completion<MirrorReport>) {
+        applyClusterState()
         let wanted = Set(topics)
-        let copies = fetchers.flatMap(\.fetcher.copies).filter {
+        let copiers = fetchers.flatMap(\.fetcher.copiers).filter {
             wanted.isEmpty || wanted.contains($0.topic.id)
         }
-        let notes = controller?.notes ?? []
-        let steps = copies.map { MirrorStep($0.group) }
-        Steps { [context] next in context.host.perform(steps, then: next) }
+        let findings = controller?.findings ?? []
+        let steps = copiers.map { MirrorStep($0.group) }
+        Steps { [context] next in context.host.performOnLogs(steps, then: next) }
             .map { [self] positions in
-                MirrorReport(rows: rows(for: copies, at: positions), notes: notes)
+                MirrorReport(partitions: progress(for: copiers, at: positions), findings: findings)
             }
             .run(then: completion)
     }
 
     /// Builds the progress report of each partition whose log has returned its offsets.
-    private func rows(for copies: [PartitionCopy], at positions: [MirrorPosition])
-        -> [MirrorReport.Row]
+    private func progress(for copiers: [PartitionCopier], at positions: [MirrorPosition])
+        -> [MirrorReport.PartitionProgress]
     {
         let positions = Dictionary(positions.map { ($0.group, $0) }) { first, _ in first }
-        return copies.compactMap { copy in
-            guard let position = positions[copy.group] else { return nil }
+        return copiers.compactMap { copier in
+            guard let position = positions[copier.group] else { return nil }
             let missed = position.mark?.missed ?? Offset.zero..<Offset.zero
-            return MirrorReport.Row(
-                group: copy.group, term: position.term, start: position.start.rawValue,
+            return MirrorReport.PartitionProgress(
+                group: copier.group, term: position.term, logStartOffset: position.start.rawValue,
                 lastStableOffset: position.lastStableOffset.rawValue,
-                end: position.highWatermark.rawValue,
-                missed: missed.lowerBound.rawValue..<missed.upperBound.rawValue,
-                sourceEnd: copy.clock.sourceEnd?.rawValue,
-                lag: copy.lag(at: context.wall, storedTime: position.caughtUpTime), isSealed: position.isSealed,
-                failure: copy.failure?.reason ?? "")
+                highWatermark: position.highWatermark.rawValue,
+                missedOffsets: missed.lowerBound.rawValue..<missed.upperBound.rawValue,
+                sourceEnd: copier.catchUpTracker.sourceEnd?.rawValue,
+                lag: copier.lag(at: context.wallTime, storedTime: position.caughtUpTime), isSealed: position.isSealed,
+                failure: copier.failure?.reason ?? "")
         }
     }
 }

@@ -20,7 +20,7 @@ package struct MirrorSettings: Sendable, Equatable {
     /// The highest `max.message.bytes` that a mirrored topic copies from the source.
     package var messageBytesLimit = 64 << 20
     /// The milliseconds for which the source's end offsets must not change before a promotion.
-    package var quietTime: Int64 = 5000
+    package var promotionQuietTime: Int64 = 5000
 
     package init() {}
 }

@@ -34,17 +34,17 @@ package struct MirrorStats: Sendable {
     package init() {}
 
     /// Adds a partition to its topic's totals; a topic's partitions must be added consecutively.
-    mutating func add(_ copy: PartitionCopy, of mirror: String, isFailing: Bool, at now: Timestamp)
+    mutating func add(_ copier: PartitionCopier, of mirror: String, isFailing: Bool, at now: Timestamp)
     {
-        if topics.last?.name != copy.key.topic {
-            topics.append(Topic(mirror: mirror, name: copy.key.topic))
+        if topics.last?.name != copier.key.topic {
+            topics.append(Topic(mirror: mirror, name: copier.key.topic))
         }
         let last = topics.count - 1
-        let end = copy.position?.end ?? .zero
-        let lagOffsets = Int64(max(0, (copy.clock.sourceEnd ?? end).distance(from: end)))
+        let end = copier.position?.end ?? .zero
+        let lagOffsets = Int64(max(0, (copier.catchUpTracker.sourceEnd ?? end).distance(from: end)))
         topics[last].lagOffsets += min(lagOffsets, MirroredTopic.gapMax)
-        topics[last].lagMilliseconds = max(topics[last].lagMilliseconds, copy.lag(at: now))
-        if isFailing || copy.lastStop?.holds == true {
+        topics[last].lagMilliseconds = max(topics[last].lagMilliseconds, copier.lag(at: now))
+        if isFailing || copier.lastStop?.holds == true {
             topics[last].stoppedCount += 1
         }
     }

@@ -7,9 +7,9 @@ internal import Faults
 /// Schedules a task that reads from a source cluster, so that its executions never overlap.
 ///
 /// The task runs periodically and on request. Each execution is called a round.
-final class Rounds {
+final class PeriodicTask {
     /// A function that executes the task once, and calls the given completion at the end.
-    typealias Round<Value> = (@escaping Completion<Value>) -> Void
+    typealias Body<Value> = (@escaping Completion<Value>) -> Void
 
     /// The most executions of the task that may be running or waiting.
     private static let queuedMax = 64
@@ -27,10 +27,10 @@ final class Rounds {
     func makeDue() { nextTime = nil }
 
     /// Starts the task if its periodic execution is due and it is not already running.
-    func tick(at now: Int64, every interval: Int64, _ round: @escaping Round<Void>) {
+    func tick(at now: Int64, every interval: Int64, _ body: @escaping Body<Void>) {
         guard queue.isEmpty, now >= nextTime ?? now else { return }
         nextTime = now + interval
-        enqueue(round) { [self] result in
+        enqueue(body) { [self] result in
             failure = result.failure
             guard failure != nil, let scheduled = nextTime else { return }
             nextTime = min(scheduled, now + Self.retryInterval)
@@ -39,13 +39,13 @@ final class Rounds {
 
     /// Runs the task after all executions that were requested earlier.
     func enqueue<Value>(
-        _ round: @escaping Round<Value>, then completion: @escaping Completion<Value>
+        _ body: @escaping Body<Value>, then completion: @escaping Completion<Value>
     ) {
         guard queue.count < Self.queuedMax else {
             return completion(.failure(Fault(.overloaded, "too many requests wait for the source")))
         }
         queue.append { [self] in
-            round { [self] result in
+            body { [self] result in
                 precondition(!queue.isEmpty, "a round has completed twice")
                 queue.removeFirst()
                 queue.first?()

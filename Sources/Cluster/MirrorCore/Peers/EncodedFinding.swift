@@ -3,7 +3,7 @@
 internal import Bytes
 internal import ClusterCore
 
-/// The wire format of a ``MirrorReport/Note``, which is a problem or a statistic of one mirror.
+/// The wire format of a ``MirrorReport/MirrorFinding``, which is a problem or a statistic of one mirror.
 ///
 /// The fields are, in order:
 /// - the kind of finding (u8)
@@ -13,9 +13,9 @@ internal import ClusterCore
 /// - a count or a duration, depending on the kind (i64)
 ///
 /// Every kind has all fields, so that a server can skip the kinds of a later release.
-struct EncodedNote: ByteCodable {
+struct EncodedFinding: ByteCodable {
     private enum Kind: UInt8 {
-        case failure, skipped, refusedSetting, surplus, importAge, groupCount
+        case failure, notCopied, refusedSetting, grownAfterPromotion, importAge, groupCount
     }
 
     private var kind: UInt8
@@ -25,22 +25,22 @@ struct EncodedNote: ByteCodable {
     /// A count or a duration, depending on the kind of finding.
     private var number: Int64 = 0
 
-    init(_ note: MirrorReport.Note) {
-        mirror = note.mirror
-        switch note.finding {
+    init(_ entry: MirrorReport.MirrorFinding) {
+        mirror = entry.mirror
+        switch entry.finding {
         case .failure(let reason):
             kind = Kind.failure.rawValue
             self.reason = reason
-        case .skipped(let topic, let reason):
-            kind = Kind.skipped.rawValue
+        case .notCopied(let topic, let reason):
+            kind = Kind.notCopied.rawValue
             self.topic = topic
             self.reason = reason
         case .refusedSetting(let topic, let reason):
             kind = Kind.refusedSetting.rawValue
             self.topic = topic
             self.reason = reason
-        case .surplus(let topic, let offsetCount):
-            kind = Kind.surplus.rawValue
+        case .grownAfterPromotion(let topic, let offsetCount):
+            kind = Kind.grownAfterPromotion.rawValue
             self.topic = topic
             number = offsetCount
         case .importAge(let milliseconds):
@@ -53,18 +53,18 @@ struct EncodedNote: ByteCodable {
     }
 
     /// The decoded problem or statistic; `nil` if this release does not know its kind.
-    var note: MirrorReport.Note? {
+    var decoded: MirrorReport.MirrorFinding? {
         guard let kind = Kind(rawValue: kind) else { return nil }
         let finding: MirrorReport.Finding =
             switch kind {
             case .failure: .failure(reason: reason)
-            case .skipped: .skipped(topic: topic, reason: reason)
+            case .notCopied: .notCopied(topic: topic, reason: reason)
             case .refusedSetting: .refusedSetting(topic: topic, reason: reason)
-            case .surplus: .surplus(topic: topic, offsetCount: number)
+            case .grownAfterPromotion: .grownAfterPromotion(topic: topic, offsetCount: number)
             case .importAge: .importAge(milliseconds: number)
             case .groupCount: .groupCount(Int(number))
             }
-        return MirrorReport.Note(mirror: mirror, finding: finding)
+        return MirrorReport.MirrorFinding(mirror: mirror, finding: finding)
     }
 
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {

@@ -9,7 +9,7 @@ internal import Records
 /// Asks a server to connect to a source cluster and to return that cluster's id.
 ///
 /// The request is the source's name, as a string. The response is the cluster id, as a string.
-struct ProbeCall: PeerCall {
+struct ProbeSourceCall: PeerCall {
     struct Response: ByteCodable { var clusterID: String }
 
     static let kind = PeerCallKind.mirrorProbe
@@ -18,7 +18,7 @@ struct ProbeCall: PeerCall {
     var source: String
 }
 
-extension ProbeCall {
+extension ProbeSourceCall {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         source = try reader.read()
     }
@@ -26,7 +26,7 @@ extension ProbeCall {
     func append(to bytes: inout [UInt8]) { bytes.write(source) }
 }
 
-extension ProbeCall.Response {
+extension ProbeSourceCall.Response {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         clusterID = try reader.read()
     }
@@ -41,7 +41,7 @@ extension ProbeCall.Response {
 /// - whether to read the topics and their settings (u8, 1 for yes)
 /// - the patterns of the consumer groups whose offsets are imported (list of strings)
 /// - the topics whose offsets are imported (list of topic ids; empty for all topics)
-struct RefreshCall: PeerCall {
+struct RefreshMirrorCall: PeerCall {
     /// The committed offsets that were read from the source.
     ///
     /// The list is empty if the request was limited to certain topics.
@@ -58,7 +58,7 @@ struct RefreshCall: PeerCall {
     var topics: [TopicID] = []
 }
 
-extension RefreshCall {
+extension RefreshMirrorCall {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         mirror = try reader.read()
         readsTopics = try reader.read()
@@ -74,7 +74,7 @@ extension RefreshCall {
     }
 }
 
-extension RefreshCall.Response {
+extension RefreshMirrorCall.Response {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         groups = try reader.read()
     }
@@ -143,29 +143,29 @@ extension GroupOffsets.Entry: ByteCodable {
 /// - the offsets (list of ``GroupOffsets``)
 ///
 /// The response repeats the offsets, each with its error code.
-struct ImportCall: PeerCall {
-    typealias Response = RefreshCall.Response
+struct ImportOffsetsCall: PeerCall {
+    typealias Response = RefreshMirrorCall.Response
 
     static let kind = PeerCallKind.importOffsets
     static let timeout = Duration.seconds(10)
 
     /// The partition of the internal groups topic whose coordinator gets the call.
-    var part: Int
+    var groupsPartition: Int
     /// The import's sequence number, by which a coordinator rejects an outdated import.
     var round: UInt64
     var groups: [GroupOffsets]
 }
 
-extension ImportCall {
+extension ImportOffsetsCall {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        part = Int(try reader.read(UInt8.self))
+        groupsPartition = Int(try reader.read(UInt8.self))
         round = try reader.read()
         groups = try reader.read()
         guard round > 0 else { throw ByteReader.Malformed() }
     }
 
     func append(to bytes: inout [UInt8]) {
-        bytes.write(UInt8(part))
+        bytes.write(UInt8(groupsPartition))
         bytes.write(round)
         bytes.write(groups)
     }
@@ -187,18 +187,18 @@ struct EndImportsCall: PeerCall {
     static let timeout = Duration.seconds(10)
 
     /// The partition of the internal groups topic whose coordinator gets the call.
-    var part: Int
+    var groupsPartition: Int
     var topic: TopicID
 }
 
 extension EndImportsCall {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        part = Int(try reader.read(UInt8.self))
+        groupsPartition = Int(try reader.read(UInt8.self))
         topic = try reader.read()
     }
 
     func append(to bytes: inout [UInt8]) {
-        bytes.write(UInt8(part))
+        bytes.write(UInt8(groupsPartition))
         bytes.write(topic)
     }
 }

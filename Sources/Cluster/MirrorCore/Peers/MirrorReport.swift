@@ -31,7 +31,7 @@ extension MirrorReportCall {
 ///
 /// The controller's report also has the problems and statistics of each mirror.
 ///
-/// It is encoded as a list of ``Row`` and then a list of ``EncodedNote``.
+/// It is encoded as a list of ``PartitionProgress`` and then a list of ``EncodedFinding``.
 struct MirrorReport: ByteCodable {
     /// The progress of one mirrored partition, as its leader reports it.
     ///
@@ -39,18 +39,18 @@ struct MirrorReport: ByteCodable {
     /// - the topic id
     /// - the partition (u32)
     /// - the leader's term (u64)
-    /// - a list of five or six offsets (i64): `start`, `lastStableOffset`, `end`, the two bounds of
-    ///   `missed`, and `sourceEnd` if it is known
+    /// - a list of five or six offsets (i64): `logStartOffset`, `lastStableOffset`, `highWatermark`, the two bounds of
+    ///   `missedOffsets`, and `sourceEnd` if it is known
     /// - the lag in milliseconds (i64)
     /// - whether the mirroring has ended (u8, 1 for yes)
     /// - the failure (string)
-    struct Row: Sendable {
+    struct PartitionProgress: Sendable {
         var group: RaftGroupID
         var term: Term
         /// The local log's start offset, last stable offset and high watermark.
-        var start, lastStableOffset, end: Int64
+        var logStartOffset, lastStableOffset, highWatermark: Int64
         /// The latest range of offsets that the source deleted before they were copied.
-        var missed: Range<Int64>
+        var missedOffsets: Range<Int64>
         /// The source's high watermark in the last fetch response; `nil` before the first fetch.
         var sourceEnd: Int64?
         /// An upper bound of the milliseconds by which the partition is behind its source.
@@ -63,7 +63,7 @@ struct MirrorReport: ByteCodable {
     }
 
     /// A problem or a statistic that the controller reports about one mirror.
-    struct Note: Sendable, Equatable {
+    struct MirrorFinding: Sendable, Equatable {
         var mirror: String
         var finding: Finding
     }
@@ -73,11 +73,11 @@ struct MirrorReport: ByteCodable {
         /// The controller cannot read the source's topics or committed offsets.
         case failure(reason: String)
         /// A topic of the source matches a pattern, but is not copied.
-        case skipped(topic: String, reason: String)
+        case notCopied(topic: String, reason: String)
         /// A topic setting at the source cannot be copied to the local topic.
         case refusedSetting(topic: String, reason: String)
         /// A topic has grown at the source since its promotion.
-        case surplus(topic: String, offsetCount: Int64)
+        case grownAfterPromotion(topic: String, offsetCount: Int64)
         /// The time since the start of the last successful import of committed offsets.
         case importAge(milliseconds: Int64)
         /// The number of consumer groups in the last successful import of committed offsets.
@@ -85,33 +85,33 @@ struct MirrorReport: ByteCodable {
     }
 
     /// The progress of each mirrored partition that the server leads.
-    var rows: [Row] = []
+    var partitions: [PartitionProgress] = []
     /// The problems and statistics of the mirrors; empty unless the server is the controller.
-    var notes: [Note] = []
+    var findings: [MirrorFinding] = []
 }
 
 extension MirrorReport {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        rows = try reader.read()
-        notes = try reader.read([EncodedNote].self).compactMap(\.note)
+        partitions = try reader.read()
+        findings = try reader.read([EncodedFinding].self).compactMap(\.decoded)
     }
 
     func append(to bytes: inout [UInt8]) {
-        bytes.write(rows)
-        bytes.write(notes.map { EncodedNote($0) })
+        bytes.write(partitions)
+        bytes.write(findings.map { EncodedFinding($0) })
     }
 }
 
-extension MirrorReport.Row: ByteCodable {
+extension MirrorReport.PartitionProgress: ByteCodable {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         group = try reader.read()
         term = try reader.read()
         let offsets = try reader.readMirrorOffsets()
         guard offsets.count >= 5, offsets[3] <= offsets[4] else { throw ByteReader.Malformed() }
-        start = offsets[0]
+        logStartOffset = offsets[0]
         lastStableOffset = offsets[1]
-        end = offsets[2]
-        missed = offsets[3]..<offsets[4]
+        highWatermark = offsets[2]
+        missedOffsets = offsets[3]..<offsets[4]
         sourceEnd = offsets.dropFirst(5).first
         lag = try reader.read()
         isSealed = try reader.read()
@@ -119,7 +119,7 @@ extension MirrorReport.Row: ByteCodable {
     }
 
     func append(to bytes: inout [UInt8]) {
-        var offsets = [start, lastStableOffset, end, missed.lowerBound, missed.upperBound]
+        var offsets = [logStartOffset, lastStableOffset, highWatermark, missedOffsets.lowerBound, missedOffsets.upperBound]
         if let sourceEnd { offsets.append(sourceEnd) }
 
         bytes.write(group)

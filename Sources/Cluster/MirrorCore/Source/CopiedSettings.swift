@@ -77,7 +77,7 @@ struct CopiedSettings {
     /// Reads the settings of topics from the source, and passes one result per topic to
     /// `completion`.
     static func read(
-        of topics: [String], from source: SourceCluster, at broker: SourceAddress?,
+        of topics: [String], from source: SourceClient, at broker: SourceAddress?,
         messageBytesLimit: Int,
         then completion: @escaping Completion<[Result<CopiedSettings, Fault>]>
     ) {

@@ -10,9 +10,9 @@ internal import Records
 /// The client that sends Kafka requests to a source cluster.
 ///
 /// Every request has a version that Kafka 2.1 supports.
-final class SourceCluster {
+final class SourceClient {
     /// The timestamps with which ListOffsets asks for a partition's earliest and latest offsets.
-    enum End: Int64 {
+    enum OffsetSpec: Int64 {
         case earliest = -2
         case latest = -1
     }
@@ -42,7 +42,7 @@ final class SourceCluster {
     /// A counter that sends each Metadata request to a different broker.
     ///
     /// Always asking the same broker is unsafe: an isolated broker has stale metadata.
-    private var rotation = 0
+    private var metadataRequestCount = 0
 
     init(_ name: String, _ context: MirrorContext) {
         self.name = name
@@ -52,14 +52,14 @@ final class SourceCluster {
     // MARK: Sending
 
     /// Sends a request, and passes the decoded response and its bytes to `completion`.
-    func exchange<Response: KafkaMessage>(
+    func sendKeepingRawResponse<Response: KafkaMessage>(
         _ request: SourceRequest, then completion: @escaping Completion<(Response, SourceResponse)>
     ) {
         guard context.settings.sources[name] != nil else {
             let fault = Fault(
                 .invalidSetting, "the source \(TopicName.quoted(name)) is not defined",
                 hint: "Set mirror.sources.NAME.bootstrap on all servers.")
-            return context.after(0) { completion(.failure(fault)) }
+            return context.schedule(after: 0) { completion(.failure(fault)) }
         }
         Steps { [context, name] next in context.host.send(request, to: name, then: next) }
             .map { raw throws(Fault) -> (Response, SourceResponse) in
@@ -71,7 +71,7 @@ final class SourceCluster {
     func send<Response: KafkaMessage>(
         _ request: SourceRequest, then completion: @escaping Completion<Response>
     ) {
-        exchange(request) { completion($0.map(\.0)) }
+        sendKeepingRawResponse(request) { completion($0.map(\.0)) }
     }
 
     private static func decode<Response: KafkaMessage>(_ response: SourceResponse, of key: ApiKey)
@@ -96,7 +96,7 @@ final class SourceCluster {
     /// - Parameters:
     ///   - topics: The topics to read; `nil` for all topics.
     ///   - clusterID: The id that the source must have. If `nil`, only the bootstrap servers are asked.
-    func metadata(
+    func readMetadata(
         of topics: [String]?, clusterID: String?,
         then completion: @escaping Completion<SourceMetadata>
     ) {
@@ -108,12 +108,12 @@ final class SourceCluster {
         }
         request.allowAutoTopicCreation = false
         request.includeTopicAuthorizedOperations = topics == nil
-        rotation += 1
+        metadataRequestCount += 1
         let known = clusterID == nil ? [] : brokers
         // Try a known broker, then the bootstrap servers (`nil`), then another known broker.
         var candidates: [SourceAddress?] = [nil]
-        if known.count > 0 { candidates.insert(known[rotation % known.count], at: 0) }
-        if known.count > 1 { candidates.append(known[(rotation + 1) % known.count]) }
+        if known.count > 0 { candidates.insert(known[metadataRequestCount % known.count], at: 0) }
+        if known.count > 1 { candidates.append(known[(metadataRequestCount + 1) % known.count]) }
         send(request, toFirstOf: candidates, clusterID: clusterID, then: completion)
     }
 
@@ -156,8 +156,8 @@ final class SourceCluster {
     // MARK: Requests to leaders
 
     /// Reads the earliest or the latest offset of each partition.
-    func offsets(
-        at end: End, of partitions: [SourcePartition],
+    func listOffsets(
+        at spec: OffsetSpec, of partitions: [SourcePartition],
         then resume: @escaping ([Result<Offset, Fault>]) -> Void
     ) {
         askLeaders(of: partitions, then: resume) { [self] address, indices, completion in
@@ -170,7 +170,7 @@ final class SourceCluster {
                 topic.partitions = partitions.map { partition in
                     var item = ListOffsetsRequest.ListOffsetsPartition()
                     item.partitionIndex = partition.key.partition
-                    item.timestamp = end.rawValue
+                    item.timestamp = spec.rawValue
                     item.currentLeaderEpoch = partition.leader?.epoch ?? Self.unknownLeaderEpoch
                     return item
                 }
@@ -198,8 +198,8 @@ final class SourceCluster {
     ///
     /// A leader that lacks the given epoch answers for the highest epoch below it. A result is
     /// `nil` if the leader does not know where the epoch ends.
-    func ends(
-        ofEpochs epochs: [Int32], in partitions: [SourcePartition],
+    func readEpochEnds(
+        of epochs: [Int32], in partitions: [SourcePartition],
         then resume: @escaping ([Result<EpochEnd?, Fault>]) -> Void
     ) {
         precondition(epochs.count == partitions.count, "each partition needs one epoch")

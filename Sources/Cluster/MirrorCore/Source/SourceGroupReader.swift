@@ -8,18 +8,18 @@ internal import KafkaProtocol
 internal import Records
 
 /// Reads the consumer groups of a source cluster, with their committed offsets and members.
-struct SourceGroups {
+struct SourceGroupReader {
     /// A consumer group at the source, and the broker that coordinates it.
     struct Group {
         var id: String
         var coordinator: SourceAddress
 
         /// The words that name the group in an error message.
-        var subject: String { "group \(TopicName.quoted(id))" }
+        var displayName: String { "group \(TopicName.quoted(id))" }
     }
 
     /// A consumer group's committed offset in one partition, or the error of reading it.
-    struct Commit {
+    struct FetchedOffset {
         var partition: TopicPartition
         var offset: Result<Offset, Fault>
         var metadata: String
@@ -28,16 +28,16 @@ struct SourceGroups {
     /// The longest metadata string of a committed offset that a coordinator may store, in bytes.
     private static let metadataSizeMax = 32_767
 
-    let source: SourceCluster
+    let source: SourceClient
     let metadata: SourceMetadata
 
     /// Lists the consumer groups that match patterns, sorted by id.
     ///
     /// - Parameter resume: Gets the groups, and the fault of the first broker that could not list its groups.
-    func list(matching patterns: [String], then resume: @escaping ([Group], Fault?) -> Void) {
+    func listGroups(matching patterns: [String], then resume: @escaping ([Group], Fault?) -> Void) {
         guard !patterns.isEmpty else { return resume([], nil) }
         gather(metadata.brokers) { address, done in
-            list(at: address, matching: patterns, then: done)
+            listGroups(at: address, matching: patterns, then: done)
         } then: { results in
             // Compare ids by their bytes: `String` treats some different ids as equal.
             var seen: Set<[UInt8]> = []
@@ -48,7 +48,7 @@ struct SourceGroups {
         }
     }
 
-    private func list(
+    private func listGroups(
         at address: SourceAddress, matching patterns: [String],
         then completion: @escaping Completion<[Group]>
     ) {
@@ -75,8 +75,8 @@ struct SourceGroups {
     /// Reads a consumer group's committed offsets in the given topics.
     ///
     /// If an open transaction is changing a partition's offset, that partition's result is a fault.
-    func offsets(
-        of group: Group, in topics: Set<String>, then completion: @escaping Completion<[Commit]>
+    func fetchOffsets(
+        of group: Group, in topics: Set<String>, then completion: @escaping Completion<[FetchedOffset]>
     ) {
         var fetch = OffsetFetchRequest()
         fetch.groupId = group.id
@@ -84,10 +84,10 @@ struct SourceGroups {
         fetch.requireStable = true
         let request = SourceRequest(fetch, .offsetFetch, 2...7, to: group.coordinator)
         Steps<OffsetFetchResponse> { next in source.send(request, then: next) }
-            .map { response throws(Fault) -> [Commit] in
-                try Self.check(response.errorCode, about: group.subject)
+            .map { response throws(Fault) -> [FetchedOffset] in
+                try Self.check(response.errorCode, about: group.displayName)
                 let commits = response.topics.filter { topics.contains($0.name) }.flatMap { topic in
-                    topic.partitions.compactMap { Self.commit($0, in: topic.name, of: group) }
+                    topic.partitions.compactMap { Self.fetchedOffset($0, in: topic.name, of: group) }
                 }
                 var seen: Set<TopicPartition> = []
                 return commits.filter { seen.insert($0.partition).inserted }
@@ -96,19 +96,19 @@ struct SourceGroups {
     }
 
     /// Converts one partition of an OffsetFetch response; `nil` if it has no committed offset.
-    private static func commit(
+    private static func fetchedOffset(
         _ row: OffsetFetchResponse.OffsetFetchResponsePartition, in topic: String, of group: Group
-    ) -> Commit? {
+    ) -> FetchedOffset? {
         guard row.errorCode != .none || row.committedOffset >= 0 else { return nil }
-        var commit = Commit(
+        var commit = FetchedOffset(
             partition: TopicPartition(topic: topic, partition: row.partitionIndex),
             offset: .success(Offset(row.committedOffset)), metadata: row.metadata ?? "")
         if row.errorCode != .none {
             commit.offset = .failure(
-                Fault(source: row.errorCode, about: group.subject, needing: "Describe"))
+                Fault(source: row.errorCode, about: group.displayName, needing: "Describe"))
         } else if commit.metadata.utf8.count > metadataSizeMax {
             commit.offset = .failure(
-                Fault(.invalidArgument, "the metadata of \(group.subject) is too large"))
+                Fault(.invalidArgument, "the metadata of \(group.displayName) is too large"))
         }
         return commit
     }
@@ -118,11 +118,11 @@ struct SourceGroups {
     /// Finds the consumer groups that still consume any of the given topics at the source.
     ///
     /// Only groups whose ids match the patterns are examined.
-    func consumers(
-        of topics: Set<String>, matching patterns: [String],
+    func findActiveGroups(
+        consuming topics: Set<String>, matching patterns: [String],
         then completion: @escaping Completion<[(group: Group, topic: String)]>
     ) {
-        list(matching: patterns) { groups, fault in
+        listGroups(matching: patterns) { groups, fault in
             if let fault { return completion(.failure(fault)) }
             gather(groups, run: self.topics(consumedBy:then:)) { results in
                 completion(
@@ -151,7 +151,7 @@ struct SourceGroups {
             guard row.errorCode == .none else {
                 return completion(
                     .failure(
-                        Fault(source: row.errorCode, about: group.subject, needing: "Describe")))
+                        Fault(source: row.errorCode, about: group.displayName, needing: "Describe")))
             }
             let names = row.members.flatMap { member in
                 member.subscribedTopicNames
@@ -180,12 +180,12 @@ struct SourceGroups {
         then completion: @escaping Completion<Set<String>>
     ) throws(Fault) {
         try Self.check(
-            response.groups.first?.errorCode ?? .unknownServerError, about: group.subject)
+            response.groups.first?.errorCode ?? .unknownServerError, about: group.displayName)
         var names: Set<String> = []
         for member in response.groups[0].members {
             // During a rebalance Kafka shows no subscriptions, so use the topics with committed offsets.
             guard let subscription = ConsumerSubscription(member.memberMetadata) else {
-                return offsets(of: group, in: Set(metadata.topics.map(\.name))) { result in
+                return fetchOffsets(of: group, in: Set(metadata.topics.map(\.name))) { result in
                     completion(result.map { Set($0.map(\.partition.topic)) })
                 }
             }

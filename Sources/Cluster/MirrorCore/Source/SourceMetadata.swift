@@ -84,7 +84,7 @@ struct SourceMetadata {
             throw Fault(
                 source: found?.error ?? .unknownTopicOrPartition, about: "topic \(topic.name)")
         }
-        guard !hasRecreated(topic) else {
+        guard !wasRecreated(topic) else {
             throw Fault(
                 .dataLoss, "\(topic.name): \(Self.recreatedReason)",
                 hint: "Delete the topic here to copy it again, or promote it with --force.")
@@ -97,7 +97,7 @@ struct SourceMetadata {
     /// Whether the source has deleted and recreated a topic.
     ///
     /// A recreated topic has a different topic id than the topic that was copied.
-    func hasRecreated(_ topic: ClusterState.Topic) -> Bool {
+    func wasRecreated(_ topic: ClusterState.Topic) -> Bool {
         guard let id = self[topic.name]?.id, let known = topic.sourceTopicID else {
             return false
         }

@@ -56,11 +56,11 @@ package struct SourceResponse: Sendable {
     /// The response's reservation in the server's memory budget.
     ///
     /// It is twice the response's size, because batches are copied out of the response.
-    package var claim: (any Sendable)?
+    package var memoryReservation: (any Sendable)?
 
-    package init(version: Int16, bytes: [UInt8], claim: (any Sendable)? = nil) {
+    package init(version: Int16, bytes: [UInt8], memoryReservation: (any Sendable)? = nil) {
         self.version = version
         self.bytes = bytes
-        self.claim = claim
+        self.memoryReservation = memoryReservation
     }
 }

@@ -8,7 +8,7 @@ internal import KafkaProtocol
 /// The result of reading a mirror's topics at the source.
 ///
 /// Each topic comes with the settings to copy, or with the reason why it cannot be copied.
-struct TopicSurvey {
+struct SourceTopicListing {
     /// One topic of the source that the mirror covers.
     struct Entry {
         var sourceTopic: SourceMetadata.Topic
@@ -25,17 +25,17 @@ struct TopicSurvey {
     /// Reads the topics that match the mirror's patterns or are already being copied.
     static func read(
         for mirror: Mirror, in context: MirrorContext,
-        then completion: @escaping Completion<TopicSurvey>
+        then completion: @escaping Completion<SourceTopicListing>
     ) {
-        let source = context.source(mirror.name)
-        Steps { next in source.metadata(of: nil, clusterID: mirror.clusterID, then: next) }
+        let source = context.sourceClient(mirror.name)
+        Steps { next in source.readMetadata(of: nil, clusterID: mirror.clusterID, then: next) }
             .then { metadata, next in readSettings(for: mirror, metadata, in: context, then: next) }
             .run(then: completion)
     }
 
     private static func readSettings(
         for mirror: Mirror, _ metadata: SourceMetadata, in context: MirrorContext,
-        then completion: @escaping Completion<TopicSurvey>
+        then completion: @escaping Completion<SourceTopicListing>
     ) {
         let state = context.state
         let wanted = metadata.topics.filter { sourceTopic in
@@ -46,23 +46,23 @@ struct TopicSurvey {
         }
         Steps { next in
             CopiedSettings.read(
-                of: wanted.map(\.name), from: context.source(mirror.name), at: metadata.responder,
+                of: wanted.map(\.name), from: context.sourceClient(mirror.name), at: metadata.responder,
                 messageBytesLimit: context.settings.messageBytesLimit, then: next)
         }
-        .map { settings -> TopicSurvey in
+        .map { settings -> SourceTopicListing in
             let entries = zip(wanted, settings).map { sourceTopic, settings in
-                let obstacle = obstacle(to: sourceTopic, of: mirror, in: state, metadata)
+                let reason = reasonNotToCopy(sourceTopic, of: mirror, in: state, metadata)
                 return Entry(
-                    sourceTopic: sourceTopic, settings: obstacle.map { .failure($0) } ?? settings)
+                    sourceTopic: sourceTopic, settings: reason.map { .failure($0) } ?? settings)
             }
-            return TopicSurvey(metadata: metadata, entries: entries)
+            return SourceTopicListing(metadata: metadata, entries: entries)
         }
         .run(then: completion)
     }
 
     /// Returns the reason why a source topic cannot be copied; `nil` if it can be copied.
-    private static func obstacle(
-        to sourceTopic: SourceMetadata.Topic, of mirror: Mirror, in state: ClusterState,
+    private static func reasonNotToCopy(
+        _ sourceTopic: SourceMetadata.Topic, of mirror: Mirror, in state: ClusterState,
         _ metadata: SourceMetadata
     ) -> Fault? {
         guard sourceTopic.error == .none else {
@@ -72,7 +72,7 @@ struct TopicSurvey {
             guard known.mirror?.source == mirror.name else {
                 return Fault(.topicExists, "a topic with this name exists here")
             }
-            guard !metadata.hasRecreated(known) else {
+            guard !metadata.wasRecreated(known) else {
                 return Fault(.dataLoss, SourceMetadata.recreatedReason)
             }
         }

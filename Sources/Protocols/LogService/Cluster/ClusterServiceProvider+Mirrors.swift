@@ -65,7 +65,7 @@ extension ClusterServiceProvider {
             let accepts = request.message.accept
             let change = AuditChange("resume mirror \(name)" + (accepts ? ", accept losses" : ""))
             try await broker(for: change, request.metadata, context)
-                .operateMirrors { $0.resume(name, accepts: accepts, then: $1) }
+                .operateMirrors { $0.resume(name, acceptsLoss: accepts, then: $1) }
             return Cordwood_V1_ResumeMirrorResponse()
         }
     }
@@ -97,7 +97,7 @@ extension ClusterServiceProvider {
             let groups = request.message.groups
             let change = AuditChange("sync mirror \(name)" + Self.clause("for groups", groups))
             let synced = try await broker(for: change, request.metadata, context)
-                .operateMirrors { $0.sync(name, groups: groups, then: $1) }
+                .operateMirrors { $0.importOffsets(name, groups: groups, then: $1) }
             return Cordwood_V1_SyncMirrorResponse(synced)
         }
     }
@@ -126,7 +126,7 @@ extension ClusterServiceProvider {
         try await answer {
             let name = request.message.name
             let rules = try await broker(for: .alter, request.metadata, context)
-                .operateMirrors { $0.rules(of: name, then: $1) }
+                .operateMirrors { $0.readAccessRules(of: name, then: $1) }
             return Cordwood_V1_ListMirrorRulesResponse(rules)
         }
     }

@@ -32,7 +32,7 @@ extension Cordwood_V1_AddMirrorResponse {
                 $0.partitions = Int32(clamping: topic.partitionCount)
                 if let count = topic.offsetCount { $0.offsets = count }
                 if let bytes = topic.bytes { $0.bytes = bytes }
-                if let obstacle = topic.obstacle { $0.obstacle = obstacle }
+                if let obstacle = topic.skipReason { $0.obstacle = obstacle }
             }
         }
         groups = plan.groups.map { group in
@@ -93,7 +93,7 @@ extension Cordwood_V1_MirrorPartition {
 }
 
 extension Cordwood_V1_SyncMirrorResponse {
-    init(_ synced: MirrorCommands.Synced) {
+    init(_ synced: MirrorCommands.OffsetImportResult) {
         self.init()
         activeGroups = synced.activeGroups
         offsets = synced.offsets.map { entry in
@@ -109,7 +109,7 @@ extension Cordwood_V1_SyncMirrorResponse {
 }
 
 extension Cordwood_V1_ListMirrorRulesResponse {
-    init(_ found: MirrorCommands.Rules) {
+    init(_ found: MirrorCommands.SourceAccessRules) {
         self.init()
         refused = found.refused
         rules = found.rules.map { rule in

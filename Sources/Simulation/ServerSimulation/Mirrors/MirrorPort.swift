@@ -27,11 +27,11 @@ final class MirrorPort: MirrorHost, SimulatedNodeHost {
         var source = MirrorSettings.Source()
         source.topicInterval = 2000
         source.offsetInterval = 700
-        settings.quietTime = 300
+        settings.promotionQuietTime = 300
         source.fetchBytes = process.random.pick([200, 1 << 20])
         // A cluster that was restored from this one lacks the source.
         if process.world.mirror != nil { settings.sources = [SimulatedSource.name: source] }
-        node = MirrorNode(self, settings: settings, own: process.number, hasPeers: process.hasPeers)
+        node = MirrorNode(self, settings: settings, ownServer: process.number, hasPeers: process.hasPeers)
     }
 
     /// Passes the node to a step in a later turn.
@@ -81,7 +81,7 @@ final class MirrorPort: MirrorHost, SimulatedNodeHost {
         process.control.node?.view.leader(of: group)
     }
 
-    func coordinator(ofPart part: Int) -> Coordinator? {
+    func coordinator(ofGroupsPartition part: Int) -> Coordinator? {
         let log =
             process.hasPeers ? RaftGroupID(topic: GroupsTopic.id, partition: part) : .consumerGroups
         guard let term = process.coordinators.term(serving: log) else { return nil }
@@ -103,7 +103,7 @@ final class MirrorPort: MirrorHost, SimulatedNodeHost {
         process.world.mirror?.brokers.send(request, then: thread.returning(completion))
     }
 
-    func perform(_ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>) {
+    func performOnLogs(_ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>) {
         process.shards.ask(
             .mirror(steps), then: thread.returning { completion($0.map(\.mirrored)) })
     }
@@ -113,7 +113,7 @@ final class MirrorPort: MirrorHost, SimulatedNodeHost {
             of: group, then: thread.returning { completion($0.map { _ in }) })
     }
 
-    func control(
+    func runOnControlPlane(
         _ operation: @escaping ControlNode.Operation, then completion: @escaping Completion<Void>
     ) {
         let finish = thread.returning(completion)

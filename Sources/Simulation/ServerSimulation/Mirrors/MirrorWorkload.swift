@@ -85,9 +85,9 @@ final class MirrorWorkload {
         case 0: command("pause") { $0.pause(name, then: $1) }
         case 1...3:
             command("resume") { [accepts = random.happens(percent: 50)] in
-                $0.resume(name, accepts: accepts, then: $1)
+                $0.resume(name, acceptsLoss: accepts, then: $1)
             }
-        case 4: command("sync") { $0.sync(name, groups: ["s0"], then: $1) }
+        case 4: command("sync") { $0.importOffsets(name, groups: ["s0"], then: $1) }
         case 5: commit(in: topic)
         case 6: configure(topic)
         case 7 where topic.mirror?.stops.contains(where: \.holds) == true:
@@ -200,7 +200,7 @@ final class MirrorWorkload {
         wait("after the faults") { [self] () throws(Convergence.Difference) in
             if state.mirrors.isEmpty { add() }
             if state.mirrors.first?.isPaused == true {
-                command("resume") { $0.resume(SimulatedSource.name, accepts: false, then: $1) }
+                command("resume") { $0.resume(SimulatedSource.name, acceptsLoss: false, then: $1) }
             }
             try ledger.checkCaughtUp()
         }

@@ -6,13 +6,13 @@ import Testing
 @testable import MirrorCore
 
 @Suite("The catch-up clock of a mirrored partition")
-struct CatchUpClockTests {
-    private var clock = CatchUpClock()
+struct CatchUpTrackerTests {
+    private var tracker = CatchUpTracker()
 
     private mutating func time(sourceEnd: Int64, end: Int64, at now: Int64) -> Int64? {
-        clock.observe(sourceEnd: Offset(sourceEnd), at: Timestamp(milliseconds: now))
-        clock.observe(logEnd: Offset(end))
-        return clock.time?.rawValue
+        tracker.observe(sourceEnd: Offset(sourceEnd), at: Timestamp(milliseconds: now))
+        tracker.observe(logEnd: Offset(end))
+        return tracker.caughtUpTime?.rawValue
     }
 
     @Test("a mirror is caught up to time T once it has every record that the source had at time T")
@@ -28,7 +28,7 @@ struct CatchUpClockTests {
     mutating func idle() {
         #expect(time(sourceEnd: 0, end: 0, at: 100) == 100)
         #expect(time(sourceEnd: 0, end: 0, at: 200) == 200)
-        clock.raise(to: Timestamp(milliseconds: 150))
-        #expect(clock.time?.rawValue == 200)
+        tracker.markCaughtUp(at: Timestamp(milliseconds: 150))
+        #expect(tracker.caughtUpTime?.rawValue == 200)
     }
 }

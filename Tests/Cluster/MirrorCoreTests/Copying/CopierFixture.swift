@@ -8,8 +8,8 @@ import Replication
 @testable import HostCore
 @testable import MirrorCore
 
-/// A ``PartitionCopy`` whose local log and source are played by the test.
-final class CopyFixture {
+/// A ``PartitionCopier`` whose local log and source are played by the test.
+final class CopierFixture {
     /// An input of the state machine.
     enum Input {
         case resume, pause, fail
@@ -27,7 +27,7 @@ final class CopyFixture {
 
     static let leader = SourceMetadata.Leader(address: .init(host: "b", port: 9), epoch: 5)
 
-    let copy: PartitionCopy
+    let copier: PartitionCopier
     private(set) var now: Int64 = 0
     private let topic: ClusterState.Topic
 
@@ -42,26 +42,26 @@ final class CopyFixture {
         cluster.apply(ClusterEvent(mirror: .add(mirror, producerIDGap: 1)))
         cluster.apply(ClusterEvent(mirror: .create(mirrored, creation)))
         topic = cluster.topics[0]
-        copy = PartitionCopy(0, of: topic, term: Term(1), at: Timestamp(milliseconds: 0))
+        copier = PartitionCopier(0, of: topic, term: Term(1), at: Timestamp(milliseconds: 0))
         apply(inputs)
     }
 
     /// The state in words, such as "fetchable at 10".
     var state: String {
-        switch copy.state {
+        switch copier.state {
         case .fetchable(let cursor): "fetchable at \(cursor.fetchOffset)"
         case .fetching(let cursor): "fetching at \(cursor.fetchOffset)"
         case .stopping(let stop): "stopping at \(stop.offset), \(stop.kind)"
-        default: "\(copy.state)"
+        default: "\(copier.state)"
         }
     }
 
     /// Begins the next write and describes it, such as "append 10..<12".
     func nextWrite() -> String {
-        switch copy.beginWrite() {
+        switch copier.beginWrite() {
         case nil: return "none"
-        case .proposal(let stop): return "propose \(stop.kind) at \(stop.offset)"
-        case .step(let step):
+        case .stopProposal(let stop): return "propose \(stop.kind) at \(stop.offset)"
+        case .logRequest(let step):
             guard let append = step.append else { return "read position" }
             let padding = append.padEnd > .zero ? ["padding to \(append.padEnd)"] : []
             return (["append"] + padding + append.batches.map { "\($0.offsets)" })
@@ -73,7 +73,7 @@ final class CopyFixture {
     func apply(_ inputs: [Input]) {
         for input in inputs {
             apply(input)
-            copy.checkInvariants()
+            copier.checkInvariants()
         }
     }
 
@@ -82,7 +82,7 @@ final class CopyFixture {
         -> MirrorPosition
     {
         MirrorPosition(
-            group: copy.group, term: Term(1), start: .zero, lastStableOffset: .zero,
+            group: copier.group, term: Term(1), start: .zero, lastStableOffset: .zero,
             highWatermark: Offset(committed ?? end), end: Offset(end),
             mark: end == 0 ? nil : MirrorMark(caughtUp: Timestamp(milliseconds: 0)),
             isSealed: false, hasOpenTransaction: false, obstacle: obstacle, takenCount: taken)
@@ -90,35 +90,35 @@ final class CopyFixture {
 
     private func apply(_ input: Input) {
         switch input {
-        case .resume: copy.update(topic: topic, tombstoneRetention: 60_000, isPaused: false)
-        case .pause: copy.update(topic: topic, tombstoneRetention: 60_000, isPaused: true)
-        case .fail: copy.fail("failed", at: now)
+        case .resume: copier.update(topic: topic, tombstoneRetention: 60_000, isPaused: false)
+        case .pause: copier.update(topic: topic, tombstoneRetention: 60_000, isPaused: true)
+        case .fail: copier.failAttempt("failed", at: now)
         case .step(let end, let committed, let taken, let obstacle):
-            _ = copy.beginWrite()
+            _ = copier.beginWrite()
             let found = position(end: end, committed: committed, taken: taken, obstacle: obstacle)
-            copy.endStep(with: found, at: now)
+            copier.endLogRequest(with: found, at: now)
         case .loseLeadership:
-            _ = copy.beginWrite()
-            copy.endStep(with: nil, at: now)
-        case .beginCheck: copy.beginHistoryCheck()
-        case .diverge: copy.stopAsDiverged("diverged")
+            _ = copier.beginWrite()
+            copier.endLogRequest(with: nil, at: now)
+        case .beginCheck: copier.beginDivergenceCheck()
+        case .diverge: copier.stopAsDiverged("diverged")
         case .endCheck(let start):
-            copy.endHistoryCheck(leader: Self.leader, sourceStart: Offset(start))
-        case .beginFetch: _ = copy.beginFetch()
-        case .endFetch: copy.endFetch()
-        case .outOfRange: copy.handleOffsetOutOfRange(at: now)
+            copier.endDivergenceCheck(leader: Self.leader, sourceStart: Offset(start))
+        case .beginFetch: _ = copier.beginFetch()
+        case .endFetch: copier.endFetch()
+        case .outOfRange: copier.handleOffsetOutOfRange(at: now)
         case .fetch(let batches, let start): fetch(batches, sourceStart: start)
         case .wait(let milliseconds): now += milliseconds
         }
     }
 
     private func fetch(_ batches: [TestBatch], sourceStart: Int64) {
-        _ = copy.beginFetch()
-        copy.endFetch()
+        _ = copier.beginFetch()
+        copier.endFetch()
         let time = NodeTime(wall: Timestamp(milliseconds: now), milliseconds: now)
         _ = batches.flatMap(\.bytes).withUnsafeBytes {
-            copy.enqueue(
-                $0, bounds: Offset(sourceStart)..<Offset(100), claim: nil, countMax: .max,
+            copier.enqueueRecords(
+                $0, bounds: Offset(sourceStart)..<Offset(100), memoryReservation: nil, countMax: .max,
                 sendTime: time.wall, at: time)
         }
     }

@@ -23,7 +23,7 @@ struct FetchedRecordsTests {
         #expect(found.batches.map(\.offsets.lowerBound.rawValue) == [10, 20])
         #expect(found.batches.map(\.epoch) == [5, -1])
         #expect(found.batches.first?.buffer.map { Array($0.bytes) } == first)
-        #expect(found.end == Offset(22) && found.flaw == nil)
+        #expect(found.end == Offset(22) && found.rejection == nil)
     }
 
     @Test("a partial batch at the end of a fetch response is ignored")
@@ -31,13 +31,13 @@ struct FetchedRecordsTests {
         let second = TestBatch(base: 12).bytes
         for count in second.indices {
             let found = read(first + second[..<count])
-            #expect(found.end == Offset(12) && found.flaw == nil)
+            #expect(found.end == Offset(12) && found.rejection == nil)
         }
     }
 
     @Test("a fetched batch is rejected if the local log ends in the middle of that batch")
     func straddling() {
-        #expect(read(TestBatch(base: 9).bytes).flaw == .straddles(Offset(9)..<Offset(11)))
+        #expect(read(TestBatch(base: 9).bytes).rejection == .straddlesLogEnd(Offset(9)..<Offset(11)))
     }
 
     @Test("a mirror copies empty batches and unknown control batches as gaps in the offsets")
@@ -59,7 +59,7 @@ struct FetchedRecordsTests {
     func compacted() {
         for batch in [TestBatch(base: 13), TestBatch(base: 12, count: 1)] {
             #expect(
-                read(first + batch.bytes, allowsCompaction: false).flaw == .compacted(Offset(12)))
+                read(first + batch.bytes, allowsCompaction: false).rejection == .compacted(Offset(12)))
             #expect(read(first + batch.bytes).batches.count == 2)
         }
     }
@@ -79,8 +79,8 @@ struct FetchedRecordsTests {
         for bytes in batches.map(\.bytes) + [damaged] {
             let found = read(first + bytes)
             #expect(found.end == Offset(12))
-            guard case .invalid(let reason)? = found.flaw else {
-                Issue.record("\(bytes) has the flaw \(String(describing: found.flaw))")
+            guard case .invalid(let reason)? = found.rejection else {
+                Issue.record("\(bytes) has the flaw \(String(describing: found.rejection))")
                 continue
             }
             #expect(reason.split(separator: " ").contains("12"))

@@ -5,8 +5,8 @@ import Testing
 @testable import MirrorCore
 
 @Suite("The state machine that copies a partition")
-struct PartitionCopyTests {
-    private typealias Input = CopyFixture.Input
+struct PartitionCopierTests {
+    private typealias Input = CopierFixture.Input
 
     // The inputs that lead to each state, for a log that ends at offset 10.
     private var located: [Input] { [.resume, .step(end: 10)] }
@@ -18,8 +18,8 @@ struct PartitionCopyTests {
     /// An append of which the log takes nothing.
     private var refused: Input { .step(end: 10, taken: 0) }
 
-    private func after(_ first: [Input], _ more: Input...) -> CopyFixture {
-        CopyFixture(first + more)
+    private func after(_ first: [Input], _ more: Input...) -> CopierFixture {
+        CopierFixture(first + more)
     }
 
     // MARK: States
@@ -194,7 +194,7 @@ struct PartitionCopyTests {
         let fixture = after(queued)
         _ = fixture.nextWrite()
         fixture.apply([.fail])
-        fixture.copy.endStep(with: fixture.position(end: 14, taken: 2), at: 0)
+        fixture.copier.endLogRequest(with: fixture.position(end: 14, taken: 2), at: 0)
         #expect(fixture.state == "readingPosition")
     }
 
@@ -203,30 +203,30 @@ struct PartitionCopyTests {
     @Test("the backoff after repeated mirroring failures doubles from 50 ms up to 5 s")
     func backoff() {
         let pauses = (1...9).map {
-            after([.resume] + Array(repeating: .fail, count: $0)).copy.nextWriteTime
+            after([.resume] + Array(repeating: .fail, count: $0)).copier.nextWriteTime
         }
         #expect(pauses == [50, 100, 200, 400, 800, 1600, 3200, 5000, 5000])
     }
 
     @Test("a mirroring failure is reported until an append to the local log succeeds")
     func recovery() {
-        #expect(after([.resume, .fail] + queued).copy.failure?.reason == "failed")
-        #expect(after([.resume, .fail] + queued, .step(end: 14, taken: 2)).copy.failure == nil)
+        #expect(after([.resume, .fail] + queued).copier.failure?.reason == "failed")
+        #expect(after([.resume, .fail] + queued, .step(end: 14, taken: 2)).copier.failure == nil)
     }
 
     @Test("pausing a mirror clears a partition's reported failure")
     func pauseClearsFailure() {
-        #expect(after([.resume, .fail, .pause]).copy.failure == nil)
+        #expect(after([.resume, .fail, .pause]).copier.failure == nil)
     }
 
     @Test(
         "a failure or a pause ends the current attempt to mirror a partition, but a fetch does not")
-    func runs() {
+    func attempts() {
         for (input, isCurrent) in [(Input.beginFetch, true), (.fail, false), (.pause, false)] {
             let fixture = after(fetchable)
-            let run = fixture.copy.run
+            let attempt = fixture.copier.attempt
             fixture.apply([input])
-            #expect(run.isCurrent == isCurrent)
+            #expect(attempt.isCurrent == isCurrent)
         }
     }
 }

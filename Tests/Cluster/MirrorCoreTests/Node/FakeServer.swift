@@ -29,7 +29,7 @@ final class FakeServer: MirrorHost {
     private(set) lazy var node = {
         var settings = MirrorSettings()
         settings.sources["m"] = .init()
-        return MirrorNode(self, settings: settings, own: 1, hasPeers: false)
+        return MirrorNode(self, settings: settings, ownServer: 1, hasPeers: false)
     }()
 
     init(_ source: FuzzedSource) {
@@ -76,7 +76,7 @@ final class FakeServer: MirrorHost {
     func leader(of group: RaftGroupID) -> ClusterView.Leader? { .init(server: 1, term: Term(1)) }
     func log(_ notice: ControlLogLine) {}
 
-    func coordinator(ofPart part: Int) -> Coordinator? {
+    func coordinator(ofGroupsPartition groupsPartition: Int) -> Coordinator? {
         { [unowned self] request, completion in
             guard case .offsetCommit(let commit) = request else { return }
             importCount += commit.entries.count
@@ -97,7 +97,7 @@ final class FakeServer: MirrorHost {
         later(.success(()), completion)
     }
 
-    func control(
+    func runOnControlPlane(
         _ operation: @escaping ControlNode.Operation, then completion: @escaping Completion<Void>
     ) {
         later(.success(()), completion)
@@ -112,7 +112,7 @@ final class FakeServer: MirrorHost {
         }
     }
 
-    func perform(_ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>) {
+    func performOnLogs(_ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>) {
         let positions = steps.map { step in
             let count = step.append.map { append($0, to: step.group) }
             let (end, mark) = logs[step.group] ?? (.zero, nil)

@@ -7,15 +7,15 @@ import Testing
 @testable import MirrorCore
 
 @Suite("The scheduling of a mirror's periodic tasks")
-final class RoundsTests {
-    private let rounds = Rounds()
+final class PeriodicTaskTests {
+    private let task = PeriodicTask()
     /// The completion of each round that has begun.
     private var begun: [Completion<Void>] = []
 
     /// Ticks with an interval of 30 s, and returns whether a round has begun.
     private func begins(at now: Int64) -> Bool {
         let count = begun.count
-        rounds.tick(at: now, every: 30_000) { [unowned self] in begun.append($0) }
+        task.tick(at: now, every: 30_000) { [unowned self] in begun.append($0) }
         return begun.count > count
     }
 
@@ -30,14 +30,14 @@ final class RoundsTests {
     func retry() {
         #expect(begins(at: 0))
         begun.removeFirst()(.failure(Fault(.unreachable, "failed")))
-        #expect(rounds.failure?.code == .unreachable)
+        #expect(task.failure?.code == .unreachable)
         #expect([4999, 5000].map(begins) == [false, true])
     }
 
     @Test("a periodic task never runs twice at the same time, even if it is triggered early")
     func due() {
         #expect(begins(at: 0))
-        rounds.makeDue()
+        task.makeDue()
         #expect(!begins(at: 1))
         begun.removeFirst()(.success(()))
         #expect(begins(at: 2))
@@ -47,7 +47,7 @@ final class RoundsTests {
     func queue() {
         var codes: [ErrorCode?] = []
         for _ in 0..<65 {
-            rounds.enqueue(
+            task.enqueue(
                 { [unowned self] in begun.append($0) }, then: { codes.append($0.failure?.code) })
         }
         #expect(begun.count == 1 && codes == [.overloaded])

@@ -28,8 +28,8 @@ struct SourceFuzzTests {
             faults.append($0.failure)
         }
         commands.status(of: nil) { faults.append($0.failure) }
-        commands.sync("m", groups: []) { faults.append($0.failure) }
-        commands.rules(of: "m") { faults.append($0.failure) }
+        commands.importOffsets("m", groups: []) { faults.append($0.failure) }
+        commands.readAccessRules(of: "m") { faults.append($0.failure) }
         commands.promote(["t1"], isForced: false, gap: 0, isDryRun: false) {
             faults.append($0.failure)
         }

@@ -31,7 +31,7 @@ struct MirrorCallsTests {
     @Test("each kind of call about mirrors keeps its number on the wire")
     func kinds() {
         let kinds = [
-            ProbeCall.kind, MirrorReportCall.kind, RefreshCall.kind, ImportCall.kind,
+            ProbeSourceCall.kind, MirrorReportCall.kind, RefreshMirrorCall.kind, ImportOffsetsCall.kind,
             EndImportsCall.kind,
         ]
         #expect(kinds.map(\.rawValue) == [29, 30, 31, 32, 33] && kinds == MirrorNode.callKinds)
@@ -40,35 +40,35 @@ struct MirrorCallsTests {
     @Test(
         "the calls that probe a source, refresh a mirror and import offsets keep their wire format")
     func calls() {
-        check(ProbeCall(source: "m"), "0001 6d")
-        check(ProbeCall.Response(clusterID: "c"), "0001 63")
+        check(ProbeSourceCall(source: "m"), "0001 6d")
+        check(ProbeSourceCall.Response(clusterID: "c"), "0001 63")
         check(
-            RefreshCall(mirror: "m", readsTopics: true, groups: ["g"], topics: [id]),
+            RefreshMirrorCall(mirror: "m", readsTopics: true, groups: ["g"], topics: [id]),
             "0001 6d 01 00000001 0001 67 00000001 \(idHex)")
         let entry = GroupOffsets.Entry(
             topic: id, partition: 3, offset: Offset(4), metadata: "x",
             error: .groupSubscribedToTopic)
         let groups = [GroupOffsets(group: "g", entries: [entry])]
         let hex = "00000001 0001 67 00000001 \(idHex) 00000003 0000000000000004 0001 78 0056"
-        check(ImportCall(part: 5, round: 6, groups: groups), "05 0000000000000006 \(hex)")
-        check(ImportCall.Response(groups: groups), hex)
-        check(EndImportsCall(part: 5, topic: id), "05 \(idHex)")
+        check(ImportOffsetsCall(groupsPartition: 5, round: 6, groups: groups), "05 0000000000000006 \(hex)")
+        check(ImportOffsetsCall.Response(groups: groups), hex)
+        check(EndImportsCall(groupsPartition: 5, topic: id), "05 \(idHex)")
         check(EndImportsCall.Response(offsets: [7]), "00000001 0000000000000007")
     }
 
     @Test("mirror calls keep their wire format when optional parts are absent")
     func callsWithoutOptionalParts() {
-        check(RefreshCall(mirror: "m", readsTopics: false), "0001 6d 00 00000000 00000000")
+        check(RefreshMirrorCall(mirror: "m", readsTopics: false), "0001 6d 00 00000000 00000000")
         let entry = GroupOffsets.Entry(topic: id, partition: 3, offset: Offset(-1), metadata: "")
         check(
-            ImportCall.Response(groups: [GroupOffsets(group: "g", entries: [entry])]),
+            ImportOffsetsCall.Response(groups: [GroupOffsets(group: "g", entries: [entry])]),
             "00000001 0001 67 00000001 \(idHex) 00000003 ffffffffffffffff 0000 0000")
-        let row = MirrorReport.Row(
-            group: RaftGroupID(topic: id, partition: 3), term: Term(4), start: 5,
+        let row = MirrorReport.PartitionProgress(
+            group: RaftGroupID(topic: id, partition: 3), term: Term(4), logStartOffset: 5,
             lastStableOffset: 6,
-            end: 7, missed: 1..<2, sourceEnd: nil, lag: 9, isSealed: false, failure: "")
+            highWatermark: 7, missedOffsets: 1..<2, sourceEnd: nil, lag: 9, isSealed: false, failure: "")
         check(
-            MirrorReport(rows: [row]),
+            MirrorReport(partitions: [row]),
             """
             00000001 \(idHex) 00000003 0000000000000004 00000005 0000000000000005 0000000000000006
             0000000000000007 0000000000000001 0000000000000002 0000000000000009 00 0000 00000000
@@ -84,7 +84,7 @@ struct MirrorCallsTests {
             "03 0001 6d 0001 74 0000 0000000000000007",
             "04 0001 6d 0000 0000 0000000000000008", "05 0001 6d 0000 0000 0000000000000009",
         ])
-    func notes(hex: String) {
+    func findings(hex: String) {
         let bytes = GoldenPayload("00000000 00000001" + hex).bytes
         #expect(MirrorReport(decoding: bytes)?.encoded == bytes)
     }
@@ -92,13 +92,13 @@ struct MirrorCallsTests {
     @Test("a server's report on its mirrored partitions keeps its wire format")
     func report() {
         check(MirrorReportCall(topics: [id]), "00000001 \(idHex)")
-        let row = MirrorReport.Row(
-            group: RaftGroupID(topic: id, partition: 3), term: Term(4), start: 5,
+        let row = MirrorReport.PartitionProgress(
+            group: RaftGroupID(topic: id, partition: 3), term: Term(4), logStartOffset: 5,
             lastStableOffset: 6,
-            end: 7, missed: 1..<5, sourceEnd: 8, lag: 9, isSealed: true, failure: "f")
-        let note = MirrorReport.Note(mirror: "m", finding: .surplus(topic: "t", offsetCount: 10))
+            highWatermark: 7, missedOffsets: 1..<5, sourceEnd: 8, lag: 9, isSealed: true, failure: "f")
+        let finding = MirrorReport.MirrorFinding(mirror: "m", finding: .grownAfterPromotion(topic: "t", offsetCount: 10))
         check(
-            MirrorReport(rows: [row], notes: [note]),
+            MirrorReport(partitions: [row], findings: [finding]),
             """
             00000001 \(idHex) 00000003 0000000000000004 00000006 0000000000000005 0000000000000006
             0000000000000007 0000000000000001 0000000000000005 0000000000000008 0000000000000009
@@ -110,7 +110,7 @@ struct MirrorCallsTests {
         "every kind of finding in a mirror's status report has the same fields on the wire",
         arguments: [
             (MirrorReport.Finding.failure(reason: "r"), "00 0001 6d 0000 0001 72 0000000000000000"),
-            (.skipped(topic: "t", reason: "r"), "01 0001 6d 0001 74 0001 72 0000000000000000"),
+            (.notCopied(topic: "t", reason: "r"), "01 0001 6d 0001 74 0001 72 0000000000000000"),
             (
                 .refusedSetting(topic: "t", reason: "r"),
                 "02 0001 6d 0001 74 0001 72 0000000000000000"
@@ -118,15 +118,15 @@ struct MirrorCallsTests {
             (.importAge(milliseconds: 7), "04 0001 6d 0000 0000 0000000000000007"),
             (.groupCount(8), "05 0001 6d 0000 0000 0000000000000008"),
         ])
-    func note(finding: MirrorReport.Finding, hex: String) {
+    func wireFormat(finding: MirrorReport.Finding, hex: String) {
         check(
-            MirrorReport(notes: [.init(mirror: "m", finding: finding)]), "00000000 00000001 \(hex)")
+            MirrorReport(findings: [.init(mirror: "m", finding: finding)]), "00000000 00000001 \(hex)")
     }
 
     @Test("decoding a mirror report skips a finding of an unknown kind")
     func unknownNote() {
-        var bytes = MirrorReport(notes: [.init(mirror: "m", finding: .groupCount(8))]).encoded
+        var bytes = MirrorReport(findings: [.init(mirror: "m", finding: .groupCount(8))]).encoded
         bytes[8] = 6
-        #expect(MirrorReport(decoding: bytes)?.notes == [])
+        #expect(MirrorReport(decoding: bytes)?.findings == [])
     }
 }
