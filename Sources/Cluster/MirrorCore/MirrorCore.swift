@@ -3,13 +3,14 @@
 // Mirrors copy the topics of another cluster, the source, at the same offsets. Promoting a topic
 // ends the copying and opens the topic to producers.
 //
-//                        ┌─ leaders:      Fetcher ─────────▶ HostCore's ReplicaMirrors ─▶ logs
-//     SourceClient ─────┼─ controller:   TopicWatcher ────▶ events of the metadata log
+//                        ┌─ leaders:      MirrorFetcher ───▶ HostCore's ReplicaMirrors ─▶ logs
+//     SourceClient ──────┼─ controller:   TopicWatcher ────▶ events of the metadata log
 //     Kafka's protocol   │                OffsetImporter ──▶ OffsetImportHandler ─▶ coordinators
-//                        └─ any server:   MirrorCommands ──▶ Promotion ─▶ PromotionDriver
+//                        └─ any server:   MirrorCommands ──▶ PromotionRequest ─▶ PromotionDriver
 //
 // A `MirrorNode` holds these components for one server. It stores nothing: the progress of copying
 // is in the logs, and each topic's phase and stopped partitions are in the cluster's state. Its
 // `MirrorHost` does the I/O.
 //
-// A source is untrusted. Its responses are decoded here, and every number is checked before its use.
+// A source is untrusted. Its responses are decoded here, and every number is checked before its
+// use.

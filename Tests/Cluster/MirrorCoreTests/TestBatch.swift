@@ -2,7 +2,9 @@
 
 import Bytes
 
-/// A batch of a source with any header and a correct checksum; a mirror does not read the records.
+/// A source's batch with an arbitrary header and a correct checksum.
+///
+/// Its records need not be valid, because a mirror does not read them.
 struct TestBatch {
     var base: Int64
     var lastDelta: Int32 = 1

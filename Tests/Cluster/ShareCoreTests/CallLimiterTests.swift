@@ -5,9 +5,9 @@ import Faults
 import ShareCore
 import Testing
 
-@Suite("The limits on concurrent calls for share groups, with one queue (lane) per target")
+@Suite("The limits on concurrent calls for share groups, with one queue per destination")
 struct CallLimiterTests {
-    /// Lanes with small limits, and calls that finish when the test says so.
+    /// A limiter with small limits; each call finishes when the test says so.
     private final class Fixture {
         let callLimiter: CallLimiter
         private(set) var begun: [String] = []

@@ -70,7 +70,7 @@ struct ShareNodeTests {
     }
 
     @Test(
-        "when a share session opens, an idle leader notices an earlier reset of the group's offset")
+        "an idle leader notices a reset of the group's offset when the next share session opens")
     func reset() throws {
         let server = try ShareServer(records: 2)
         server.fetch()
@@ -90,7 +90,7 @@ struct ShareNodeTests {
         let dying = try ShareServer(records: 2, term: 2, old.coordinator)
         dying.stepsLeft = steps
         dying.fetch()
-        // The records of term 2 have the offsets of acknowledged ones.
+        // The records of term 2 reuse offsets that were acknowledged in term 1.
         let new = try ShareServer(records: 2, term: 2, old.coordinator)
         new.produce(4)
         #expect(new.fetch().offsets == [2, 3, 4, 5])

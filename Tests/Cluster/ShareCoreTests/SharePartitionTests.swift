@@ -102,7 +102,8 @@ struct SharePartitionTests {
         check(ShareStateCall(key: key, step: .write(state)), "000167", partition, "02", stored)
         check(ShareStateRequest.Answer(error: nil, state: state), "0000", stored)
         check(ShareStateRequest.Answer(error: .fencedState), "0016")
-        // A state after a reset has no term; only its coordinator sets epoch and leader's term.
+        // A state has no term after a reset. Only the coordinator sets the epoch and the leader's
+        // term.
         let reset = """
             0000 0000000000000001 0000000000000002 0000000000000003 0000000000000000 0000000000000009
             0000000000000005 0000000000000006 0000000000000007 0000

@@ -19,7 +19,7 @@ final class TestCoordinator {
     private var core = GroupCore(seed: 1)
     private let time = GroupTime(milliseconds: 0, wallTime: .none)
 
-    /// A group without members that starts at offset 0.
+    /// Creates a share group that has no members and starts at offset 0.
     init() {
         core.finishReplay(at: time)
         send(
@@ -71,7 +71,7 @@ final class ShareServer: ShareHost {
     var holdsLetters = false
     var letterFault: Fault?
     var letterSizeMax = 1 << 20
-    /// The number of completions that run before the server stands still.
+    /// The number of completions that the server still runs; a test lowers it to simulate a crash.
     var stepsLeft = Int.max
     private(set) var held: [() -> Void] = []
     private(set) var letters: [Record] = []
@@ -83,7 +83,7 @@ final class ShareServer: ShareHost {
     private var steps: [() -> Void] = []
     private var epochs: [UInt64: Int32] = [:]
 
-    /// A leader whose log has one batch of term 1.
+    /// Creates a partition leader whose log has one batch of term 1.
     init(
         records count: Int, term: UInt64 = 1, _ coordinator: TestCoordinator = TestCoordinator(),
         settings: [GroupConfigKey: String] = [:]

@@ -42,7 +42,7 @@ package final class MirrorCommands {
 
     init(_ context: MirrorContext) { self.context = context }
 
-    /// A step that waits until this server's metadata is up to date; most commands begin with it.
+    /// The first step of most commands: waiting until this server's metadata is up to date.
     ///
     /// Afterwards the server has applied all metadata changes that were acknowledged before the
     /// request.
@@ -184,7 +184,8 @@ package final class MirrorCommands {
 
     /// Resumes as many of a mirror's partitions as possible.
     ///
-    /// Afterwards the call fails if an open transaction has kept a partition from resuming.
+    /// If an open transaction keeps a partition from resuming, the other partitions still resume,
+    /// and the call reports an error.
     private func resume(
         _ mirror: Mirror, acceptsLoss: Bool, then completion: @escaping Completion<Void>
     ) {
@@ -229,7 +230,8 @@ package final class MirrorCommands {
 
     /// Atomically removes a mirror and deletes the topics that it still copies.
     ///
-    /// - Parameter ids: The topics that may be deleted; the removal fails if the mirror copies others.
+    /// - Parameter ids: The topics that may be deleted; the removal fails if the mirror copies
+    ///   others.
     package func remove(
         _ name: String, deleting ids: [TopicID], then completion: @escaping Completion<Void>
     ) {

@@ -38,7 +38,8 @@ final class MirrorPlanner {
                 skipReason: entry.settings.failure?.message,
                 refusedSettings: entry.settings.value?.refused ?? [])
         }
-        // Only leaders fetch, so no more servers fetch than there are partitions.
+        // Only partition leaders fetch, so the partition count limits the number of fetching
+        // servers.
         let partitionCount = topics.reduce(0) { $0 + $1.partitionCount }
         let serverCount = min(context.servers.count, max(1, partitionCount))
         let rate = Int64(context.settings(of: mirror.name).bytesPerSecond) * Int64(serverCount)

@@ -46,11 +46,11 @@ struct PromotionCheck {
             .run(then: completion)
     }
 
-    /// Confirms that the topics have been idle at the source since the reading `first`.
+    /// Confirms that the topics have been idle at the source since the snapshot `first`.
     ///
-    /// After waiting for ``MirrorSettings/promotionQuietTime``, it checks the local logs and the source's
-    /// consumers. It then imports the committed offsets, and checks that the source's end offsets
-    /// have not changed.
+    /// After waiting for ``MirrorSettings/promotionQuietTime``, it checks the local logs and the
+    /// source's consumers. It then imports the committed offsets, and checks that the source's end
+    /// offsets have not changed.
     private func confirmSourceIsIdle(_ first: SourceSnapshot, then completion: @escaping Completion<EndOffsets>) {
         let lastImport = RefreshMirrorCall(
             mirror: mirror.name, readsTopics: true, groups: mirror.groups, topics: topics.map(\.id))

@@ -101,7 +101,8 @@ final class OffsetImportHandler {
     private static func offsetCommit(
         for group: GroupOffsets, in topics: [TopicID: ClusterState.Topic], round: UInt64
     ) -> OffsetCommit {
-        // Drop the source's leader epochs: in this cluster they would make consumers stall or rewind.
+        // Drop the source's leader epochs: in this cluster they would make consumers stall or
+        // rewind.
         var commit = OffsetCommit(
             groupID: group.group,
             entries: group.entries.map {
@@ -114,7 +115,7 @@ final class OffsetImportHandler {
         return commit
     }
 
-    /// Adds `change` to a topic's count in `inFlightCounts`, once for each of the group's offsets.
+    /// Adds `change` to `inFlightCounts` for the topic of each of the group's offsets.
     private func updateInFlightCounts(_ group: GroupOffsets, change: Int) {
         for entry in group.entries {
             let count = inFlightCounts[entry.topic, default: 0] + change
@@ -157,8 +158,8 @@ final class OffsetImportHandler {
         context.schedule(after: Self.pollInterval) { [self] in awaitImports(of: id, then: completion) }
     }
 
-    /// Finds the highest imported offset in each partition of a topic, over all consumer groups of
-    /// a coordinator.
+    /// Finds, for each partition of a topic, the highest offset imported for any group of a
+    /// coordinator.
     private static func findHighestOffsets(
         in topic: ClusterState.Topic, at coordinator: @escaping MirrorHost.Coordinator,
         then completion: @escaping Completion<[Int64]>

@@ -33,7 +33,7 @@ final class OffsetImporter {
         let patterns: [String]
         /// Whether the import covers all committed offsets, rather than only the changed offsets.
         ///
-        /// A full import also fails if an open transaction keeps an offset from being read.
+        /// A full import fails if an open transaction makes an offset unreadable.
         let isFull: Bool
         /// The topics whose offsets are imported, by name.
         var topics: [String: ClusterState.Topic] = [:]
@@ -57,9 +57,11 @@ final class OffsetImporter {
         }
     }
 
-    /// The milliseconds after which unchanged offsets are imported again, so that they do not expire.
+    /// The milliseconds after which unchanged offsets are imported again, so that they do not
+    /// expire.
     private static let resendInterval: Int64 = 3_600_000
-    /// The size in bytes at which an ``ImportOffsetsCall`` is full and takes no more consumer groups.
+    /// The size in bytes at which an ``ImportOffsetsCall`` is full and takes no more consumer
+    /// groups.
     private static let callSize = 256 << 10
     /// The approximate bytes that one committed offset adds to an ``ImportOffsetsCall``.
     ///
@@ -81,7 +83,7 @@ final class OffsetImporter {
     /// The time at which the cache `storedOffsets` was last emptied.
     private var cacheResetTime: Int64
 
-    /// Creates the importer of a mirror.
+    /// Creates the offset importer of a mirror.
     ///
     /// - Parameter term: The controller's term.
     init(of name: String, in term: Term, _ context: MirrorContext) {
@@ -91,8 +93,7 @@ final class OffsetImporter {
         cacheResetTime = context.now
     }
 
-    /// Imports the committed offsets that have changed since their last import, for the mirror's
-    /// consumer groups.
+    /// Imports the changed committed offsets of the mirror's consumer groups.
     func importChanges(then completion: @escaping Completion<Void>) {
         let startTime = context.now
         if startTime - cacheResetTime > Self.resendInterval {
@@ -135,7 +136,7 @@ final class OffsetImporter {
             .run(then: completion)
     }
 
-    /// Adds to the import each of the topics that still exists at the source.
+    /// Adds the given topics to the import, except those that the source no longer has.
     private func selectTopics(
         _ topics: [ClusterState.Topic], in metadata: SourceMetadata, for round: ImportRound,
         areRequired: Bool
@@ -218,7 +219,8 @@ final class OffsetImporter {
 
     /// Lowers each committed offset to at most the end offset of its partition at the source.
     ///
-    /// Clamping to the local end offsets would make consumers repeat records while the mirror lags.
+    /// The local end offset is not used: while the mirror lags, that would make consumers repeat
+    /// records.
     private func clampOffsets(
         _ groups: [GroupOffsets], in round: ImportRound, _ metadata: SourceMetadata,
         then completion: @escaping Completion<[GroupOffsets]>

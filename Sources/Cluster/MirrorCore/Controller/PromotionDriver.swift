@@ -9,7 +9,7 @@ internal import Faults
 /// It runs on the controller. Each step relies only on results that cannot change afterwards, so a
 /// new controller can safely repeat the step.
 final class PromotionDriver {
-    /// The driver takes up no further promotion while this many topics have a step in flight.
+    /// No further promotion begins while this many topics have a step in flight.
     private static let topicsInProgressMax = 16
 
     private let context: MirrorContext
@@ -29,9 +29,10 @@ final class PromotionDriver {
         if !sealing.isEmpty { finishPromotions(sealing) }
     }
 
-    /// Ends the import of a topic's committed offsets, and commits where new records may begin.
+    /// Performs the first step of a promotion, which ends the import of committed offsets.
     ///
-    /// For each partition, the metadata log gets a lower bound for the offsets of new records.
+    /// It then stores in the metadata log, for each partition, the lowest offset that a producer's
+    /// record may get.
     private func endImportsAndCommitBounds(_ topic: ClusterState.Topic) {
         topicsInProgress.insert(topic.id)
         Steps { [self] next in endImports(of: topic.id, then: next) }

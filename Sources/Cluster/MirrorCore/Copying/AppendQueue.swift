@@ -40,7 +40,7 @@ struct AppendQueue {
     /// A fetch waits until the queue is empty, which bounds the queue's memory.
     var hasRoom: Bool { batches.isEmpty && blockedSince == nil }
 
-    /// Queues fetched batches, and keeps `memoryReservation`, the memory reservation of their fetch response.
+    /// Queues fetched batches, and holds the memory reservation of their fetch response.
     mutating func add(_ fetched: [SourceBatch], memoryReservation: (any Sendable)?) {
         guard !fetched.isEmpty else { return }
         batches += fetched
@@ -49,7 +49,7 @@ struct AppendQueue {
 
     /// Requests that the log skip to an offset, because the source has deleted the earlier records.
     mutating func skipDeletedOffsets(to offset: Offset) {
-        precondition(offset > skipEnd, "padding to \(offset) after padding to \(skipEnd)")
+        precondition(offset > skipEnd, "skipping to \(offset) after skipping to \(skipEnd)")
         skipEnd = offset
         needsEmptyAppend = true
     }
@@ -111,6 +111,6 @@ struct AppendQueue {
                 last.offsets.upperBound == nextOffset,
                 "the queue ends with \(last.offsets), and the next offset is \(nextOffset)")
         }
-        precondition(skipEnd <= nextOffset, "padding to \(skipEnd) passes offset \(nextOffset)")
+        precondition(skipEnd <= nextOffset, "skipping to \(skipEnd) passes offset \(nextOffset)")
     }
 }

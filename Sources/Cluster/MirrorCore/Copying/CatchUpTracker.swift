@@ -4,9 +4,9 @@ internal import Records
 
 /// Tracks when a mirrored log was last caught up with its source, to measure the lag in time.
 ///
-/// Under load a log never reaches the source's current end offset. So the clock keeps an earlier
-/// high watermark of the source as a target. When the log reaches the target, the clock advances to
-/// the time at which the target was observed.
+/// Under load a log never reaches the source's current end offset. So the tracker keeps an earlier
+/// high watermark of the source as a target. When the log reaches the target, the log counts as
+/// caught up to the time at which the target was observed.
 struct CatchUpTracker {
     /// The source's high watermark at some time.
     private struct Sample {
@@ -26,8 +26,7 @@ struct CatchUpTracker {
     /// The source's high watermark in the last fetch response.
     var sourceEnd: Offset? { latest?.end }
 
-    /// Advances the clock to a time at which the log is known to have had all of the source's
-    /// records.
+    /// Records a time at which the log had all of the source's records; ignores an earlier time.
     mutating func markCaughtUp(at known: Timestamp) { caughtUpTime = max(caughtUpTime ?? known, known) }
 
     /// Records the source's high watermark from a fetch response.
@@ -39,7 +38,7 @@ struct CatchUpTracker {
         target = latest
     }
 
-    /// Advances the clock if the local log's end offset has reached the target.
+    /// Advances `caughtUpTime` if the local log's end offset has reached the target.
     mutating func observe(logEnd: Offset) {
         guard let reached = target, logEnd >= reached.end, let latest else { return }
         if logEnd >= latest.end {

@@ -4,7 +4,8 @@ internal import Records
 
 /// The leader at the source from which a partition is fetched, and the offset to fetch next.
 struct FetchCursor: Equatable {
-    /// The partition's leader at the source; the ``DivergenceCheck`` found no divergence from its log.
+    /// The partition's leader at the source; the ``DivergenceCheck`` found no divergence from its
+    /// log.
     let leader: SourceMetadata.Leader
     /// The source's log start offset, as read during the ``DivergenceCheck``.
     ///

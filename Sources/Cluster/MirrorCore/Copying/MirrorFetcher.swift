@@ -47,9 +47,9 @@ final class MirrorFetcher {
     private static let metadataIntervalMin: Int64 = 100
     /// The longest throttle time in a source's response that the fetcher obeys, in milliseconds.
     private static let throttleTimeMax: Int32 = 60_000
-    /// The rate limit saves up unused bandwidth for at most this many milliseconds.
+    /// The longest burst that the rate limit allows after a pause, in milliseconds of bandwidth.
     ///
-    /// Later fetches use the saved bandwidth, which makes up for timers that fire late.
+    /// Bursts make up for timers that fire late.
     private static let burstTimeMax: Int64 = 200
 
     /// The state machines of the partitions that this server leads, ordered by topic and partition.

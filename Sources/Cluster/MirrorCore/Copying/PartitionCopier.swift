@@ -13,12 +13,12 @@ internal import Replication
 ///
 /// ```
 /// inactive ─▶ readingPosition ─▶ findingLeader ─▶ checkingDivergence ─▶ fetchable ⇄ fetching
-///                   ▲                  │                 │               │
-///                   │                  └─────────────────┴───────────────┴─▶ stopping
+///                   ▲                  │                  │                 │
+///                   │                  └──────────────────┴─────────────────┴─▶ stopping
 ///                   └── from any active state: after a failure, or after proposing to stop
 /// ```
 ///
-/// A copy attempt, a ``Attempt``, lasts from `findingLeader` until a failure or a deactivation. Any
+/// An ``Attempt`` to copy lasts from `findingLeader` until a failure or a deactivation. Any
 /// state becomes `inactive` when the mirror is paused, the partition is stopped or the topic is
 /// promoted. The ``MirrorFetcher`` performs all requests, and reports their results to this type.
 ///
@@ -118,7 +118,7 @@ final class PartitionCopier {
 
     /// The reason of the last failure, and the time of the first failure since the last success.
     private(set) var failure: (reason: String, since: Int64)?
-    /// The earliest time of the next request to the local cluster; `nil` if none was delayed yet.
+    /// The earliest time of the next ``Write``; `nil` if no write has been delayed yet.
     private(set) var nextWriteTime: Int64?
     private var backoff = Backoff<Int64>(first: 50, limit: 5000)
 
@@ -164,7 +164,7 @@ final class PartitionCopier {
         return isAtEnd && lag <= 3 * Int64(MirrorFetcher.fetchWaitMax) ? 0 : lag
     }
 
-    /// Whether the current copy attempt has passed its ``DivergenceCheck`` for divergence.
+    /// Whether the current copy attempt has passed its ``DivergenceCheck``.
     private var hasPassedDivergenceCheck: Bool {
         switch state {
         case .inactive, .readingPosition, .findingLeader, .checkingDivergence: false
@@ -230,7 +230,7 @@ final class PartitionCopier {
 
     // MARK: Writes
 
-    /// Begins the next request to the local cluster, if the state needs one.
+    /// Begins the next request to the local log or the metadata log, if the state needs one.
     func beginWrite() -> Write? {
         precondition(!isWriting, "\(key) has a write in flight")
         switch state {
@@ -327,7 +327,7 @@ final class PartitionCopier {
         failAttempt(stop.reason, at: now)
     }
 
-    // MARK: The history check
+    // MARK: The divergence check
 
     func beginDivergenceCheck() { transition(to: .checkingDivergence) }
 
@@ -339,12 +339,13 @@ final class PartitionCopier {
         transition(to: .stopping(stop))
     }
 
-    /// Lets fetching begin after a ``DivergenceCheck`` has found no divergence in the leader epochs.
+    /// Lets fetching begin after a ``DivergenceCheck`` has found no divergence in the leader
+    /// epochs.
     func endDivergenceCheck(leader: SourceMetadata.Leader, sourceStart: Offset) {
-        precondition(state == .checkingDivergence, "\(key) checks no history in \(state)")
+        precondition(state == .checkingDivergence, "\(key) has no divergence check in \(state)")
         let nextOffset = attemptPosition.nextSourceOffset
-        // Without leader epochs, a source log that is shorter than the local log shows only as an
-        // out-of-range error of the last fetch.
+        // Without leader epochs, only an out-of-range error of the last fetch reveals that the
+        // source's log is shorter than the local log.
         if attemptPosition.lastSourceEpoch == nil, let outOfRange, outOfRange.epoch == leader.epoch,
             outOfRange.offset == nextOffset, sourceStart <= nextOffset
         {
@@ -418,8 +419,9 @@ final class PartitionCopier {
         outOfRange = nil
         if cursor.isLogNew { catchUpTracker.markCaughtUp(at: sendTime) }
         if cursor.sourceStart > cursor.nextOffset {
-            // The source's log start offset may lie inside a batch, so skip only to the first
-            // fetched batch. Without a batch, skip only if the source's log is empty.
+            // The source's log start offset may lie inside a batch, so skip no further than to the
+            // first fetched batch. If the response has no batch, skip only if the source's log is
+            // empty.
             let start = cursor.sourceStart
             let first = unsafe FetchedRecords.firstOffset(in: records)
             guard first != nil || bounds.upperBound == start else { return 0 }
@@ -441,15 +443,17 @@ final class PartitionCopier {
         transition(to: .fetchable(cursor))
         catchUpTracker.observe(sourceEnd: bounds.upperBound, at: sendTime)
         catchUpTracker.observe(logEnd: attemptPosition.end)
-        // While batches are waiting, keep the failure: only a successful append clears it.
+        // Keep reporting an earlier failure until the queued batches have been appended.
         if queue.batches.isEmpty, !isWriting { clearFailure() }
         return fetched.batches.count
     }
 
     /// Skips the offsets that the source deleted before they were copied.
     ///
-    /// Skipping is allowed if the log is new, if an operator has accepted the loss, or if the log
-    /// start offset follows the source's. Otherwise copying of the partition stops.
+    /// Copying of the partition stops instead, except in three cases:
+    /// - the local log is new;
+    /// - an operator has accepted the loss;
+    /// - the topic is configured to delete the records that the source deletes.
     private func skipDeletedOffsets(to offset: Offset, at now: Int64) {
         var cursor = cursor
         let next = cursor.nextOffset
@@ -474,20 +478,21 @@ final class PartitionCopier {
         transition(to: .fetchable(cursor))
     }
 
-    /// Whether the source may have removed tombstones or transaction markers since the partition
-    /// last caught up.
+    /// Whether the source may have removed tombstones or transaction markers that were not copied.
+    ///
+    /// That is possible once the partition has been behind for longer than `delete.retention.ms`.
     private func mayHaveMissedTombstones(at now: Timestamp) -> Bool {
         guard let tombstoneRetention else { return false }
         let acceptTime = lastStop?.acceptTime.map { Timestamp(rawValue: $0) }
-        // A partition that has never caught up has been behind since the beginning of time.
+        // A partition that has never caught up counts as behind since 1970.
         let behindSince = [catchUpTracker.caughtUpTime, acceptTime].compactMap(\.self).max()
         return now.milliseconds(since: behindSince ?? Timestamp(rawValue: 0)) > tombstoneRetention
     }
 
     /// Handles a fetched batch that was rejected.
     ///
-    /// An invalid batch fails the copy attempt, which is retried. Any other flaw stops the copying
-    /// of the partition.
+    /// An invalid batch fails the copy attempt, which is retried. Any other rejection stops the
+    /// copying of the partition.
     private func stopOrFail(for rejection: FetchedRecords.Rejection, at now: Int64) {
         switch rejection {
         case .invalid(let reason): failAttempt(reason, at: now)

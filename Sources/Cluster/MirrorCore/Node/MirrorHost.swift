@@ -9,7 +9,8 @@ package import Replication
 
 /// The I/O and the cluster state that a server provides to its ``MirrorNode``.
 ///
-/// The host runs each completion once, on the node's thread, and never before the method has returned.
+/// The host runs each completion once, on the node's thread, and never before the method has
+/// returned.
 package protocol MirrorHost: AnyObject {
     /// A function that sends a request to one group coordinator.
     ///
@@ -18,7 +19,7 @@ package protocol MirrorHost: AnyObject {
 
     /// The time at which the current iteration of the event loop began.
     var time: NodeTime { get }
-    /// The cluster's state, as far as this server has applied it.
+    /// The cluster's state, according to the metadata that this server has applied.
     var state: ClusterState { get }
 
     func leader(of group: RaftGroupID) -> ClusterView.Leader?
@@ -39,7 +40,7 @@ package protocol MirrorHost: AnyObject {
     /// Runs an operation of the control plane.
     func runOnControlPlane(
         _ operation: @escaping ControlNode.Operation, then completion: @escaping Completion<Void>)
-    /// Calls a server, which may be this server.
+    /// Sends a call to a server of this cluster, which may be this server.
     func call(
         _ server: UInt32, _ kind: PeerCallKind, _ payload: [UInt8], timeout: Duration,
         then completion: @escaping Completion<[UInt8]>)

@@ -21,11 +21,12 @@ package final class MirrorNode {
         .mirrorProbe, .mirrorReport, .mirrorRefresh, .importOffsets, .endImports,
     ]
 
-    /// The milliseconds between two calls of ``applyClusterState()`` while the cluster's state does not
-    /// change.
+    /// The milliseconds between two calls of ``applyClusterState()`` while the cluster's state does
+    /// not change.
     private static let updateInterval: Int64 = 200
-    /// The milliseconds for which a partition must keep failing before it is reported, so that a
-    /// leader election causes no report.
+    /// The milliseconds for which a partition must keep failing before the failure is reported.
+    ///
+    /// The delay keeps an ordinary leader election from being reported.
     private static let failureReportDelay: Int64 = 3000
     /// The most failures that a server reports.
     private static let failuresMax = 20
@@ -115,8 +116,8 @@ package final class MirrorNode {
 
     // MARK: Following the cluster's state
 
-    /// Whether ``applyClusterState()`` is due, because the cluster's state has changed or its interval has
-    /// passed.
+    /// Whether the cluster's state has changed, or `updateInterval` has passed, since the last
+    /// update.
     private var needsUpdate: Bool {
         guard let lastUpdate else { return true }
         return lastUpdate.revision != context.state.revision
@@ -145,7 +146,7 @@ package final class MirrorNode {
         updateStats()
     }
 
-    /// Handles an operator's request that the controller read a source now.
+    /// Makes the controller read a source's topics or committed offsets now, for an operator.
     private func handleRefresh(
         _ call: RefreshMirrorCall, then completion: @escaping Completion<RefreshMirrorCall.Response>
     ) {

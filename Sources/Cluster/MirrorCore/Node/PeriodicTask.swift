@@ -6,14 +6,15 @@ internal import Faults
 
 /// Schedules a task that reads from a source cluster, so that its executions never overlap.
 ///
-/// The task runs periodically and on request. Each execution is called a round.
+/// The task runs periodically and on request.
 final class PeriodicTask {
     /// A function that executes the task once, and calls the given completion at the end.
     typealias Body<Value> = (@escaping Completion<Value>) -> Void
 
     /// The most executions of the task that may be running or waiting.
     private static let queuedMax = 64
-    /// A failed periodic execution is retried at most this many milliseconds after it began.
+    /// The longest time from the start of a failed periodic execution to its retry, in
+    /// milliseconds.
     private static let retryInterval: Int64 = 5000
 
     /// The fault of the task's last periodic execution; `nil` if it succeeded.
@@ -46,7 +47,7 @@ final class PeriodicTask {
         }
         queue.append { [self] in
             body { [self] result in
-                precondition(!queue.isEmpty, "a round has completed twice")
+                precondition(!queue.isEmpty, "an execution of the task has completed twice")
                 queue.removeFirst()
                 queue.first?()
                 completion(result)

@@ -3,7 +3,8 @@
 internal import Bytes
 internal import ClusterCore
 
-/// The wire format of a ``MirrorReport/MirrorFinding``, which is a problem or a statistic of one mirror.
+/// The wire format of a ``MirrorReport/MirrorFinding``, which is a problem or a statistic of one
+/// mirror.
 ///
 /// The fields are, in order:
 /// - the kind of finding (u8)

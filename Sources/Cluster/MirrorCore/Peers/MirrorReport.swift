@@ -39,16 +39,20 @@ struct MirrorReport: ByteCodable {
     /// - the topic id
     /// - the partition (u32)
     /// - the leader's term (u64)
-    /// - a list of five or six offsets (i64): `logStartOffset`, `lastStableOffset`, `highWatermark`, the two bounds of
-    ///   `missedOffsets`, and `sourceEnd` if it is known
+    /// - a list of five or six offsets (i64): `logStartOffset`, `lastStableOffset`,
+    ///   `highWatermark`, the two bounds of `missedOffsets`, and `sourceEnd` if it is known
     /// - the lag in milliseconds (i64)
     /// - whether the mirroring has ended (u8, 1 for yes)
     /// - the failure (string)
     struct PartitionProgress: Sendable {
         var group: RaftGroupID
         var term: Term
-        /// The local log's start offset, last stable offset and high watermark.
-        var logStartOffset, lastStableOffset, highWatermark: Int64
+        /// The start offset of the local log.
+        var logStartOffset: Int64
+        /// The last stable offset of the local log.
+        var lastStableOffset: Int64
+        /// The high watermark of the local log.
+        var highWatermark: Int64
         /// The latest range of offsets that the source deleted before they were copied.
         var missedOffsets: Range<Int64>
         /// The source's high watermark in the last fetch response; `nil` before the first fetch.

@@ -39,7 +39,7 @@ final class SourceClient {
     private unowned let context: MirrorContext
     /// The brokers in the last Metadata response.
     private var brokers: [SourceAddress] = []
-    /// A counter that sends each Metadata request to a different broker.
+    /// The number of Metadata requests so far, which is used to ask the brokers in turn.
     ///
     /// Always asking the same broker is unsafe: an isolated broker has stale metadata.
     private var metadataRequestCount = 0
@@ -241,7 +241,8 @@ final class SourceClient {
 
     /// Sends one request to each leader, and passes a result for each partition to `resume`.
     ///
-    /// - Parameter ask: Sends the request, given a leader and the indices of the partitions that it leads.
+    /// - Parameter ask: Sends the request, given a leader and the indices of the partitions that it
+    ///   leads.
     private func askLeaders<Value>(
         of partitions: [SourcePartition], then resume: @escaping ([Result<Value, Fault>]) -> Void,
         _ ask:

@@ -33,7 +33,8 @@ struct SourceGroupReader {
 
     /// Lists the consumer groups that match patterns, sorted by id.
     ///
-    /// - Parameter resume: Gets the groups, and the fault of the first broker that could not list its groups.
+    /// - Parameter resume: Gets the groups, and the fault of the first broker that could not list
+    ///   its groups.
     func listGroups(matching patterns: [String], then resume: @escaping ([Group], Fault?) -> Void) {
         guard !patterns.isEmpty else { return resume([], nil) }
         gather(metadata.brokers) { address, done in
@@ -183,7 +184,8 @@ struct SourceGroupReader {
             response.groups.first?.errorCode ?? .unknownServerError, about: group.displayName)
         var names: Set<String> = []
         for member in response.groups[0].members {
-            // During a rebalance Kafka shows no subscriptions, so use the topics with committed offsets.
+            // During a rebalance Kafka shows no subscriptions, so use the topics with committed
+            // offsets.
             guard let subscription = ConsumerSubscription(member.memberMetadata) else {
                 return fetchOffsets(of: group, in: Set(metadata.topics.map(\.name))) { result in
                     completion(result.map { Set($0.map(\.partition.topic)) })

@@ -9,7 +9,8 @@ internal import Records
 
 /// Leads one share partition during one state epoch.
 ///
-/// It loads and stores the ``SharePartition``, and writes the partition's dead letters.
+/// It loads and stores the ``SharePartition``, and writes the partition's dead letters. The state
+/// epoch fences earlier leaders: it changes with each load, and with each reset of the offsets.
 ///
 /// ```
 /// loading ──▶ ready ◀──▶ reading         every phase ──▶ ended
@@ -19,7 +20,8 @@ internal import Records
 /// ```
 ///
 /// This object ends when the partition's Raft term ends, when the coordinator fences a state write,
-/// or when it has no sessions and no work. The next fetch then creates a new `SharePartitionLeader`.
+/// or when it has no sessions and no work. The next fetch then creates a new
+/// `SharePartitionLeader`.
 final class SharePartitionLeader {
     private enum Phase {
         case loading
@@ -52,12 +54,11 @@ final class SharePartitionLeader {
     ///
     /// The estimate assumes the worst case, in which no adjacent records share a state.
     private static let recordSize = 96
-    /// The number of records that may be in flight even if the server's memory for share groups is
-    /// used up.
+    /// The number of records that may always be in flight, even if the memory budget is used up.
     private static let guaranteedRecordCount = 16
     /// Milliseconds before a failed load or read is retried.
     private static let retryDelay: Int64 = 250
-    /// The milliseconds by which work that is not urgent is delayed.
+    /// The delay of work that is not urgent, in milliseconds.
     ///
     /// Examples are storing a change that no client waits for, and retrying a write of dead
     /// letters.
@@ -70,7 +71,7 @@ final class SharePartitionLeader {
     let key: ShareKey
     /// This leader's id in the scheduler.
     private(set) var id: UInt64 = 0
-    /// The sessions that consume the partition, in the order in which they are offered records.
+    /// The sessions that consume the partition, in the order in which they get records.
     var sessions: [ShareSession] = [] { didSet { wake() } }
 
     private unowned let context: ShareContext
@@ -155,7 +156,8 @@ final class SharePartitionLeader {
 
     // MARK: Turns
 
-    /// Does the work that is due, sets the timers, and offers records to the waiting sessions.
+    /// Does the work that is due, sets the timers, and tells waiting sessions of deliverable
+    /// records.
     private func runDueWork() {
         let now = context.now
         guard refreshLogState() else { return }
@@ -342,7 +344,7 @@ final class SharePartitionLeader {
         wake()
     }
 
-    /// Removes records that waited for dead letters from the in-flight records.
+    /// Finishes records that are waiting for their dead letters.
     ///
     /// It also requests a state write, to store that change.
     private func archiveRecords(_ ranges: [Range<Int64>], hasDeadLetters: Bool) {
@@ -433,8 +435,7 @@ final class SharePartitionLeader {
         wakeSessions()
     }
 
-    /// Acquires the deliverable records in the given batches, and returns the batches that have
-    /// any.
+    /// Acquires the deliverable records in `found`, and returns the batches with acquired records.
     private func acquireBatches(
         _ found: FetchedBatches, from start: Int64, _ acquisition: inout Acquisition
     ) -> FetchedBatches? {
@@ -465,7 +466,8 @@ final class SharePartitionLeader {
             acquisition.bytesLeft -= slice.count
         }
         records?.skipOffsets(next..<max(next, found.nextOffset.rawValue))
-        // Read more next time if this read found only markers and aborted batches.
+        // Read more bytes next time if this read found only transaction markers and aborted
+        // batches.
         bytesPerOffset = min(
             offsetCount > 0 ? found.byteCount / offsetCount + 1 : 4 * bytesPerOffset, 1 << 20)
         return kept.isEmpty ? nil : found.keeping(kept)

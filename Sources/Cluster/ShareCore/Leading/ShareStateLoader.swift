@@ -12,7 +12,7 @@ internal import Records
 ///
 /// ```
 /// catch up with the metadata ─▶ find the start offset ─▶ load the state, fencing earlier leaders
-///   ─▶ find the offset at which the stored state's term ends in the log
+///   ─▶ find the offset from which the log may have been truncated
 /// ```
 ///
 /// The metadata comes first: with stale settings, a leader would start at a wrong offset or drop

@@ -44,7 +44,8 @@ struct ShareStateWriter {
         return min(timeout, nextWriteTime ?? timeout)
     }
 
-    /// The time at which the next write may begin; `nil` while a write is in flight or none is requested.
+    /// The time at which the next write may begin; `nil` while a write is in flight or none is
+    /// requested.
     private var nextWriteTime: Int64? {
         guard !isWriting, let dueTime else { return nil }
         return max(dueTime, backoffEnd ?? dueTime)
@@ -109,7 +110,7 @@ struct ShareStateWriter {
         waiters.popFirst().map { ($0.callback, $0.sequence <= durableState.sequence) }
     }
 
-    /// Checks the invariants that hold once the finished waiters have been removed.
+    /// Checks the invariants that hold once ``takeFinishedWaiter(at:)`` has returned `nil`.
     func checkInvariants() {
         precondition(
             durableState.sequence <= sequence,

@@ -7,8 +7,8 @@ internal import DequeModule
 ///
 /// Calls beyond the limit wait in order of arrival.
 ///
-/// Calls are grouped by destination into lanes. Each lane has its own limit and queue, so a slow
-/// server or topic delays only its own calls.
+/// Each destination has its own limit and queue, so a slow server or topic delays only its own
+/// calls.
 ///
 /// Only the thread of the ``ShareNode`` uses this class.
 package final class CallLimiter {
@@ -32,8 +32,7 @@ package final class CallLimiter {
         package var lookups = 16
         /// The limit for appends to one dead-letter topic.
         package var deadLetters = 4
-        /// Once this many calls are queued for a server, further reminders to load a share
-        /// partition are dropped.
+        /// The queue length at which a server gets no further reminders to load a share partition.
         package var reminderBacklogMax = 10_000
 
         package init() {}
@@ -41,7 +40,7 @@ package final class CallLimiter {
 
     /// A function that begins an asynchronous call.
     ///
-    /// It must call its completion exactly once, and only after it has returned.
+    /// The completion must run exactly once, and never before the function has returned.
     package typealias Call<Value> = (@escaping Completion<Value>) -> Void
 
     /// The running and the queued calls for one destination.
@@ -79,10 +78,10 @@ package final class CallLimiter {
         begin()
     }
 
-    /// Runs a call that reminds a server to load a share partition, unless too many calls are
-    /// queued for that server.
+    /// Runs a call that reminds a server to load a share partition.
     ///
-    /// The coordinator repeats reminders, so a dropped or failed reminder needs no handling.
+    /// The reminder is dropped if too many calls are queued for that server. A dropped or failed
+    /// reminder needs no handling, because the coordinator repeats reminders.
     package func sendReminder<Value>(to server: UInt32, _ call: @escaping Call<Value>) {
         guard queues[.server(server)]?.waiting.count ?? 0 < limits.reminderBacklogMax else { return }
         run(for: .server(server), then: { _ in }, call)
@@ -94,10 +93,10 @@ package final class CallLimiter {
     /// Ends a running call, and starts the first queued call of the same destination, if any.
     private func finishCall(for destination: Destination) {
         guard let runningCount = queues[destination]?.runningCount else {
-            preconditionFailure("a call has finished in the idle lane \(destination)")
+            preconditionFailure("a call to \(destination) has finished, but none was running")
         }
         if let begin = queues[destination]?.waiting.popFirst() {
-            assert(runningCount == limit(of: destination), "a call has waited in \(destination) below its limit")
+            assert(runningCount == limit(of: destination), "a call to \(destination) has waited below the limit")
             begin()
         } else {
             queues[destination] = runningCount > 1 ? CallQueue(runningCount: runningCount - 1) : nil

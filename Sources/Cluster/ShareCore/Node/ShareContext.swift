@@ -10,8 +10,9 @@ internal import GroupCore
 /// It consists of the host, the timers, the memory budget and the loaded share partitions.
 final class ShareContext {
     unowned let host: any ShareHost
-    /// The scheduler that runs a session or a share partition leader when it is woken or its timer
-    /// expires.
+    /// The scheduler of the sessions and the share partition leaders.
+    ///
+    /// A session or leader runs when it is woken, or when its timer expires.
     let agenda = Agenda()
     /// The memory limit for sessions, share partition leaders and in-flight records together, in
     /// bytes.

@@ -14,18 +14,19 @@ package import Records
 /// calls ``ShareNode/endTurn()`` afterwards.
 package protocol ShareHost: AnyObject {
     var time: GroupTime { get }
-    /// The settings of all groups, as far as this server has applied the metadata.
+    /// The settings of all groups, according to the metadata that this server has applied.
     var groupConfigs: GroupConfigs { get }
 
     /// Returns the term and the offsets of a partition; throws unless this server leads it.
     func logState(of partition: GroupPartition) throws(Fault) -> LeaderLogState
     /// Turns notifications about a partition on or off.
     ///
-    /// While they are on, the host calls ``ShareNode/handleLogChange(of:)`` whenever the partition's
-    /// term or offsets change.
+    /// While they are on, the host calls ``ShareNode/handleLogChange(of:)`` whenever the
+    /// partition's term or offsets change.
     func setWatched(_ partition: GroupPartition, _ isWatched: Bool)
 
-    /// Waits until this server has applied all metadata changes that were acknowledged before the call.
+    /// Waits until this server has applied all metadata changes that were acknowledged before the
+    /// call.
     func catchUpWithMetadata(then completion: @escaping Completion<Void>)
     /// Asks a majority of the replicas whether this server still leads a partition.
     func confirmLeadership(
@@ -33,8 +34,7 @@ package protocol ShareHost: AnyObject {
 
     /// Reads batches from logs, including transaction markers and aborted batches.
     ///
-    /// If memory is short, only one of the reads is sure to get its batches; the others may be
-    /// empty.
+    /// If memory is short, all reads but one may return no batches.
     func readLogs(
         _ reads: [ShareLogRead], then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void)
     /// Finds an offset in a partition's log by running `query`.

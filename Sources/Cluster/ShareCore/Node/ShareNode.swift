@@ -119,7 +119,7 @@ package final class ShareNode {
         for key in sessionKeysByConnection.removeValue(forKey: connection) ?? [] { closeSession(key) }
     }
 
-    /// Closes the sessions of a connection that the server, not the client, has closed.
+    /// Closes the sessions of a connection that the server itself has closed.
     ///
     /// Their acquired records become available again, with unchanged delivery counts.
     package func closeSessionsKeepingDeliveryCounts(of connection: UInt64) {

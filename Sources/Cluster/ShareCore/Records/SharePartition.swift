@@ -14,13 +14,13 @@ internal import GroupCore
 /// ```
 ///
 /// Only the records in flight are stored, so the limit on their number bounds the memory.
-/// Invariant: an offset below ``endOffset`` that is not in ``inFlight`` is finished, and is never in flight
-/// again.
+/// Invariant: an offset below ``endOffset`` that is not in ``inFlight`` is finished, and is never
+/// in flight again.
 struct SharePartition: Sendable {
     /// The offsets that are ready for delivery, which a share session reads from the log next.
     struct DeliverableRange {
         var offsets: Range<Int64>
-        /// Whether the offer is a single record near its delivery limit, which must be delivered
+        /// Whether the range is one record that is near its delivery limit and must be delivered
         /// alone.
         var isDeliveredAlone = false
         /// Whether the records were delivered before.
@@ -34,13 +34,14 @@ struct SharePartition: Sendable {
     private(set) var endOffset: Int64
     /// The records in flight, with their states.
     private(set) var inFlight = InFlightRecords()
-    /// Three totals: rejected records, records that reached the delivery limit, and dead letters.
+    /// The numbers of rejected records, of records that reached the delivery limit, and of dead
+    /// letters.
     private(set) var counts: ShareState.Counts
 
     /// Creates the partition from its stored state, and restarts the redelivery backoffs.
     ///
-    /// - Parameter truncationOffset: The offset from which the log may have been truncated since the state was
-    ///   stored.
+    /// - Parameter truncationOffset: The offset from which the log may have been truncated since
+    ///   the state was stored.
     init(_ stored: ShareState, truncatedAt truncationOffset: Int64, _ settings: ShareSettings, at now: Int64) {
         self.settings = settings
         endOffset = min(stored.end, truncationOffset)
@@ -109,7 +110,7 @@ struct SharePartition: Sendable {
 
     /// Whether a record must be delivered alone, because it is within two deliveries of the limit.
     ///
-    /// A record that makes consumers fail then cannot use up the deliveries of other records.
+    /// Otherwise a record that makes consumers fail would use up the deliveries of its neighbours.
     private func mustDeliverAlone(_ state: InFlightRecords.DeliveryState) -> Bool {
         state.deliveries > 0 && state.deliveries >= settings.deliveryLimit - 2
     }
@@ -206,8 +207,7 @@ struct SharePartition: Sendable {
         return true
     }
 
-    /// Ends or renews the selected acquisition locks in a range, as an acknowledgement of `kind`
-    /// does.
+    /// Applies an acknowledgement of `kind` to the locked records that `isSelected` chooses.
     ///
     /// - Returns: Whether any record's state has changed.
     @discardableResult
@@ -240,9 +240,9 @@ struct SharePartition: Sendable {
         }
     }
 
-    /// Removes the records in a range that waited for dead letters from the in-flight records.
+    /// Finishes the records in a range that are waiting for their dead letters.
     ///
-    /// - Parameter hasDeadLetters: Whether the dead letters were written, and so are counted.
+    /// - Parameter hasDeadLetters: Whether the dead letters were written; if so, they are counted.
     mutating func archiveRecords(_ offsets: Range<Int64>, hasDeadLetters: Bool) {
         let before = inFlight.recordCount
         inFlight.update(offsets) { $0.state.status.isArchiving ? nil : $0.state }
@@ -251,7 +251,7 @@ struct SharePartition: Sendable {
 
     // MARK: Invariants
 
-    /// Checks the invariants that hold once the expired locks and backoffs have been ended.
+    /// Checks the invariants that hold after ``expireLocksAndBackoffs(at:)``.
     func checkInvariants(at now: Int64) {
         inFlight.checkInvariants()
         for span in inFlight.spans {

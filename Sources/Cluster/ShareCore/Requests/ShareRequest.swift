@@ -19,7 +19,8 @@ package struct ShareRequest: Sendable {
         package var recordsMax: Int
         /// Milliseconds to wait for records.
         package var waitMax: Int64
-        /// Milliseconds for which the fetch is throttled, because the client has exceeded its quota.
+        /// Milliseconds for which the fetch is throttled, because the client has exceeded its
+        /// quota.
         package var throttleTime: Int64 = 0
         /// Whether ``recordsMax`` is a strict limit, rather than rounded up to whole batches.
         package var isRecordLimitStrict = false

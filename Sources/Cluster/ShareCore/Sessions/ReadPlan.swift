@@ -28,7 +28,8 @@ struct ReadPlan {
 
     /// Adds a read for a partition's deliverable records.
     ///
-    /// - Returns: `false` if no read was added, because the offered record must be delivered alone.
+    /// - Returns: `false` if no read was added, because the deliverable record must be delivered
+    ///   alone.
     mutating func add(_ deliverable: SharePartition.DeliverableRange, of leader: SharePartitionLeader) -> Bool {
         guard reads.isEmpty || !deliverable.isDeliveredAlone else { return false }
         let count = min(deliverable.offsets.count, fetch.recordsMax - recordCount)

@@ -70,15 +70,16 @@ final class ShareSession {
     private let group: String
     /// The estimated memory of this session without its partitions, in bytes.
     private let baseSize: Int
-    /// The estimated memory of this session, which counts towards ``ShareContext/sessionAndLeaderFootprint``.
+    /// The estimated memory of this session, which counts towards
+    /// ``ShareContext/sessionAndLeaderFootprint``.
     private(set) var footprint = 0
     /// The share session epoch that the next request must have.
     private var nextEpoch = ShareRequest.openingEpoch
     /// The partitions of the session, in the order in which they were added.
     private var sessionPartitions: [SessionPartition] = []
+    /// The same partitions, for look-ups.
     private var partitionSet: Set<GroupPartition> = []
-    /// The partitions that the client has removed from the session, but in which the session may
-    /// still hold locks.
+    /// The partitions that the client has removed from the session while it held locks in them.
     private var forgottenPartitions: [GroupPartition] = []
     /// The index of the partition that the next fetch tries first, so that partitions are served in
     /// turn.
@@ -87,7 +88,7 @@ final class ShareSession {
     private var isReading = false
     /// Whether the fetch has found records, but fewer bytes than its requested minimum.
     private var isBelowMinimumSize = false
-    /// The share group's settings, cached with the ``ShareContext/configsVersion`` that they had.
+    /// The share group's cached settings, and the ``ShareContext/configsVersion`` of that copy.
     private var settings: (version: Int, values: ShareSettings)
 
     init(for request: ShareRequest, _ context: ShareContext) {
@@ -153,7 +154,7 @@ final class ShareSession {
         partitionSet.formUnion(added)
     }
 
-    /// Removes partitions from the session, which keeps any locks that it holds in them.
+    /// Removes partitions from the session; the session keeps its locks in those partitions.
     private func forgetPartitions(_ removed: Set<GroupPartition>) {
         for entry in sessionPartitions where removed.contains(entry.partition) {
             entry.leader?.sessions.removeAll { $0 === self }
@@ -226,7 +227,7 @@ final class ShareSession {
 
     /// Tells a waiting fetch that a partition has deliverable records.
     ///
-    /// The fetch gets the chance to take the records before the next session is told.
+    /// Normally the fetch reserves the records at once, before the caller tells another session.
     func notifyOfRecords() {
         // If the fetch is waiting for its minimum number of bytes, schedule it instead of running
         // it now. Several notifications then cause only one scan of its partitions.
@@ -346,7 +347,7 @@ final class ShareSession {
     func checkInvariants() {
         precondition(
             sessionPartitions.map(\.partition).sorted() == partitionSet.sorted(),
-            "the rows of a session differ from its partitions")
+            "the list and the set of a session's partitions differ")
         for case let leader? in sessionPartitions.map(\.leader) where !leader.hasEnded {
             precondition(
                 leader.sessions.count { $0 === self } == 1,

@@ -124,7 +124,7 @@ final class BrokerShareHost: ShareHost, NodeHost {
         {
             return thread.returning(completion)(results)
         }
-        // Reads have no lane: they wait for memory and for the reader threads.
+        // Reads bypass the call limiter: they wait for memory and for the reader threads.
         let read = task { [router] () throws(Fault) in try await router.read(reads) }
         read { all in completion(reads.indices.map { index in all.flatMap { $0[index] } }) }
     }
@@ -162,12 +162,12 @@ final class BrokerShareHost: ShareHost, NodeHost {
 
     // MARK: Other threads
 
-    /// Runs work in a task once its lane has room.
+    /// Runs work in a task once its destination is below its limit of calls.
     private func start<Value: Sendable>(
-        in lane: CallLimiter.Destination, then completion: @escaping Completion<Value>,
+        in destination: CallLimiter.Destination, then completion: @escaping Completion<Value>,
         _ work: @escaping @Sendable () async throws(Fault) -> Value
     ) {
-        callLimiter.run(for: lane, then: completion, task(work))
+        callLimiter.run(for: destination, then: completion, task(work))
     }
 
     /// A call that runs work in a task, and completes on this thread.

@@ -5,7 +5,7 @@ import Testing
 
 @testable import MirrorCore
 
-@Suite("The catch-up clock of a mirrored partition")
+@Suite("The time up to which a mirrored partition has caught up")
 struct CatchUpTrackerTests {
     private var tracker = CatchUpTracker()
 

@@ -8,12 +8,12 @@ import Replication
 @testable import HostCore
 @testable import MirrorCore
 
-/// A ``PartitionCopier`` whose local log and source are played by the test.
+/// A ``PartitionCopier`` whose local log and source the test simulates.
 final class CopierFixture {
     /// An input of the state machine.
     enum Input {
         case resume, pause, fail
-        /// Begins a write, and completes its step with a log that has these offsets.
+        /// Begins a request to the local log, and answers it with these offsets.
         case step(end: Int64, committed: Int64? = nil, taken: Int? = nil, obstacle: String? = nil)
         /// Begins a write, and completes it after the local replica has lost its leadership.
         case loseLeadership
@@ -31,7 +31,8 @@ final class CopierFixture {
     private(set) var now: Int64 = 0
     private let topic: ClusterState.Topic
 
-    /// Creates the copy for a topic with a local `cleanup.policy=compact`, which needs all offsets.
+    /// Creates the copier for a compacted topic, which may not skip offsets that the source
+    /// deletes.
     init(_ inputs: [Input] = []) {
         let mirror = Mirror(name: "m", clusterID: "c", topics: ["*"], groups: [])
         let creation = TopicChange.create(
@@ -77,7 +78,7 @@ final class CopierFixture {
         }
     }
 
-    /// The position of a log that has a mark, unless it is empty.
+    /// The position of a local log; the log is marked as a mirror unless it is empty.
     func position(end: Int64, committed: Int64? = nil, taken: Int? = nil, obstacle: String? = nil)
         -> MirrorPosition
     {

@@ -15,7 +15,7 @@ struct PartitionCopierTests {
     private var queued: [Input] {
         fetchable + [.fetch([TestBatch(base: 10), TestBatch(base: 12)])]
     }
-    /// An append of which the log takes nothing.
+    /// An append that the local log refuses completely.
     private var refused: Input { .step(end: 10, taken: 0) }
 
     private func after(_ first: [Input], _ more: Input...) -> CopierFixture {

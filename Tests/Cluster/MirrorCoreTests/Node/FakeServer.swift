@@ -13,7 +13,8 @@ import Testing
 @testable import HostCore
 @testable import MirrorCore
 
-/// A server that leads all logs, checks what its node appends, and never changes the cluster's state.
+/// A server that leads all logs, checks what its node appends, and never changes the cluster's
+/// state.
 ///
 /// The mirror `m` copies `t1` and the compacted `t2`, has promoted `t3`, and lacks `t4`.
 final class FakeServer: MirrorHost {

@@ -6,7 +6,7 @@ import KafkaProtocol
 import MirrorCore
 import Testing
 
-/// A source with one broker, whose responses have extreme numbers and damaged bytes at some rate.
+/// A source with one broker, which puts extreme numbers and damaged bytes into some responses.
 final class FuzzedSource {
     static let topics = ["t1", "t2", "t3", "t4"]
     static let start = Int64(3)
@@ -15,7 +15,8 @@ final class FuzzedSource {
     var random: SplitMix64
     /// The high watermark of all partitions.
     var end = start
-    /// Batches that replace those of the next row of a fetch.
+    /// The batches to return for the next partition of a fetch response, instead of generated
+    /// batches.
     var nextBatches: [TestBatch]?
     private(set) var keys: Set<ApiKey> = []
     private let oddPercent: Int
@@ -57,7 +58,7 @@ final class FuzzedSource {
         return row
     }
 
-    /// A row for each element; some are left out or repeated.
+    /// Builds a response entry for each element, and randomly omits or repeats some entries.
     private func rows<Element, Row: KafkaStructure>(
         _ elements: [Element], _ fill: (inout Row, Element) -> Void
     ) -> [Row] {

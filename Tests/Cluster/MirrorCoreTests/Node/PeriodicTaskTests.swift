@@ -9,10 +9,10 @@ import Testing
 @Suite("The scheduling of a mirror's periodic tasks")
 final class PeriodicTaskTests {
     private let task = PeriodicTask()
-    /// The completion of each round that has begun.
+    /// The completion of each execution of the task that has begun.
     private var begun: [Completion<Void>] = []
 
-    /// Ticks with an interval of 30 s, and returns whether a round has begun.
+    /// Ticks with an interval of 30 s, and returns whether the task has begun.
     private func begins(at now: Int64) -> Bool {
         let count = begun.count
         task.tick(at: now, every: 30_000) { [unowned self] in begun.append($0) }

@@ -8,7 +8,8 @@ import Testing
 
 @Suite("The settings that a mirror copies")
 struct CopiedSettingsTests {
-    /// - Parameter source: Kafka's `config_source`: 1 for a topic's override, 5 for a built-in default.
+    /// - Parameter source: Kafka's `config_source`: 1 for a topic's override, 5 for a built-in
+    ///   default.
     private func copy(_ values: KeyValuePairs<String, String?>, source: Int8) -> CopiedSettings {
         let configs = values.map { name, value in
             var config = DescribeConfigsResponse.DescribeConfigsResourceResult()
