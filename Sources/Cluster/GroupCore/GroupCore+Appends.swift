@@ -69,7 +69,8 @@ extension Group {
             switch record {
             case .group(_, let metadata): durable = DurableMembership(classic: metadata)
             case .consumerGroup(_, let metadata):
-                (durable.classic, durable.consumer) = (nil, metadata)
+                durable.classic = nil
+                durable.consumer = metadata
             case .consumerMember(_, let memberID, let member?):
                 durable.members.set(memberID, member)
             case .consumerMember(_, let memberID, nil): durable.members.remove(memberID)

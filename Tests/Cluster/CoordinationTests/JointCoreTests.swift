@@ -135,7 +135,8 @@ struct JointCoreTests {
         owner.log.end = owner.log.end.advanced(by: 1)
         if !areLast {
             var later = try #require(owner.log.records.last)
-            (later.offset, owner.log.end) = (owner.log.end, owner.log.end.advanced(by: 1))
+            later.offset = owner.log.end
+            owner.log.end = owner.log.end.advanced(by: 1)
             owner.log.records.append(later)
         }
         var next = Owner(log: owner.log)

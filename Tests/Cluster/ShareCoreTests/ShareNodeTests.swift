@@ -44,7 +44,8 @@ struct ShareNodeTests {
     func deposed() throws {
         let old = try ShareServer(records: 2)
         old.fetch(1)
-        (old.holdsCalls, old.isDeposed) = (true, true)
+        old.holdsCalls = true
+        old.isDeposed = true
         let late = old.end(0...0, .release)
         let new = try ShareServer(records: 2, term: 2, old.coordinator)
         #expect(new.fetch().offsets == [0, 1])
@@ -273,14 +274,20 @@ struct ShareNodeTests {
     func ownership() throws {
         let server = try ShareServer(records: 1)
         server.fetch()
-        let closing = server.send { ($0.epoch, $0.principal) = (-1, "other") }
+        let closing = server.send {
+            $0.epoch = -1
+            $0.principal = "other"
+        }
         #expect(closing.response?.error == .sessionNotFound)
         let fetch = server.send {
-            ($0.epoch, $0.connection, $0.fetch) = (1, 9, .init(recordsMax: 1, waitMax: 0))
+            $0.epoch = 1
+            $0.connection = 9
+            $0.fetch = .init(recordsMax: 1, waitMax: 0)
         }
         #expect(fetch.response?.error == .sessionNotFound)
         let accepted = server.send {
-            ($0.epoch, $0.connection) = (1, 9)
+            $0.epoch = 1
+            $0.connection = 9
             $0.partitions[TestCoordinator.partition] = [
                 Acknowledgement(first: 0, last: 0, kinds: [1])
             ]

@@ -90,7 +90,9 @@ struct SharePartitionTests {
         let key = ShareKey(group: "g", GroupPartition(topicID: 7, partition: 1))
         let partition = "00000000000000000000000000000007 00000001"
         var state = ShareState(start: 9)
-        (state.sequence, state.term, state.counts.deadLetters) = (2, Term(3), 4)
+        state.sequence = 2
+        state.term = Term(3)
+        state.counts.deadLetters = 4
         state.spans = [ShareState.Span(5..<7, .rejected, deliveries: 1)]
         let stored = """
             0000000000000000 0000000000000000 0000000000000002 0000000000000003 0000000000000009

@@ -147,7 +147,9 @@ final class ShareServer: ShareHost {
     }
 
     func releaseCalls() {
-        (steps, held, holdsCalls) = (steps + held, [], false)
+        steps += held
+        held = []
+        holdsCalls = false
         settle()
     }
 
@@ -157,7 +159,8 @@ final class ShareServer: ShareHost {
     func send(as member: UInt64 = 1, _ change: (inout ShareRequest) -> Void) -> Reply {
         var request = ShareRequest(
             group: "g", member: "m\(member)", epoch: epochs[member] ?? 0, connection: member)
-        (request.partitions, request.mayRenew) = ([TestCoordinator.partition: []], true)
+        request.partitions = [TestCoordinator.partition: []]
+        request.mayRenew = true
         change(&request)
         epochs[member] = request.epoch + 1
         let reply = Reply()

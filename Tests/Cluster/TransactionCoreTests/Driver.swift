@@ -25,13 +25,16 @@ final class Driver {
     var log: [TransactionalID: [UInt8]] = [:]
     private(set) var appends: [(id: TransactionalID, state: TransactionState?)] = []
     private(set) var appendCount = 0
-    /// The calls without a reply, and all that were ever made.
-    private(set) var (calls, madeCalls) = ([TransactionCall](), [TransactionCall]())
+    /// The calls without a reply.
+    private(set) var calls: [TransactionCall] = []
+    /// All calls that were ever made.
+    private(set) var madeCalls: [TransactionCall] = []
     private(set) var replies: [RequestID: TransactionReply] = [:]
     private(set) var observations: [TransactionObservation] = []
     private var tasks: [CoordinatorTask] = []
     private var settings = TransactionSettings()
-    private var (requestCount, nextProducerID) = (UInt64(0), Int64(100))
+    private var requestCount: UInt64 = 0
+    private var nextProducerID: Int64 = 100
 
     init(_ change: (inout TransactionSettings) -> Void = { _ in }) {
         change(&settings)
@@ -53,7 +56,10 @@ final class Driver {
 
     /// Replaces the coordinator by one that replays the log; all work under way is lost.
     func failOver() throws {
-        (appends, calls, tasks, now) = ([], [], [], now + 1)
+        appends = []
+        calls = []
+        tasks = []
+        now += 1
         core = TransactionCore(settings: settings, seed: requestCount &+ UInt64(now))
         for (id, value) in log {
             var reader = ByteReader(value)
@@ -68,10 +74,12 @@ final class Driver {
     func pass(_ milliseconds: Int64) {
         let end = now + milliseconds
         while let deadline = core.nextDeadline, deadline <= end {
-            (wall, now) = (wall + max(0, deadline - now), max(now, deadline))
+            wall += max(0, deadline - now)
+            now = max(now, deadline)
             receive(.tick)
         }
-        (wall, now) = (wall + end - now, end)
+        wall += end - now
+        now = end
     }
 
     // MARK: Requests
@@ -158,7 +166,9 @@ final class Driver {
                 #expect(!appends.contains { $0.id == id }, "an id has one append in flight")
                 appends.append((id, state))
                 appendCount += 1
-            case .task(.call(let new)): (calls, madeCalls) = (calls + new, madeCalls + new)
+            case .task(.call(let new)):
+                calls += new
+                madeCalls += new
             case .task(let task): tasks.append(task)
             case .observe(let observation): observations.append(observation)
             }

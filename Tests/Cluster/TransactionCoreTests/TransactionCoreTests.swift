@@ -199,7 +199,10 @@ struct TransactionCoreTests {
 
     @Test("evicts the longest idle id for a new one, but none that is recent or has a transaction")
     func eviction() throws {
-        let driver = Driver { ($0.idsMax, $0.idleMin) = (3, 10_000) }
+        let driver = Driver {
+            $0.idsMax = 3
+            $0.idleMin = 10_000
+        }
         let ids = ["z", "a", "c", "d", "e"].compactMap { TransactionalID($0) }
         func isRefused(_ id: TransactionalID) -> Bool {
             driver.ask(.initialize(id, timeout: 1, stated: nil)) == .refused(.tooManyIDs)

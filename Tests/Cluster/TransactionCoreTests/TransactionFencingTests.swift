@@ -112,7 +112,8 @@ struct TransactionFencingTests {
         ] as [(Bool, Int64, Int64)])
     func timeoutAfterReplay(countsAge: Bool, elapsed: Int64, left: Int64) throws {
         try driver.begin()
-        (driver.countsAge, driver.wall) = (countsAge, driver.wall + elapsed)
+        driver.countsAge = countsAge
+        driver.wall += elapsed
         try driver.failOver()
         if left > 0 {
             driver.pass(left - 1)

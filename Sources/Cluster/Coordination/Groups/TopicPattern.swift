@@ -52,8 +52,11 @@ package struct TopicPattern: Sendable {
             while index < names.count, names[index] < name { index += 1 }
             kept.append(index < names.count && names[index] == name ? verdicts[index] : nil)
         }
-        (names, verdicts) = (current, kept)
-        (next, matches, totalWork) = (0, [], 0)
+        names = current
+        verdicts = kept
+        next = 0
+        matches = []
+        totalWork = 0
     }
 
     /// Does one slice of the work.

@@ -21,7 +21,9 @@ enum ShareAssignor {
         for topic in members.lazy.flatMap(\.topics) { counts[topic] += 1 }
         return members.map { member in
             member.topics.flatMap { index in
-                let (topic, count, rank) = (topics[index], counts[index], ranks[index])
+                let topic = topics[index]
+                let count = counts[index]
+                let rank = ranks[index]
                 ranks[index] += 1
                 let end = ((rank + 1) * topic.partitionCount + count - 1) / count
                 return ((rank * topic.partitionCount / count)..<end).map {

@@ -39,7 +39,8 @@ extension ConsumerGroup {
         member.touch(mustAct: member.isRevoking, &turn)
         update(member)
         answer.generation = member.stored.epoch
-        (answer.protocolType, answer.protocolName) = (Self.protocolType, offer.name)
+        answer.protocolType = Self.protocolType
+        answer.protocolName = offer.name
         return answer
     }
 
@@ -62,7 +63,8 @@ extension ConsumerGroup {
             member.touch(mustAct: member.rebalanceDeadline != nil, &turn)
             update(member)
             var answer = SyncGroup.Answer(error: nil)
-            (answer.protocolType, answer.protocolName) = (Self.protocolType, name)
+            answer.protocolType = Self.protocolType
+            answer.protocolName = name
             answer.assignment = ConsumerAssignment.encode(
                 target.topics.assignments(of: member.assigned))
             return answer
@@ -114,7 +116,8 @@ extension ConsumerMember {
     mutating func translate(
         _ classic: Member, _ protocolName: String, _ subscription: ConsumerSubscription
     ) {
-        (stored.clientID, stored.clientHost) = (classic.clientID, classic.clientHost)
+        stored.clientID = classic.clientID
+        stored.clientHost = classic.clientHost
         stored.sessionTimeout = Int32(clamping: classic.sessionTimeout)
         stored.rebalanceTimeout = Int32(clamping: classic.rebalanceTimeout)
         stored.classicProtocol = protocolName

@@ -89,7 +89,8 @@ extension ConsumerGroup {
             update(member)
         }
         var answer = ConsumerHeartbeat.Answer(error: nil)
-        (answer.memberID, answer.memberEpoch) = (member.id, request.memberEpoch)
+        answer.memberID = member.id
+        answer.memberEpoch = request.memberEpoch
         return answer
     }
 
@@ -113,9 +114,8 @@ extension ConsumerGroup {
         try Self.updateSubscription(of: &member, request, turn)
         member.stored.classicProtocol = nil
         if request.isJoin {
-            (member.stored.clientID, member.stored.clientHost) = (
-                request.clientID, request.clientHost
-            )
+            member.stored.clientID = request.clientID
+            member.stored.clientHost = request.clientHost
         }
         if request.isJoin || request.rackID != nil { member.stored.rackID = request.rackID }
         if let timeout = request.rebalanceTimeout {

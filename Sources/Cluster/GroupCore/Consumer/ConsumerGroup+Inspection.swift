@@ -18,7 +18,8 @@ extension ConsumerGroup {
     var description: DescribeConsumerGroups.Group {
         var group = DescribeConsumerGroups.Group(groupID: id, error: nil)
         group.state = state
-        (group.groupEpoch, group.assignmentEpoch) = (epoch, target.epoch)
+        group.groupEpoch = epoch
+        group.assignmentEpoch = target.epoch
         group.assignor = target.assignorName
         group.members = members.all.map { member in
             let stored = member.stored

@@ -40,7 +40,8 @@ struct ConsumerGroup: Sendable {
         self.epoch = min(epoch, Self.epochMax)
         target = TargetAssignment(epoch: self.epoch, isShared: isShare, topics: GroupTopics(topics))
         stateTime = turn.time.wallTime.rawValue
-        (emptySince, nextAssignmentTime) = (turn.now, turn.now)
+        emptySince = turn.now
+        nextAssignmentTime = turn.now
         // A snapshot that was interrupted after a failed append can mix two states of the group.
         for var member in members {
             if let twin = self.members.predecessor(of: member) { remove(twin.id, .replaced, &turn) }
@@ -154,7 +155,8 @@ struct ConsumerGroup: Sendable {
         target.epoch = epoch
         journal.unsent.includesGroup = true
         if members.isEmpty {
-            (emptySince, nextAssignmentTime) = (turn.now, turn.now)
+            emptySince = turn.now
+            nextAssignmentTime = turn.now
             turn.observe(.becameEmpty(group: id, generation: epoch))
         } else {
             nextAssignmentTime = turn.now + turn.settings.assignmentInterval
@@ -177,7 +179,8 @@ struct ConsumerGroup: Sendable {
     mutating func finishInput(_ turn: inout Turn) -> [GroupRecord] {
         if epoch >= Self.epochMax, !members.isEmpty {
             for member in members.all { remove(member.id, .epochOverflow, &turn) }
-            (epoch, target.epoch) = (0, 0)
+            epoch = 0
+            target.epoch = 0
         }
         advanceEpochs(&turn)
         guard let changes = journal.flush(&turn) else { return [] }

@@ -133,7 +133,10 @@ struct ConsumerMember: Sendable {
     }
 
     mutating func enter(_ epoch: Int32) {
-        if epoch > stored.epoch { (stored.previousEpoch, stored.epoch) = (stored.epoch, epoch) }
+        if epoch > stored.epoch {
+            stored.previousEpoch = stored.epoch
+            stored.epoch = epoch
+        }
     }
 
     /// The member that takes over from this one, whose client uses no partition any more.

@@ -53,7 +53,8 @@ struct ConsumerMemberTable: Sendable {
     @discardableResult
     mutating func set(_ id: String, _ member: ConsumerMember?) -> Bool {
         let former = if let member { members.set(id, member) } else { members.remove(id) }
-        let (old, new) = (former?.stored, member?.stored)
+        let old = former?.stored
+        let new = member?.stored
         guard old != new else { return false }
         bytes += (member?.size ?? 0) - (former?.size ?? 0)
         if let instanceID = old?.instanceID, new == nil { instances.remove(instanceID) }

@@ -48,7 +48,9 @@ struct MembershipJournal: Sendable {
             if sent == nil { answerSent(\.success, &turn) }
             return nil
         }
-        (sent, unsent, retryTime) = (unsent, Changes(), nil)
+        sent = unsent
+        unsent = Changes()
+        retryTime = nil
         return sent
     }
 

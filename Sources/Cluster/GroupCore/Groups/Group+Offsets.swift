@@ -270,7 +270,8 @@ extension Group {
             membership.subscribedTopics != nil
         else { return [] }
         let subscribed = subscribedTopics
-        let (underWay, pending) = (Set(turn.partitionsUnderWay(in: id)), projectedPending(turn))
+        let underWay = Set(turn.partitionsUnderWay(in: id))
+        let pending = projectedPending(turn)
         return partitions.filter {
             !subscribed.contains($0.topic) && !underWay.contains($0)
                 && pending.deletions(in: $0, of: id).isEmpty

@@ -40,7 +40,8 @@ public struct ConsumerGroupMetadata: Sendable, Equatable {
     }
 
     static func read(_ reader: inout ByteReader) throws(ByteReader.Malformed) -> Self {
-        let (epoch, assignmentEpoch) = (try reader.nonNegative(), try reader.nonNegative())
+        let epoch = try reader.nonNegative()
+        let assignmentEpoch = try reader.nonNegative()
         let stateTime = try reader.integer(Int64.self)
         guard assignmentEpoch <= epoch, let assignor = try reader.assignor() else {
             throw ByteReader.Malformed()

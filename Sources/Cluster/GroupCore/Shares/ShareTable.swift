@@ -61,7 +61,9 @@ struct ShareTable: Sendable {
             state = former ?? ShareState(start: start)
             guard term >= state.leaderTerm else { throw .fencedState }
             if former == nil { state.term = term }
-            (state.epoch, state.leaderTerm, state.sequence) = (turn.generator.next(), term, 0)
+            state.epoch = turn.generator.next()
+            state.leaderTerm = term
+            state.sequence = 0
         case .write(let written):
             guard let former, written.epoch == former.epoch, written.sequence > former.sequence
             else { throw .fencedState }
@@ -83,9 +85,10 @@ struct ShareTable: Sendable {
         else { throw .groupMaxSizeReached }
         return starts.sorted { $0.key < $1.key }.map { partition, start in
             var state = states[partition] ?? ShareState(start: start)
-            (state.epoch, state.term, state.end, state.spans) = (
-                turn.generator.next(), nil, start, []
-            )
+            state.epoch = turn.generator.next()
+            state.term = nil
+            state.end = start
+            state.spans = []
             // The terms of a partition that has lost all its replicas may have begun again.
             state.leaderTerm = .zero
             return .shareState(group: group, partition, state)

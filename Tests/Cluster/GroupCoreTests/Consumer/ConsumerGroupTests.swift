@@ -60,7 +60,8 @@ struct ConsumerGroupTests {
     @Test("keep their own session timeout over a failover")
     mutating func settings() {
         let answer = driver.beat("a", 0) {
-            ($0.sessionTimeout, $0.heartbeatInterval) = (9000, 2000)
+            $0.sessionTimeout = 9000
+            $0.heartbeatInterval = 2000
         }
         #expect(answer?.heartbeatInterval == 2000)
         driver.failOver()
@@ -106,7 +107,8 @@ struct ConsumerGroupTests {
         ]
         for (member, epoch, error) in cases {
             var request = OffsetFetch(groupID: "g", topics: nil)
-            (request.memberID, request.memberEpoch) = (member, epoch)
+            request.memberID = member
+            request.memberEpoch = epoch
             #expect(driver.ask(.offsetFetch(request)) == .offsetFetch(.init(error: error)))
         }
     }

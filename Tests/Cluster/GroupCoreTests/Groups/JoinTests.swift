@@ -208,7 +208,8 @@ struct JoinTests {
     func footprintOfMembers(byAssignment: Bool) {
         for (size, error) in [(102_000, nil), (120_000, GroupError.groupMaxSizeReached)] {
             var driver = Driver { $0.footprintMax = 100_000 }
-            let (member, bytes) = (driver.stableGroup(1)[0], [UInt8](repeating: 1, count: size))
+            let member = driver.stableGroup(1)[0]
+            let bytes = [UInt8](repeating: 1, count: size)
             let join = driver.join(as: member, metadata: byAssignment ? [1] : bytes)
             guard byAssignment else {
                 #expect(driver.joined(join).map(\.error) == .some(error))

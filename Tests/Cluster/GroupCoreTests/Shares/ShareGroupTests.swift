@@ -50,7 +50,8 @@ struct ShareGroupTests {
         driver.pass(3_600_000)
         driver.failOver()
         #expect(driver.beat("b", 0)?.error == .groupIDNotFound)
-        let (join, commit) = (driver.join(), driver.commit(to: 1))
+        let join = driver.join()
+        let commit = driver.commit(to: 1)
         #expect(driver.joined(join)?.error == .inconsistentGroupProtocol)
         #expect(driver.committed(commit) == .groupIDNotFound)
 

@@ -72,7 +72,8 @@ struct PendingOffsetTests {
         }
         #expect(driver.offset() == 1 && driver.unstable() == [true, false])
         #expect(driver.unstable(requiresStable: false) == [false, false])
-        let (end, again) = (driver.end(first, outcome), driver.end(first, .commit))
+        let end = driver.end(first, outcome)
+        let again = driver.end(first, .commit)
         #expect(driver.replies[end] == .closed && driver.replies[again] == .done)
         for var driver in [driver, Driver(replaying: driver.log)] {
             #expect(
@@ -160,7 +161,8 @@ struct PendingOffsetTests {
         driver.isLogPrompt = false
         driver.commit(6, in: first, partition: 1)
         #expect(driver.unstable() == [true, true])
-        let (failed, behind) = (driver.end(first, .commit), driver.end(first, .commit))
+        let failed = driver.end(first, .commit)
+        let behind = driver.end(first, .commit)
         #expect(driver.underWay.map(\.records.count) == [1, 4, 1] && driver.replies.isEmpty)
         #expect(driver.unstable() == [true, true])
         for isDurable in [true, false, true] { driver.endFirstAppend(durable: isDurable) }
