@@ -24,7 +24,7 @@ final class ServerConnection: Sendable {
     let health: Grpc_Health_V1_Health.Client<Transport>
     private let client: GRPCClient<Transport>
     private let tlsFailure = TLSFailure()
-    private let attempts = ConnectAttempts()
+    private let sockets = OpenSockets()
 
     /// The largest message in either direction, in bytes: above any batch that a server accepts.
     private static let messageBytesMax = 128 << 20
@@ -42,7 +42,7 @@ final class ServerConnection: Sendable {
         do {
             var config = Self.transportConfig()
             let tls = address.socket == nil ? tls : nil
-            config.channelDebuggingCallbacks.onCreateTCPConnection = attempts.tracking(
+            config.channelDebuggingCallbacks.onCreateTCPConnection = sockets.tracking(
                 tls?.connector(to: address.hostName, report: tlsFailure.note))
             config.channelDebuggingCallbacks.refuseLateStreams()
             let transport = try Transport(
@@ -70,7 +70,7 @@ final class ServerConnection: Sendable {
     /// Rejects new calls, and ends ``run()`` once the calls in progress are done.
     func close() {
         client.beginGracefulShutdown()
-        attempts.abandon()
+        sockets.closeConnecting()
     }
 
     /// Returns whether a server of a cluster answers at this address within a time.

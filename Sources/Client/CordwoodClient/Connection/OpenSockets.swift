@@ -7,7 +7,7 @@ internal import Synchronization
 ///
 /// The transport's shutdown waits for a connect in progress, which takes ten seconds to time out if
 /// the address drops packets.
-final class ConnectAttempts: Sendable {
+final class OpenSockets: Sendable {
     typealias Initializer = @Sendable (any Channel) -> EventLoopFuture<Void>
 
     private let sockets = Mutex<[ObjectIdentifier: any Channel]>([:])
@@ -23,7 +23,7 @@ final class ConnectAttempts: Sendable {
     }
 
     /// Closes the sockets that are not connected yet.
-    func abandon() {
+    func closeConnecting() {
         for socket in sockets.withLock({ Array($0.values) }) {
             socket.eventLoop.execute { if !socket.isActive { socket.close(promise: nil) } }
         }
