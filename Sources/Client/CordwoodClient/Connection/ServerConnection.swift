@@ -12,6 +12,15 @@ internal import Synchronization
 final class ServerConnection: Sendable {
     typealias Transport = HTTP2ClientTransport.Posix
 
+    /// The outcome of ``ServerConnection/ping(within:)``.
+    enum PingResult {
+        case responded
+        /// The time limit has passed without a response.
+        case silent
+        /// The server is down or stopping, or the task was cancelled.
+        case failed
+    }
+
     let address: ServerAddress
     /// Whether this is an additional connection, over which the server forwards calls to leaders.
     let isForwarder: Bool
@@ -71,6 +80,24 @@ final class ServerConnection: Sendable {
     func close() {
         client.beginGracefulShutdown()
         sockets.closeConnecting()
+    }
+
+    /// Closes the sockets, so that all calls in progress fail. The next call connects again.
+    func disconnect() { sockets.closeAll() }
+
+    /// Checks whether any server responds at this address within a time.
+    func ping(within limit: Duration) async -> PingResult {
+        do {
+            _ = try await send(Log_V1_GetServersRequest(), options: Self.options(timeout: limit))
+            return .responded
+        } catch {
+            switch self.error(error).code {
+            case .deadlineExceeded: return .silent
+            case .unreachable, .shuttingDown, .cancelled, .closed: return .failed
+            // A refusal is a response too.
+            default: return .responded
+            }
+        }
     }
 
     /// Returns whether a server of a cluster answers at this address within a time.

@@ -71,6 +71,7 @@ final class ServerPool: Sendable {
     /// Whether the client is known only on this machine: by a socket, or by a password without TLS.
     private let isLocal: Bool
     private let state: Mutex<State>
+    private let freezeWatch: FreezeWatch
     /// Rung when ``run()`` has something to do.
     private let bell = Doorbell()
 
@@ -89,6 +90,7 @@ final class ServerPool: Sendable {
         }
         self.configuration = configuration
         self.tls = tls
+        freezeWatch = FreezeWatch(configuration, tls: tls)
         isLocal =
             servers.contains { $0.address.socket != nil }
             || (configuration.credentials != nil || configuration.tokenProvider != nil)
@@ -404,7 +406,7 @@ final class ServerPool: Sendable {
     ) async throws(CordwoodError) -> Answer {
         try await attempt(for: partition, mayRepeat: false) { server throws(CordwoodError) in
             guard isSingle else {
-                return try await server.callOnce { options in try await body(server, options) }
+                return try await callOnce(at: server) { options in try await body(server, options) }
             }
             return try await server.call { options in try await body(server, options) }
         }
@@ -425,7 +427,24 @@ final class ServerPool: Sendable {
     func read<Answer>(
         at server: ServerConnection, _ body: (CallOptions) async throws -> Answer
     ) async throws(CordwoodError) -> Answer {
-        isSingle ? try await server.read(body) : try await server.callOnce(body)
+        isSingle ? try await server.read(body) : try await callOnce(at: server, body)
+    }
+
+    /// Makes a unary call at one of several servers, which fails if that server freezes.
+    private func callOnce<Answer>(
+        at server: ServerConnection, _ body: (CallOptions) async throws -> Answer
+    ) async throws(CordwoodError) -> Answer {
+        // The end of the call cancels the watch.
+        async let _: Void = freezeWatch.run(for: server) { self.other(than: server) }
+        return try await server.callOnce(body)
+    }
+
+    /// Makes the first configured server that responds the current one, before the first call.
+    private func bootstrap() async {
+        let servers = state.withLock { $0.hasAnswer ? [] : $0.servers }
+        guard servers.count > 1, let winner = await BootstrapRace.winner(of: servers) else { return }
+        state.withLock { $0.current = $0.servers.firstIndex { $0 === winner } ?? $0.current }
+        noteAnswer(of: winner)
     }
 
     private func attempt<Answer>(
@@ -433,6 +452,7 @@ final class ServerPool: Sendable {
         _ body: (ServerConnection) async throws(CordwoodError) -> Answer
     ) async throws(CordwoodError) -> Answer {
         let deadline = ContinuousClock.now + configuration.requestTimeout
+        await bootstrap()
         var lossCount = 0
         // Once a call: a stopping server may answer probes and refuse everything else.
         var hasReturned = await returnToConfigured()

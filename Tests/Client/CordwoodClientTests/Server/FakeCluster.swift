@@ -109,17 +109,18 @@ struct FakeBookService: Log_V1_Log.SimpleServiceProtocol {
     ) async throws { throw Self.unused }
 }
 
-/// Runs three servers of a cluster.
+/// Runs three servers of a cluster; only the first server has the interceptors.
 func withFakeCluster(
-    _ log: FakeLog, leaders: [Int?] = [0],
+    _ log: FakeLog, leaders: [Int?] = [0], interceptors: [any ServerInterceptor] = [],
     _ body: (FakeCluster, [FakeServer]) async throws -> Void
 ) async throws {
     let cluster = FakeCluster(log, leaders: leaders)
     var servers: [FakeServer] = []
     let result: Result<Void, any Error>
     do {
-        for _ in 0..<3 {
-            let server = try await FakeServer(log, node: FakeNode(cluster))
+        for index in 0..<3 {
+            let server = try await FakeServer(
+                log, node: FakeNode(cluster), interceptors: index == 0 ? interceptors : [])
             cluster.add(port: server.port)
             servers.append(server)
         }
