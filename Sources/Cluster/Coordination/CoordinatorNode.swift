@@ -233,7 +233,8 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
 
     /// Checks the invariants that hold between calls, including those of a serving core.
     package func checkInvariants() {
-        precondition(coreEffects.isEmpty, "\(coreEffects.count) effects of the core were not handled")
+        precondition(
+            coreEffects.isEmpty, "\(coreEffects.count) effects of the core were not handled")
         precondition(
             isActive || waiting.isEmpty,
             "\(waiting.count) requests wait at a coordinator that does not serve")

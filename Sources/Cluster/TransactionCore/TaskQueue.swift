@@ -51,7 +51,8 @@ struct TaskQueue: Sendable {
             ids.count == members.count,
             "\(ids.count) ids are queued for the \(task), but the set has \(members.count)")
         for id in ids {
-            precondition(members.contains(id), "\(id) is queued for the \(task), but not in the set")
+            precondition(
+                members.contains(id), "\(id) is queued for the \(task), but not in the set")
         }
     }
 }

@@ -49,7 +49,8 @@ extension TransactionCore {
         if let deadline = slot.deadline {
             precondition(
                 slot.wakeTime ?? .max <= deadline,
-                "\(id) is due at \(deadline), but its timer is \(String(describing: slot.wakeTime))")
+                "\(id) is due at \(deadline), but its timer is \(String(describing: slot.wakeTime))"
+            )
         }
         if let wakeTime = slot.wakeTime {
             precondition(
@@ -105,7 +106,8 @@ extension Slot {
         precondition(!isWriting, "\(id) is being stored in phase \(phaseName)")
         precondition(!ending.unfinished.isEmpty, "\(id) is ending, but all participants are done")
         let strangers = ending.unfinished.subtracting(state?.current?.participants ?? [])
-        precondition(strangers.isEmpty, "\(id) waits for the non-participants \(strangers.sorted())")
+        precondition(
+            strangers.isEmpty, "\(id) waits for the non-participants \(strangers.sorted())")
         for participant in ending.uncalled {
             precondition(
                 ending.unfinished.contains(participant),

@@ -231,7 +231,8 @@ final class BrokerConnection: ChannelDuplexHandler, @unchecked Sendable {
     }
 
     private func complete(_ call: Call) {
-        let response = SourceResponse(version: call.version, bytes: message, memoryReservation: reservation)
+        let response = SourceResponse(
+            version: call.version, bytes: message, memoryReservation: reservation)
         (header, message, reservation) = (nil, [], nil)
         calls.removeFirst()
         // A broker answers ApiVersions before a login, and closes the connection at the next request.

@@ -70,7 +70,9 @@ final class BrokerMirrorHost: MirrorHost, NodeHost {
         link.send(request, then: thread.returning(completion))
     }
 
-    func performOnLogs(_ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>) {
+    func performOnLogs(
+        _ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>
+    ) {
         let finish = thread.returning { [unowned self] (result: Result<HostResponse, Fault>) in
             if case .success(let response) = result { count(steps, response.mirrored) }
             completion(result.map(\.mirrored))

@@ -18,7 +18,9 @@ extension RequestScope {
     {
         let broker = try recording(AuditChange("remove mirror \(name), delete topics"))
             .broker(for: .alter)
-        let topics = try await broker.operateMirrors { $0.findTopicsToDelete(removing: name, then: $1) }
+        let topics = try await broker.operateMirrors {
+            $0.findTopicsToDelete(removing: name, then: $1)
+        }
         for topic in topics {
             _ = try self.topic(topic.name, for: .delete)
             guard confirmed?.contains(topic.name) == false else { continue }

@@ -25,7 +25,8 @@ struct CallLimiterTests {
 
         func run(_ names: String..., for destination: CallLimiter.Destination) {
             for name in names {
-                callLimiter.run(for: destination, then: { [unowned self] in results.append($0) }, call(name))
+                callLimiter.run(
+                    for: destination, then: { [unowned self] in results.append($0) }, call(name))
             }
         }
 
@@ -45,7 +46,9 @@ struct CallLimiterTests {
 
     @Test(
         "no more calls to one destination run at a time than its limit allows",
-        arguments: [(CallLimiter.Destination.lookups, 1), (.server(1), 2), (.deadLetters(topic: "dlq"), 3)])
+        arguments: [
+            (CallLimiter.Destination.lookups, 1), (.server(1), 2), (.deadLetters(topic: "dlq"), 3),
+        ])
     func limit(destination: CallLimiter.Destination, count: Int) {
         fixture.run("a", "b", "c", "d", for: destination)
         #expect(fixture.begun.count == count)

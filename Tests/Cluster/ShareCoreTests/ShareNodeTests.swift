@@ -101,7 +101,8 @@ struct ShareNodeTests {
     func poison() throws {
         let server = try ShareServer(records: 3)
         var deliveries: [[Int64]] = []
-        while case let offsets = server.fetch(isRecordLimitStrict: false).offsets, let first = offsets.first,
+        while case let offsets = server.fetch(isRecordLimitStrict: false).offsets,
+            let first = offsets.first,
             deliveries.count < 20
         {
             deliveries.append(offsets)

@@ -49,7 +49,9 @@ struct SharePartitionTests {
             sessionID: 1, lockDeadline: 10, recordsMax: 9, isRecordLimitStrict: true, bytesLeft: 1)
         records.acquire(0..<2, inFlightLimit: 3, into: &acquisition)
         records.skipOffsets(0..<1_000_000)
-        #expect(records.nextDeliverableRange(before: 2_000_000, inFlightLimit: 3)?.offsets == 1_000_000..<1_000_001)
+        #expect(
+            records.nextDeliverableRange(before: 2_000_000, inFlightLimit: 3)?.offsets
+                == 1_000_000..<1_000_001)
         _ = records.expireLocksAndBackoffs(at: 10)
         records.skipOffsets(0..<1_000_000)
         #expect(records.inFlight.recordCount == 0)
@@ -62,7 +64,9 @@ struct SharePartitionTests {
             Acknowledgement(first: 0, last: 1, kinds: [0]),
         ]
         #expect(
-            try Acknowledgement.validatedRanges(of: all, mayRenew: false).map(\.offsets) == [0..<2, 2..<4])
+            try Acknowledgement.validatedRanges(of: all, mayRenew: false).map(\.offsets) == [
+                0..<2, 2..<4,
+            ])
     }
 
     @Test("acknowledgements with invalid or overlapping offsets, or invalid types, are rejected")
@@ -75,7 +79,9 @@ struct SharePartitionTests {
         ]
         for batches in cases {
             let all = batches.map { Acknowledgement(first: $0, last: $1, kinds: $2) }
-            #expect(throws: ShareError.self) { try Acknowledgement.validatedRanges(of: all, mayRenew: false) }
+            #expect(throws: ShareError.self) {
+                try Acknowledgement.validatedRanges(of: all, mayRenew: false)
+            }
         }
     }
 

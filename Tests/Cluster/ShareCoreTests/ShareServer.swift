@@ -173,7 +173,8 @@ final class ShareServer: ShareHost {
     }
 
     @discardableResult
-    func fetch(_ count: Int = 500, as member: UInt64 = 1, isRecordLimitStrict: Bool = true) -> Reply {
+    func fetch(_ count: Int = 500, as member: UInt64 = 1, isRecordLimitStrict: Bool = true) -> Reply
+    {
         send(as: member) {
             $0.fetch = ShareRequest.FetchParameters(recordsMax: count, waitMax: 60_000)
             $0.fetch?.isRecordLimitStrict = isRecordLimitStrict
@@ -202,7 +203,8 @@ final class ShareServer: ShareHost {
 
     func logState(of partition: GroupPartition) -> LeaderLogState {
         let end = log.snapshot.highWatermark
-        return LeaderLogState(topic: "t", term: term, bounds: Offset.zero..<end, lastStableOffset: end)
+        return LeaderLogState(
+            topic: "t", term: term, bounds: Offset.zero..<end, lastStableOffset: end)
     }
 
     func setWatched(_ partition: GroupPartition, _ isWatched: Bool) { self.isWatched = isWatched }
@@ -215,7 +217,8 @@ final class ShareServer: ShareHost {
     }
 
     func readLogs(
-        _ reads: [ShareLogRead], then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void
+        _ reads: [ShareLogRead],
+        then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void
     ) {
         let finish: Completion<FetchedBatches> = { completion([$0]) }
         later(finish) {
@@ -226,7 +229,8 @@ final class ShareServer: ShareHost {
     }
 
     private var whole: UnifiedLog {
-        UnifiedLog(log.snapshot, of: LogID(topic: TopicID(high: 0, low: 1), partition: 0), from: nil)
+        UnifiedLog(
+            log.snapshot, of: LogID(topic: TopicID(high: 0, low: 1), partition: 0), from: nil)
     }
 
     func findOffset(

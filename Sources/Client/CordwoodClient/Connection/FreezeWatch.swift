@@ -55,7 +55,8 @@ final class FreezeWatch: Sendable {
         return await other().ping(within: configuration.connectTimeout) == .responded
     }
 
-    private func pingOnNewConnection(_ address: ServerAddress) async -> ServerConnection.PingResult {
+    private func pingOnNewConnection(_ address: ServerAddress) async -> ServerConnection.PingResult
+    {
         // The same address and configuration have made a connection before, so this does not fail.
         guard let connection = try? ServerConnection(address, configuration, tls: tls) else {
             return .failed

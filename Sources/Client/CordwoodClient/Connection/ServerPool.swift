@@ -442,7 +442,9 @@ final class ServerPool: Sendable {
     /// Makes the first configured server that responds the current one, before the first call.
     private func bootstrap() async {
         let servers = state.withLock { $0.hasAnswer ? [] : $0.servers }
-        guard servers.count > 1, let winner = await BootstrapRace.winner(of: servers) else { return }
+        guard servers.count > 1, let winner = await BootstrapRace.winner(of: servers) else {
+            return
+        }
         state.withLock { $0.current = $0.servers.firstIndex { $0 === winner } ?? $0.current }
         noteAnswer(of: winner)
     }

@@ -190,9 +190,14 @@ package struct ArchiveInspection: Sendable {
     ///
     /// Once the limit on verified bytes is reached, this method returns `false` and records the
     /// offset at which verification stopped.
-    private func admitToVerification(of row: Manifest.Row, _ inventory: inout ArchiveInventory) -> Bool {
-        guard let verification, verification.includes(row), inventory.unverifiedStart == nil else { return false }
-        guard inventory.readSize >= verification.sizeMax, row.first.offset > verification.offsets.lowerBound
+    private func admitToVerification(of row: Manifest.Row, _ inventory: inout ArchiveInventory)
+        -> Bool
+    {
+        guard let verification, verification.includes(row), inventory.unverifiedStart == nil else {
+            return false
+        }
+        guard inventory.readSize >= verification.sizeMax,
+            row.first.offset > verification.offsets.lowerBound
         else { return true }
         inventory.unverifiedStart = row.first.offset
         return false

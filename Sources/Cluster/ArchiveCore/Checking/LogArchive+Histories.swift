@@ -20,7 +20,9 @@ extension LogArchive {
     }
 
     /// Whether two objects have different log entries at the same indexes; blocks on the bucket.
-    func haveConflictingEntries(_ left: Manifest.Row, _ right: Manifest.Row, as kind: ObjectKeys.Kind)
+    func haveConflictingEntries(
+        _ left: Manifest.Row, _ right: Manifest.Row, as kind: ObjectKeys.Kind
+    )
         throws(BucketError) -> Bool
     {
         let first = max(left.first, right.first)

@@ -138,9 +138,10 @@ struct ObjectSalvage {
         var waiting: [Manifest.Row] = []
         for row in candidates where !remainingHoles.isEmpty {
             waiting.append(row)
-            while let part = waiting.compactMap({ trimmedRow(of: $0, in: remainingHoles, between: rows) })
-                .first
-            {
+            while let part = waiting.compactMap({
+                trimmedRow(of: $0, in: remainingHoles, between: rows)
+            })
+            .first {
                 rows.insertReplacingOverlaps(part)
                 remainingHoles = holes(rows)
             }

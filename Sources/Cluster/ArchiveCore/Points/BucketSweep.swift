@@ -108,7 +108,8 @@ package struct BucketSweep: Sendable {
 
     /// Deletes the expired restore points of this cluster, or all restore points of a cluster that
     /// it was restored from.
-    private func deleteExpiredPoints(of cluster: StoreID, in bucket: any Bucket) throws(BucketError) {
+    private func deleteExpiredPoints(of cluster: StoreID, in bucket: any Bucket) throws(BucketError)
+    {
         let folder = ClusterFolder(of: cluster, in: bucket)
         guard cluster == clusters[0] else { return try folder.delete(folder.points()) }
         let retained = Set(points)
@@ -132,10 +133,13 @@ package struct BucketSweep: Sendable {
         var found: Set<StoreID> = []
         for cluster in clusters {
             let folder = ClusterFolder(of: cluster, in: bucket)
-            found.formUnion(try folder.dependentClusters().filter { $0 == cluster || !lineage.contains($0) })
+            found.formUnion(
+                try folder.dependentClusters().filter { $0 == cluster || !lineage.contains($0) })
             // If a cluster that this cluster was restored from is running again, it needs its own
             // objects.
-            if cluster != clusters[0], try !folder.isInactive(sinceClaimBy: clusters[0]) { found.insert(cluster) }
+            if cluster != clusters[0], try !folder.isInactive(sinceClaimBy: clusters[0]) {
+                found.insert(cluster)
+            }
         }
         return found.sorted()
     }
@@ -150,7 +154,8 @@ package struct BucketSweep: Sendable {
             for row in point.rows {
                 guard let state = row.state else { continue }
                 var known =
-                    retainedStates[row.log] ?? RetainedStates(oldest: state, newest: state, start: row.start)
+                    retainedStates[row.log]
+                    ?? RetainedStates(oldest: state, newest: state, start: row.start)
                 known.start = min(known.start, row.start)
                 if state.manifest.serial < known.oldest.manifest.serial { known.oldest = state }
                 if state.manifest.serial > known.newest.manifest.serial { known.newest = state }
@@ -185,7 +190,9 @@ package struct BucketSweep: Sendable {
     ///
     /// - Returns: The number of deleted objects; `nil` if missing objects or offsets prevent
     ///   deletion.
-    package func deleteUnreferencedObjects(of log: LogID, in bucket: any Bucket) throws(BucketError) -> Int? {
+    package func deleteUnreferencedObjects(of log: LogID, in bucket: any Bucket) throws(BucketError)
+        -> Int?
+    {
         precondition(phase == .pointsRead, "a sweep cleans \(log.text) in phase \(phase)")
         guard let states = retainedStates[log] else { return 0 }
         guard let oldest = try objects(of: log, states.oldest, from: states.start, in: bucket),

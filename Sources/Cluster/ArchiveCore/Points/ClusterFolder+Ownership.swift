@@ -149,7 +149,9 @@ extension ClusterFolder {
         guard try dependentClusters().isEmpty else { return false }
         for other in try Self.clusters(in: bucket) {
             let folder = ClusterFolder(of: other, in: bucket)
-            if try folder.dependentClusters().contains(keys.cluster) { try folder.removeMarker(ofDependent: keys.cluster) }
+            if try folder.dependentClusters().contains(keys.cluster) {
+                try folder.removeMarker(ofDependent: keys.cluster)
+            }
         }
         for key in try entries() where key == keys.label || keys.isIdentity(key) {
             try bucket.delete(key)

@@ -73,11 +73,14 @@ package struct ClusterFolder: Sendable {
 
     /// Writes the marker that says that a cluster needs the folder's objects.
     package func addMarker(ofDependent dependent: StoreID) throws(BucketError) {
-        try bucket.put(keys.marker(ofDependent: dependent), ObjectContent(Array("cordwood-heir-1\n".utf8)))
+        try bucket.put(
+            keys.marker(ofDependent: dependent), ObjectContent(Array("cordwood-heir-1\n".utf8)))
     }
 
     /// Deletes the marker that says that a cluster needs the folder's objects.
-    package func removeMarker(ofDependent dependent: StoreID) throws(BucketError) { try bucket.delete(keys.marker(ofDependent: dependent)) }
+    package func removeMarker(ofDependent dependent: StoreID) throws(BucketError) {
+        try bucket.delete(keys.marker(ofDependent: dependent))
+    }
 }
 
 extension Bucket {

@@ -54,7 +54,9 @@ package struct TailReader {
     /// row.
     private mutating func skipEntries(before row: Manifest.Row) throws(BucketError) -> [LogEntry] {
         guard position < row.first else { return [] }
-        guard let slice = EmptySlice(over: position..<row.first, term: term) else { throw discontinuityError }
+        guard let slice = EmptySlice(over: position..<row.first, term: term) else {
+            throw discontinuityError
+        }
         position = row.first
         return slice.entries
     }

@@ -48,7 +48,8 @@ package struct UnifiedLog: Sendable {
     // MARK: Records
 
     /// Reads whole batches into heap memory; a read of archived batches stays within one object.
-    package func read(from offset: Offset, bytesMax: Int) throws(UnifiedLogError) -> FetchedBatches {
+    package func read(from offset: Offset, bytesMax: Int) throws(UnifiedLogError) -> FetchedBatches
+    {
         var next = offset
         while snapshot.isArchived(next) {
             let row = try row(of: next)
@@ -96,7 +97,8 @@ package struct UnifiedLog: Sendable {
     }
 
     /// The first record with a timestamp at or after `time`; `nil` if all records are older.
-    package func firstRecord(atOrAfter time: Timestamp, inflatedSizeMax: Int) throws(UnifiedLogError)
+    package func firstRecord(atOrAfter time: Timestamp, inflatedSizeMax: Int)
+        throws(UnifiedLogError)
         -> Match?
     {
         var next = evictedTimestampMax.map { $0 >= time } == true ? logStartOffset : end
@@ -158,8 +160,9 @@ package struct UnifiedLog: Sendable {
 
     /// Returns the highest term that has records and is at most `term`, with that term's end
     /// offset.
-    package func endOffset(ofTerm term: Term) throws(UnifiedLogError) -> (term: Term, offset: Offset)
-    {
+    package func endOffset(ofTerm term: Term) throws(UnifiedLogError) -> (
+        term: Term, offset: Offset
+    ) {
         let start = logStartOffset
         guard snapshot.isArchived(start),
             try onDisk(snapshot.firstLocalTerm) ?? .max > term
@@ -270,7 +273,8 @@ package struct UnifiedLog: Sendable {
     }
 
     /// Runs an operation on the local log, and wraps its error in a `UnifiedLogError`.
-    private func onDisk<Value>(_ body: () throws(LogError) -> Value) throws(UnifiedLogError) -> Value
+    private func onDisk<Value>(_ body: () throws(LogError) -> Value) throws(UnifiedLogError)
+        -> Value
     {
         try Result(catching: body).mapError(UnifiedLogError.local).get()
     }

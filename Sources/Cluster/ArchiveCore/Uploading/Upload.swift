@@ -97,7 +97,9 @@ package struct Upload: Sendable {
     package mutating func step(_ bucket: any Bucket) throws(Failure) {
         precondition(progress == .running, "a step after the last one")
         guard var manifest else {
-            return try Self.inBucket { () throws(BucketError) in try readPreviousManifest(in: bucket) }
+            return try Self.inBucket { () throws(BucketError) in
+                try readPreviousManifest(in: bucket)
+            }
         }
         if let slice = segments.popFirst() {
             let term = manifest.rows.lastTerm(before: slice.first)
@@ -122,7 +124,8 @@ package struct Upload: Sendable {
         case .newEntries:
             guard var base = plan.base else { preconditionFailure("a manifest without a state") }
             base.start = max(base.start, plan.start)
-            beginManifest(from: try LogArchive(of: log, base, from: UncachedSource(bucket)).manifest())
+            beginManifest(
+                from: try LogArchive(of: log, base, from: UncachedSource(bucket)).manifest())
         case .repair(let inspection):
             let inventory = try inspection.run(bucket)
             // Tail objects hold the entries after the last uploaded segment. Without an intact
@@ -172,7 +175,8 @@ package struct Upload: Sendable {
     }
 
     /// Uploads the new manifest, and returns the archive state that refers to it.
-    private mutating func putManifest(_ manifest: Manifest, in bucket: any Bucket) throws(BucketError)
+    private mutating func putManifest(_ manifest: Manifest, in bucket: any Bucket)
+        throws(BucketError)
         -> ArchiveState
     {
         var state = ArchiveState(
@@ -237,7 +241,8 @@ package struct Upload: Sendable {
                 "the manifest lacks the uploaded segment at \(slice.first)")
         }
         precondition(
-            manifest.rows.count { !$0.isPage } <= rowsPerPage, "a full page is left in the manifest")
+            manifest.rows.count { !$0.isPage } <= rowsPerPage, "a full page is left in the manifest"
+        )
         precondition(
             ArchiveState(payload: state.payload) == state, "replicas would reject the new state")
     }

@@ -217,6 +217,8 @@ final class ArchiveAudit {
         known.unrecorded = unrecorded.sorted { $0.key < $1.key }.map { log, reason in
             ServerReport.Failure(topic: log.topic, partition: log.partition, reason: reason)
         }
-        if exchange(&reportedLosses, with: known) != known { context.tellReplicas(.setArchiveLosses(known)) }
+        if exchange(&reportedLosses, with: known) != known {
+            context.tellReplicas(.setArchiveLosses(known))
+        }
     }
 }

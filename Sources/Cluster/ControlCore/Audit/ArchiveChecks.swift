@@ -100,13 +100,16 @@ final class ArchiveChecks {
                     }
                 }
             }
-            .then { [self] _, next throws(Fault) in try commitFindings(verdicts, since: before, then: next)
+            .then { [self] _, next throws(Fault) in
+                try commitFindings(verdicts, since: before, then: next)
             }
             .run(then: completion)
     }
 
     /// Asks the servers for the local offsets and archive states of their replicas of `logs`.
-    private func askForArchiveStates(_ logs: [LogID], then resume: @escaping ([LogReplicas]) -> Void) {
+    private func askForArchiveStates(
+        _ logs: [LogID], then resume: @escaping ([LogReplicas]) -> Void
+    ) {
         let servers = logs.map(servers(of:))
         let asked = Set(servers.joined()).sorted()
         context.gather(ArchiveStatesCall(logs: logs), from: asked, atMost: Self.responseTimeout) {

@@ -198,7 +198,9 @@ final class BucketMonitor {
     private func checkForDisputeIfDue(then completion: @escaping Completion<Void>) {
         recordOutcome(nil, of: .identity)
         let arePointsSuspended = remote.isDisputed || remote.restoration != nil
-        let isDue = arePointsSuspended && metadata.isActiveController || !isFolderChecked && !remote.isDisputed
+        let isDue =
+            arePointsSuspended && metadata.isActiveController
+            || !isFolderChecked && !remote.isDisputed
         isDue ? checkForDispute(then: completion) : completion(.success(()))
     }
 

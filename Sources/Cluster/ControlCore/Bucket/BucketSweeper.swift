@@ -76,19 +76,21 @@ final class BucketSweeper {
         }
         phase = .deciding
         let sweep = BucketSweep(of: context.clusterID, remote)
-        context.withBucket { bucket throws(BucketError) in try Self.expirePointsAndListLogs(for: sweep, in: bucket) }
-            .then { [self] listing, next throws(Fault) in
-                try checkMayDelete(listing, madeIn: remote, then: next)
+        context.withBucket { bucket throws(BucketError) in
+            try Self.expirePointsAndListLogs(for: sweep, in: bucket)
+        }
+        .then { [self] listing, next throws(Fault) in
+            try checkMayDelete(listing, madeIn: remote, then: next)
+        }
+        .run { [self] result in
+            if case .success(.logs(let logs, let sweep)) = result {
+                sweepLogs(logs, by: sweep)
+                decided()
+            } else {
+                decided()
+                endSweep(result.map { _ in })
             }
-            .run { [self] result in
-                if case .success(.logs(let logs, let sweep)) = result {
-                    sweepLogs(logs, by: sweep)
-                    decided()
-                } else {
-                    decided()
-                    endSweep(result.map { _ in })
-                }
-            }
+        }
     }
 
     /// Asserts that deletions are suspended for every log that has lost objects.
@@ -101,7 +103,8 @@ final class BucketSweeper {
     }
 
     /// Deletes the expired restore points, then lists the logs in the bucket; blocks on the bucket.
-    private static func expirePointsAndListLogs(for sweep: BucketSweep, in bucket: any Bucket) throws(BucketError) -> Listing
+    private static func expirePointsAndListLogs(for sweep: BucketSweep, in bucket: any Bucket)
+        throws(BucketError) -> Listing
     {
         var sweep = sweep
         let heirs = try sweep.expirePoints(in: bucket)
@@ -174,7 +177,8 @@ final class BucketSweeper {
         var loss: Fault?
         Steps { [self] next in
             forEach(due, then: next) { [self] log, done in
-                deleteUnreferencedObjects(of: log, isOrphan: !topics.contains(log.topic), by: sweep) { result in
+                deleteUnreferencedObjects(of: log, isOrphan: !topics.contains(log.topic), by: sweep)
+                { result in
                     guard let fault = result.failure, fault.code == .dataLoss else {
                         return done(result.map { deletedCount += $0 })
                     }
@@ -197,14 +201,19 @@ final class BucketSweeper {
     /// - Parameter isOrphan: Whether the log's topic no longer exists, so that all its objects are
     ///   deleted.
     private func deleteUnreferencedObjects(
-        of log: LogID, isOrphan: Bool, by sweep: BucketSweep, then completion: @escaping Completion<Int>
+        of log: LogID, isOrphan: Bool, by sweep: BucketSweep,
+        then completion: @escaping Completion<Int>
     ) {
         guard sweep.mayContinue(in: context.state.remote) else {
             return completion(.failure(.disputed))
         }
-        guard isOrphan || !isSuspendedAfterLoss(log, from: sweep) else { return completion(.success(0)) }
+        guard isOrphan || !isSuspendedAfterLoss(log, from: sweep) else {
+            return completion(.success(0))
+        }
         context.withBucket { bucket throws(BucketError) -> Int? in
-            isOrphan ? try sweep.deleteAllObjects(of: log, in: bucket) : try sweep.deleteUnreferencedObjects(of: log, in: bucket)
+            isOrphan
+                ? try sweep.deleteAllObjects(of: log, in: bucket)
+                : try sweep.deleteUnreferencedObjects(of: log, in: bucket)
         }
         .map { [self] count in
             guard let count else { return 0 }

@@ -101,7 +101,9 @@ package final class RestoreChanges {
             for cluster in try ClusterFolder.clusters(in: bucket)
             where !needed.contains(cluster) {
                 let folder = ClusterFolder(of: cluster, in: bucket)
-                if try folder.dependentClusters().contains(heir) { try folder.removeMarker(ofDependent: heir) }
+                if try folder.dependentClusters().contains(heir) {
+                    try folder.removeMarker(ofDependent: heir)
+                }
             }
         }
         .run(then: completion)
@@ -145,7 +147,8 @@ package final class RestoreChanges {
         let servers = context.state.servers.map(\.number)
         let state = context.state
         context.gather(
-            ListReplicasCall(lost: [], fencesLostServers: false), from: servers, atMost: Self.responseTimeout
+            ListReplicasCall(lost: [], fencesLostServers: false), from: servers,
+            atMost: Self.responseTimeout
         ) { responses in
             let used = responses.values.flatMap(\.replicas).filter { $0.end > .zero }
                 .compactMap { state.topic(id: $0.group.topic)?.name }.filter {
@@ -165,7 +168,9 @@ package final class RestoreChanges {
     }
 
     /// Reads a cluster's restore point with the given number, or its newest if `number` is `nil`.
-    private static func readRestorePoint(_ number: UInt64?, of cluster: StoreID, in bucket: any Bucket)
+    private static func readRestorePoint(
+        _ number: UInt64?, of cluster: StoreID, in bucket: any Bucket
+    )
         throws(Fault) -> RestoreSource
     {
         let folder = ClusterFolder(of: cluster, in: bucket)
@@ -188,7 +193,9 @@ package final class RestoreChanges {
     /// the restore point still exists. Garbage collection (a sweep) works in the opposite order: it
     /// deletes expired restore points, and then looks for markers. So every sweep either sees the
     /// markers or keeps the restore point's objects.
-    private static func protectObjects(_ source: RestoreSource, for heir: StoreID, in bucket: any Bucket)
+    private static func protectObjects(
+        _ source: RestoreSource, for heir: StoreID, in bucket: any Bucket
+    )
         throws(BucketError)
     {
         for cluster in source.clusters.reversed() {
@@ -201,7 +208,9 @@ package final class RestoreChanges {
     /// servers.
     ///
     /// Returns no events if the same restore is already running and can continue.
-    private func startEvents(_ source: RestoreSource, _ request: RestoreRequest, in state: ClusterState)
+    private func startEvents(
+        _ source: RestoreSource, _ request: RestoreRequest, in state: ClusterState
+    )
         throws(Fault)
         -> [ClusterEvent]
     {

@@ -81,7 +81,8 @@ package struct RestorePlan: Sendable, Equatable {
         throws(BucketError)
     {
         let rows = source.archivedRows.dropFirst(max(0, start))
-        nextCheck = rows.count > Self.logsPerRequestMax ? rows.startIndex + Self.logsPerRequestMax : nil
+        nextCheck =
+            rows.count > Self.logsPerRequestMax ? rows.startIndex + Self.logsPerRequestMax : nil
         for row in rows.prefix(Self.logsPerRequestMax) {
             guard let inventory = try source.inspection(of: row, now: now)?.run(bucket),
                 let loss = source.loss(in: inventory), !losses.contains(loss)

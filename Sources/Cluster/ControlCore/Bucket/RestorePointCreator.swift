@@ -106,14 +106,18 @@ final class RestorePointCreator {
         }
         let remote = context.state.remote
         let now = context.now.milliseconds
-        let start = monitor.takeRestorePointRequest() ? now : nextPointTime ?? now + delayOfFirstPoint(settings)
+        let start =
+            monitor.takeRestorePointRequest()
+            ? now : nextPointTime ?? now + delayOfFirstPoint(settings)
         nextPointTime = start
         guard phase == .idle, now >= start, monitor.isVerified, !remote.isDisputed,
             remote.restoration == nil
         else { return }
         phase = .running
         nextPointTime = now + settings.interval
-        createRestorePoint(in: term, settings) { [self] result in finishAttempt(with: result, settings) }
+        createRestorePoint(in: term, settings) { [self] result in
+            finishAttempt(with: result, settings)
+        }
     }
 
     /// Asserts that no restore point is being made while the sweeper chooses objects to delete.
@@ -139,7 +143,9 @@ final class RestorePointCreator {
     ///
     /// A failure schedules a retry. A success starts the deletion of unreferenced objects, if that
     /// is due.
-    private func finishAttempt(with result: Result<PointName, Fault>, _ settings: RestorePointSettings) {
+    private func finishAttempt(
+        with result: Result<PointName, Fault>, _ settings: RestorePointSettings
+    ) {
         monitor.recordOutcome(result, of: .point)
         phase = .idle
         guard case .success(let name) = result else {
@@ -149,7 +155,8 @@ final class RestorePointCreator {
             return
         }
         pointCount += 1
-        let isSweepDue = name.number % settings.pointsPerSweep == 0 || sweeper.isBlockedByOtherClusters
+        let isSweepDue =
+            name.number % settings.pointsPerSweep == 0 || sweeper.isBlockedByOtherClusters
         guard isSweepDue, pointCount > Self.pointsBeforeSweep else { return }
         phase = .awaitingSweep
         sweeper.beginSweep { self.phase = .idle }
@@ -157,7 +164,8 @@ final class RestorePointCreator {
 
     /// Makes one restore point: collects the states of all logs, and stores them in the bucket.
     private func createRestorePoint(
-        in term: Term, _ settings: RestorePointSettings, then completion: @escaping Completion<PointName>
+        in term: Term, _ settings: RestorePointSettings,
+        then completion: @escaping Completion<PointName>
     ) {
         var draft = Draft(
             cluster: context.clusterID, random: context.random.next(), time: context.now.wall)
@@ -169,17 +177,20 @@ final class RestorePointCreator {
             .then { [self] _, next in loadLastPoint(then: next) }
             .then { [self] _, next throws(Fault) in
                 let pass = beginPass(of: attempt, endingAfterQuarters: 1)
-                pollLeaders(pass, for: try groupLogs(), after: lastPoint?.groupLogs ?? [], then: next)
+                pollLeaders(
+                    pass, for: try groupLogs(), after: lastPoint?.groupLogs ?? [], then: next)
             }
             .map { rows in draft.groupLogs = rows }
             .then { [self] _, next throws(Fault) in
                 let pass = beginPass(of: attempt, endingAfterQuarters: 2)
-                pollLeaders(pass, for: try groupLogs(), after: lastPoint?.laterGroupLogs ?? [], then: next)
+                pollLeaders(
+                    pass, for: try groupLogs(), after: lastPoint?.laterGroupLogs ?? [], then: next)
             }
             .map { rows in draft.laterGroupLogs = rows }
             .then { [self] _, next in
                 let pass = beginPass(of: attempt, endingAfterQuarters: 4)
-                pollLeaders(pass, for: userPartitions(), after: lastPoint?.partitions ?? [], then: next)
+                pollLeaders(
+                    pass, for: userPartitions(), after: lastPoint?.partitions ?? [], then: next)
             }
             .map { rows in draft.partitions = rows }
             .then { [proposals] _, next in proposals.catchUp(then: next) }
@@ -381,11 +392,14 @@ final class RestorePointCreator {
     ///
     /// If a log's leader has not responded, the state and its time are copied from the previous
     /// restore point.
-    private func rows(of logs: [IncludedLog], _ pass: Pass, after earlier: [RestorePointRow]) -> [RestorePointRow] {
+    private func rows(of logs: [IncludedLog], _ pass: Pass, after earlier: [RestorePointRow])
+        -> [RestorePointRow]
+    {
         let earlier = Dictionary(earlier.map { ($0.log, $0) }) { first, _ in first }
         return logs.map { log, isTiered in
             let known = context.view.leader(of: log.group)?.term ?? .zero
-            var row = pass.rows[log] ?? earlier[log] ?? RestorePointRow(log: log, state: nil, term: known)
+            var row =
+                pass.rows[log] ?? earlier[log] ?? RestorePointRow(log: log, state: nil, term: known)
             row.term = max(row.term, known)
             if !isTiered || pass.rows[log] != nil {
                 row.coverage = isTiered ? .complete(upTo: pass.attempt.time) : .notTiered
@@ -408,7 +422,9 @@ final class RestorePointCreator {
     ) {
         Steps { [self] next in reserveNumber(draft, in: term, then: next) }
             .then { [self] point, next in upload(point, then: next) }
-            .then { [self] point, next in commitAsRetained(point, in: term, countMax: count, then: next) }
+            .then { [self] point, next in
+                commitAsRetained(point, in: term, countMax: count, then: next)
+            }
             .run(then: completion)
     }
 

@@ -73,7 +73,9 @@ struct RestoreSource: Sendable {
     ///
     /// - Throws: ``Faults/ErrorCode/dataLoss`` if records are missing, unless they are to be
     ///   skipped.
-    func inventory(of row: RestorePointRow, skipsMissing: Bool, in bucket: any Bucket, now: Timestamp)
+    func inventory(
+        of row: RestorePointRow, skipsMissing: Bool, in bucket: any Bucket, now: Timestamp
+    )
         throws(Fault) -> ArchiveInventory?
     {
         guard var inspection = inspection(of: row, now: now), let state = row.state else {
@@ -82,7 +84,9 @@ struct RestoreSource: Sendable {
         // Verify the tail objects (the entries after the last uploaded segment) now. Once their
         // replay has begun, a damaged object can no longer be skipped.
         if skipsMissing { inspection.verification = .init(from: state.end.offset) }
-        let inventory = try convertingBucketError { () throws(BucketError) in try inspection.run(bucket) }
+        let inventory = try convertingBucketError { () throws(BucketError) in
+            try inspection.run(bucket)
+        }
         if !skipsMissing, let loss = loss(in: inventory) { throw Fault(.dataLoss, loss.text) }
         return inventory
     }
@@ -94,7 +98,8 @@ struct RestoreSource: Sendable {
     /// has for the log. It also keeps the objects of all later manifests.
     func mayHaveDeletedObjects(of replica: SurvivingReplica) -> Bool {
         let log = LogID(replica.group)
-        guard let upload = replica.latestUpload, let newest = rows[log]?.state?.manifest.serial else {
+        guard let upload = replica.latestUpload, let newest = rows[log]?.state?.manifest.serial
+        else {
             return false
         }
         let oldest = min(newest, earlierManifests[log] ?? newest)

@@ -36,7 +36,9 @@ struct RestoredGroupRecords {
     {
         var entries: [KeyValue] = []
         for (key, value) in try latestValues(source.point.groupLogs, at: now) {
-            if let record = try convertedRecord(key, value) { entries.append((record.key, record.value)) }
+            if let record = try convertedRecord(key, value) {
+                entries.append((record.key, record.value))
+            }
         }
         for (key, value) in try latestValues(source.point.laterGroupLogs, at: now)
         where try isEndingTransaction(key, value) {
@@ -66,7 +68,9 @@ struct RestoredGroupRecords {
                     of: row, skipsMissing: skipsMissing, in: bucket, now: now)
             else { continue }
             var tail = TailReader(inventory, in: bucket)
-            while case let entries = try convertingBucketError({ () throws(BucketError) in try tail.next() }),
+            while case let entries = try convertingBucketError({ () throws(BucketError) in
+                try tail.next()
+            }),
                 !entries.isEmpty
             {
                 for entry in entries where entry.kind == .batch {

@@ -135,7 +135,9 @@ struct RestoredLogBuilder: Sendable {
         // reused.
         while !isWhole, log.nextOffset < state.tailEnd.offset {
             let gap = log.gap(before: state.tailEnd.offset)
-            try convertingLogError { () throws(LogError) in try log.append(replicated: [gap], now: now) }
+            try convertingLogError { () throws(LogError) in
+                try log.append(replicated: [gap], now: now)
+            }
             log.commit(upTo: log.lastIndex)
         }
         guard log.nextOffset == state.tailEnd.offset,
@@ -148,10 +150,14 @@ struct RestoredLogBuilder: Sendable {
 
     /// Appends the control entries that tell the new log where its archive is, and where the log
     /// starts.
-    private func appendArchiveState(_ inventory: ArchiveInventory, in bucket: any Bucket, of log: Log)
+    private func appendArchiveState(
+        _ inventory: ArchiveInventory, in bucket: any Bucket, of log: Log
+    )
         throws(Fault)
     {
-        var state = inventory.firstProblem == nil ? inventory.state : try writeManifestWithoutLostObjects(inventory, in: bucket)
+        var state =
+            inventory.firstProblem == nil
+            ? inventory.state : try writeManifestWithoutLostObjects(inventory, in: bucket)
         state.start = min(max(state.start, log.agreedStart), log.nextOffset)
         try convertingLogError { () throws(LogError) in
             _ = try log.appendControl(.state, payload: state.payload, now: now)
@@ -164,13 +170,16 @@ struct RestoredLogBuilder: Sendable {
     /// Tail objects hold the entries after the last uploaded segment. If one tail object is lost,
     /// the manifest lists no tail objects, and the replica's first upload writes those entries
     /// again.
-    private func writeManifestWithoutLostObjects(_ inventory: ArchiveInventory, in bucket: any Bucket) throws(Fault)
+    private func writeManifestWithoutLostObjects(
+        _ inventory: ArchiveInventory, in bucket: any Bucket
+    ) throws(Fault)
         -> ArchiveState
     {
         var kept = inventory.state
         if !inventory.tailGaps.isEmpty { kept.tailEnd = kept.end }
         var upload = Upload(
-            .keeping(kept), for: .skipLostRecords(inventory), of: seed.log, in: cluster, term: seed.term,
+            .keeping(kept), for: .skipLostRecords(inventory), of: seed.log, in: cluster,
+            term: seed.term,
             seed: random)
         while true {
             do throws(Upload.Failure) {
@@ -206,7 +215,9 @@ struct RestoredLogBuilder: Sendable {
     private func fault(_ error: LogError) -> Fault { Fault(error, of: seed.log.text) }
 
     /// Runs an operation on the log, and converts its error to a `Fault`.
-    private func convertingLogError<Value>(_ body: () throws(LogError) -> Value) throws(Fault) -> Value {
+    private func convertingLogError<Value>(_ body: () throws(LogError) -> Value) throws(Fault)
+        -> Value
+    {
         try Result(catching: body).mapError(fault).get()
     }
 }

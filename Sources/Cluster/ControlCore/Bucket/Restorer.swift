@@ -64,7 +64,8 @@ final class Restorer {
         let localSeeds = restoration.seeds.indices.filter {
             restoration.seeds[$0].server == context.localServer && !restoration.seeds[$0].isBuilt
         }
-        let finishes = metadata.isActiveController && restoration.builtCount == restoration.seeds.count
+        let finishes =
+            metadata.isActiveController && restoration.builtCount == restoration.seeds.count
         guard isReady, monitor.isVerified, !localSeeds.isEmpty || finishes else { return }
         phase = .working
         Steps { [self] next in loadSource(of: restoration, then: next) }

@@ -92,11 +92,13 @@ final class ConfiguredDefaults {
         Steps(commitKeptSettings)
             .then { [self] plan, next throws(Fault) in
                 if let plan { logKeptSettings(plan.kept) }
-                guard plan?.keepingEvents.count ?? 0 <= DefaultsChanges.overridesPerProposalMax else {
+                guard plan?.keepingEvents.count ?? 0 <= DefaultsChanges.overridesPerProposalMax
+                else {
                     return finishChange(then: next)
                 }
                 if context.previousDefaults != nil {
-                    try TopicDefaultsFile(context.settings.topicDefaults).write(in: context.directory)
+                    try TopicDefaultsFile(context.settings.topicDefaults).write(
+                        in: context.directory)
                 }
                 context.previousDefaults = nil
                 isFileOutdated = false

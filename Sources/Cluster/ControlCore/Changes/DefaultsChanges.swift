@@ -106,7 +106,9 @@ package final class DefaultsChanges {
     }
 
     /// Sends a change to the controller, and waits until this server has applied it.
-    private func sendToController(_ call: TopicDefaultsCall, then completion: @escaping Completion<[KeptSetting]>)
+    private func sendToController(
+        _ call: TopicDefaultsCall, then completion: @escaping Completion<[KeptSetting]>
+    )
         throws(Fault)
     {
         _ = try checkedPlan(of: call)
@@ -140,7 +142,8 @@ package final class DefaultsChanges {
 
     func register(in handlers: inout PeerHandlers) {
         handlers.add(TopicDefaultsCall.self) { [self] call, _, completion in
-            commitDefaults({ () throws(Fault) in try self.resultingDefaults(after: call) }, then: completion)
+            commitDefaults(
+                { () throws(Fault) in try self.resultingDefaults(after: call) }, then: completion)
         }
     }
 

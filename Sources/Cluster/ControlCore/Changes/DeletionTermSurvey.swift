@@ -29,7 +29,9 @@ struct DeletionTermSurvey {
     ///
     /// This server knows no term for such a partition if it has restarted since the partition's
     /// last election.
-    func collectTerms(of topics: [ClusterState.Topic], then resume: @escaping (TermsByGroup) -> Void) {
+    func collectTerms(
+        of topics: [ClusterState.Topic], then resume: @escaping (TermsByGroup) -> Void
+    ) {
         let view = context.view
         guard view.state.featureLevel >= ClusterState.epochLevel, !topics.isEmpty else {
             return resume([:])
@@ -62,7 +64,8 @@ struct DeletionTermSurvey {
     ///
     /// - Parameter reportedTerms: The terms that replicas have reported to
     ///   ``collectTerms(of:then:)``.
-    func prepareDeletion(of topics: [ClusterState.Topic], _ reportedTerms: TermsByGroup) throws(Fault)
+    func prepareDeletion(of topics: [ClusterState.Topic], _ reportedTerms: TermsByGroup)
+        throws(Fault)
         -> UInt64?
     {
         let terms = topics.flatMap { topic in
@@ -96,7 +99,8 @@ struct DeletionTermSurvey {
                 hasConnectedLeader(group)
                 || placement.replicas.allSatisfy { reported[$0.server] != nil }
                 || placement.isSettled && voters.count { reported[$0] != nil } > voters.count / 2
-            return reported.values + (isKnown ? [] : [TermBound.aboveNextRecovery(of: placement, in: topic)])
+            return reported.values
+                + (isKnown ? [] : [TermBound.aboveNextRecovery(of: placement, in: topic)])
         }.max() ?? .zero
     }
 

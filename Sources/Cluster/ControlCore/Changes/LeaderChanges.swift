@@ -49,7 +49,8 @@ package final class LeaderChanges {
         }
         let late = Fault(.overloaded, "server \(preferred) cannot lead \(name)-\(number) yet")
         Steps { [context] next in
-            context.call(leader, TransferLeadershipCall(group: group, newLeader: preferred), then: next)
+            context.call(
+                leader, TransferLeadershipCall(group: group, newLeader: preferred), then: next)
         }
         .then { [context] _, next in
             context.wait(

@@ -65,7 +65,8 @@ package final class MirrorChanges {
                 hint: "Upgrade all servers; or pause the mirror, delete its topics and remove it.")
         }
         let terms = DeletionTermSurvey(context, gate)
-        terms.collectTerms(of: try context.state.topics(abandoning: name)) { [gate, proposals] reportedTerms in
+        terms.collectTerms(of: try context.state.topics(abandoning: name)) {
+            [gate, proposals] reportedTerms in
             proposals.propose(then: completion) { state throws(Fault) in
                 let topics = try state.topics(abandoning: name, permitted: ids)
                 try gate.recordLevel(ClusterState.lastCopyLevel)

@@ -56,7 +56,8 @@ package final class PartitionMoves {
             let topic = try topic(name, having: number)
             let placement = topic.placements[number]
             let wanted = placement.wanted.moved(to: placement.settledServers)
-            return wanted == placement.wanted ? [] : [.topic(try reassignment(topic, number, to: wanted))]
+            return wanted == placement.wanted
+                ? [] : [.topic(try reassignment(topic, number, to: wanted))]
         }
     }
 

@@ -128,7 +128,9 @@ package final class ServerChanges {
     /// reassignments.
     ///
     /// - Parameter completion: Receives the number of moves that were proposed.
-    package func startRebalancing(_ moves: [BalancePlan.Move], then completion: @escaping Completion<Int>) {
+    package func startRebalancing(
+        _ moves: [BalancePlan.Move], then completion: @escaping Completion<Int>
+    ) {
         Steps { [proposals] next in proposals.awaitController(then: next) }
             .then { [self] _, next in proposeMoves(moves, then: next) }
             .run(then: completion)
@@ -137,7 +139,9 @@ package final class ServerChanges {
     /// Proposes partition moves, up to the limit on concurrent reassignments.
     ///
     /// If one move is refused, the other moves still start.
-    private func proposeMoves(_ moves: [BalancePlan.Move], then completion: @escaping Completion<Int>) {
+    private func proposeMoves(
+        _ moves: [BalancePlan.Move], then completion: @escaping Completion<Int>
+    ) {
         var count = 0
         proposals.submitOnce { state throws(Fault) in
             let room = PlacementPlan.movesMax - state.movingCount

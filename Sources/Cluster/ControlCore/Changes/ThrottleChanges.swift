@@ -64,7 +64,9 @@ package final class ThrottleChanges {
             state.throttle(.leader, of: context.localServer)
             ?? state.throttle(.leader, of: Throttle.allServers)
         let rate =
-            throttle.map { Int(min(max($0, Self.rateLimits.lowerBound), Self.rateLimits.upperBound)) }
+            throttle.map {
+                Int(min(max($0, Self.rateLimits.lowerBound), Self.rateLimits.upperBound))
+            }
             ?? configuredRate
         guard rate != effectiveRate else { return }
         effectiveRate = rate

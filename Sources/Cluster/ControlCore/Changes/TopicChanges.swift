@@ -96,7 +96,8 @@ package final class TopicChanges {
                 name: ClusterState.Topic.replicasSetting, value: replicas.text)
             topic.overrides = try topic.overrides.changed(set: [setting], reset: [])
         }
-        try TopicChecks.checkMinInSyncReplicas(topic.overrides, voterCount: partitions[0].voters.count)
+        try TopicChecks.checkMinInSyncReplicas(
+            topic.overrides, voterCount: partitions[0].voters.count)
         return partitions
     }
 
@@ -137,7 +138,8 @@ package final class TopicChanges {
                     .invalidPartitionCount,
                     "\(name) has \(before) partitions; the new count must be higher, not \(count)")
             }
-            let partitions = try placeNewPartitions(count - before, after: topic, assignment: assignment)
+            let partitions = try placeNewPartitions(
+                count - before, after: topic, assignment: assignment)
             topic.place(partitions, from: before)
             return (
                 topic, .addPartitions(id: topic.id, first: UInt32(before), partitions: partitions)
@@ -160,7 +162,8 @@ package final class TopicChanges {
                     + "partitions")
         }
         let partitions = assignment.map(first.wanted.moved)
-        try checks.checkManualAssignment(partitions, of: topic.name, count: first.wanted.servers.count)
+        try checks.checkManualAssignment(
+            partitions, of: topic.name, count: first.wanted.servers.count)
         return partitions
     }
 
@@ -247,7 +250,8 @@ package final class TopicChanges {
         _ name: String, id: TopicID? = nil, then completion: @escaping Completion<Void>
     ) {
         let terms = DeletionTermSurvey(context, gate)
-        terms.collectTerms(of: context.state.topic(name).map { [$0] } ?? []) { [self] reportedTerms in
+        terms.collectTerms(of: context.state.topic(name).map { [$0] } ?? []) {
+            [self] reportedTerms in
             proposals.propose(then: completion) { [self] _ throws(Fault) in
                 let topic = try modifiableTopic(name)
                 if let id, topic.id != id {

@@ -11,7 +11,8 @@ struct TopicChecks {
     init(_ context: ControlContext) { self.context = context }
 
     /// Throws if the new partitions would exceed a server's open file limit.
-    func checkOpenFileLimits(_ partitions: [ReplicaSet], of name: String, on loads: [ServerLoad]) throws(Fault)
+    func checkOpenFileLimits(_ partitions: [ReplicaSet], of name: String, on loads: [ServerLoad])
+        throws(Fault)
     {
         for load in loads {
             let added = partitions.count { $0.servers.contains(load.number) }
@@ -51,7 +52,9 @@ struct TopicChecks {
     /// Also throws if the controller's automatic placement would move the replicas afterwards.
     ///
     /// - Parameter count: The number of replicas that each partition must have.
-    func checkManualAssignment(_ partitions: [ReplicaSet], of name: String, count: Int) throws(Fault) {
+    func checkManualAssignment(_ partitions: [ReplicaSet], of name: String, count: Int)
+        throws(Fault)
+    {
         for server in Set(partitions.flatMap(\.servers)).sorted() {
             try checkAcceptsReplicas(server, mayBeUnreachable: true)
         }
@@ -96,7 +99,9 @@ struct TopicChecks {
     /// number of servers.
     ///
     /// - Parameter changes: The settings that are being set.
-    func checkReplicationFactor(of topic: ClusterState.Topic, _ changes: [TopicOverride]) throws(Fault) {
+    func checkReplicationFactor(of topic: ClusterState.Topic, _ changes: [TopicOverride])
+        throws(Fault)
+    {
         // A partition may have its own number of replicas.
         for placement in topic.placements
         where topic.replicaCount(of: placement) != topic.replicaCount {
@@ -150,7 +155,8 @@ struct TopicChecks {
     ///
     /// A record is acknowledged as soon as a majority has it, so a higher value could not be
     /// honored.
-    static func checkMinInSyncReplicas(_ overrides: [TopicOverride], voterCount: Int) throws(Fault) {
+    static func checkMinInSyncReplicas(_ overrides: [TopicOverride], voterCount: Int) throws(Fault)
+    {
         let majority = voterCount / 2 + 1
         for override in overrides where override.name == "min.insync.replicas" {
             guard let count = Int(override.value), count > majority else { continue }

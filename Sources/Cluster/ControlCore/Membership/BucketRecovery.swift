@@ -65,7 +65,9 @@ struct BucketRecovery {
         _ openReplicas: MajorityRecovery.ReplicasByGroup,
         then completion: @escaping Completion<RestoreSource?>
     ) {
-        let rows = groups.compactMap { rowToRestore(of: $0, in: source, besides: openReplicas[$0] ?? []) }
+        let rows = groups.compactMap {
+            rowToRestore(of: $0, in: source, besides: openReplicas[$0] ?? [])
+        }
         guard let source, !rows.isEmpty else { return completion(.success(source)) }
         let now = context.now.wall
         context.withBucket { bucket throws(BucketError) -> RestoreSource? in
@@ -95,7 +97,9 @@ struct BucketRecovery {
     /// should be restored from the bucket.
     ///
     /// Returns `nil` if a remaining replica is at least as complete as the restore point.
-    func rowToRestore(of group: RaftGroupID, in source: RestoreSource?, besides replicas: [SurvivingReplica])
+    func rowToRestore(
+        of group: RaftGroupID, in source: RestoreSource?, besides replicas: [SurvivingReplica]
+    )
         -> RestorePointRow?
     {
         guard let source, let row = source.rows[LogID(group)], let end = row.state?.tailEnd else {
@@ -136,9 +140,13 @@ struct BucketRecovery {
         then completion: @escaping Completion<[RaftGroupID]>
     ) {
         let pending = Set(context.state.remote.restoration?.seeds.map(\.log.group) ?? [])
-        let taken = groups.filter { rowToRestore(of: $0, in: source, besides: openReplicas[$0] ?? []) != nil }
+        let taken = groups.filter {
+            rowToRestore(of: $0, in: source, besides: openReplicas[$0] ?? []) != nil
+        }
         guard let source, !taken.isEmpty else { return completion(.success(groups)) }
-        Steps { next in commitRestoreStart(restoring: taken, from: source, openReplicas, pending: pending, then: next)
+        Steps { next in
+            commitRestoreStart(
+                restoring: taken, from: source, openReplicas, pending: pending, then: next)
         }
         .then { _, next in awaitRestoredLogs(count: taken.count, then: next) }
         .map { _ in groups.filter { !taken.contains($0) } }

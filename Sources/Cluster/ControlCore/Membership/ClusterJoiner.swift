@@ -52,10 +52,13 @@ package final class ClusterJoiner {
 
     /// Registers this server's named listeners once the cluster's feature level supports them.
     func tick() {
-        guard !isRegisteringListeners, !listenerRegistrationEvents(context.state).isEmpty else { return }
+        guard !isRegisteringListeners, !listenerRegistrationEvents(context.state).isEmpty else {
+            return
+        }
         isRegisteringListeners = true
         // The next tick repeats a failed attempt.
-        proposals.submitOnce(listenerRegistrationEvents) { _ in self.isRegisteringListeners = false }
+        proposals.submitOnce(listenerRegistrationEvents) { _ in self.isRegisteringListeners = false
+        }
     }
 
     /// Turns on the enforcement of access rules in a new data directory, if the settings ask for
@@ -135,7 +138,9 @@ package final class ClusterJoiner {
     ///
     /// The event leaves them out if the server did not know the cluster's feature level yet.
     private func registerListeners(then completion: @escaping Completion<Void>) {
-        guard !listenerRegistrationEvents(context.state).isEmpty else { return completion(.success(())) }
+        guard !listenerRegistrationEvents(context.state).isEmpty else {
+            return completion(.success(()))
+        }
         proposals.propose(then: completion, listenerRegistrationEvents)
     }
 
@@ -155,7 +160,8 @@ package final class ClusterJoiner {
     /// Records a new `node.id` of this server, unless another server has that name.
     private func commitNameChange(then completion: @escaping Completion<Void>) {
         let settings = context.settings
-        guard let known = context.state.server(context.localServer), known.name != settings.name else {
+        guard let known = context.state.server(context.localServer), known.name != settings.name
+        else {
             return completion(.success(()))
         }
         proposals.submit { _ in
@@ -196,7 +202,8 @@ package final class ClusterJoiner {
 
     /// On the founding server, creates the internal log of the consumer groups if it is missing.
     private func createGroupLog(then completion: @escaping Completion<Void>) {
-        guard context.localServer == ClusterState.founder, context.state.topic(GroupsTopic.name) == nil
+        guard context.localServer == ClusterState.founder,
+            context.state.topic(GroupsTopic.name) == nil
         else {
             return completion(.success(()))
         }
@@ -207,7 +214,8 @@ package final class ClusterJoiner {
             let partitions =
                 context.settings.postponesGroupLogMoves
                 ? Array(
-                    repeating: ReplicaSet(voters: [context.localServer]), count: GroupsTopic.partitionCount)
+                    repeating: ReplicaSet(voters: [context.localServer]),
+                    count: GroupsTopic.partitionCount)
                 : try Placement.choose(
                     partitionCount: GroupsTopic.partitionCount, replicas: .auto,
                     on: context.view.loads)

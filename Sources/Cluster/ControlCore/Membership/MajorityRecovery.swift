@@ -98,14 +98,16 @@ package final class MajorityRecovery {
         try context.settings.layout.requireCluster()
         // After a restart, the state may still list servers that an earlier recovery declared lost.
         let lost = named.union(peers.lostServers.intersection(context.view.otherServers))
-        Steps { [self] next in findSurvivingData(without: lost, fencesLostServers: false, then: next) }
-            .then { [self] preview, next throws(Fault) in
-                try unopened.requireNone(preview.blockingLogs)
-                context.log(
-                    .warning, "removing permanently lost servers", ["servers": "\(lost.sorted())"])
-                fenceAndRestore(without: lost) { next($0.mapError(Self.addingResumeHint)) }
-            }
-            .run(then: completion)
+        Steps { [self] next in
+            findSurvivingData(without: lost, fencesLostServers: false, then: next)
+        }
+        .then { [self] preview, next throws(Fault) in
+            try unopened.requireNone(preview.blockingLogs)
+            context.log(
+                .warning, "removing permanently lost servers", ["servers": "\(lost.sorted())"])
+            fenceAndRestore(without: lost) { next($0.mapError(Self.addingResumeHint)) }
+        }
+        .run(then: completion)
     }
 
     private static func addingResumeHint(to fault: Fault) -> Fault {
@@ -118,15 +120,16 @@ package final class MajorityRecovery {
     private func fenceAndRestore(
         without lost: Set<UInt32>, then completion: @escaping Completion<ClusterLosses>
     ) {
-        Steps { [self] next in findSurvivingData(without: lost, fencesLostServers: true, then: next) }
-            .then { [self] found, next throws(Fault) in
-                try unopened.requireNone(found.blockingLogs)
-                let losses = self.losses(without: lost, found)
-                restoreMetadataAndPartitions(without: lost, found.openReplicas) { result in
-                    next(result.map { losses.corrected(by: self.losses(without: lost, $0)) })
-                }
+        Steps { [self] next in findSurvivingData(without: lost, fencesLostServers: true, then: next)
+        }
+        .then { [self] found, next throws(Fault) in
+            try unopened.requireNone(found.blockingLogs)
+            let losses = self.losses(without: lost, found)
+            restoreMetadataAndPartitions(without: lost, found.openReplicas) { result in
+                next(result.map { losses.corrected(by: self.losses(without: lost, $0)) })
             }
-            .run(then: completion)
+        }
+        .run(then: completion)
     }
 
     /// Restores the metadata log and then the partitions.
@@ -147,7 +150,9 @@ package final class MajorityRecovery {
             // List the replicas again. By now the empty replicas that replace lost replicas are
             // open. This server also knows the servers that joined while its metadata was out of
             // date.
-            .then { [self] _, next in findSurvivingData(without: lost, fencesLostServers: true, then: next) }
+            .then { [self] _, next in
+                findSurvivingData(without: lost, fencesLostServers: true, then: next)
+            }
             .then { [self] found, next in restorePartitions(found, without: lost, then: next) }
             .run(then: completion)
     }
@@ -165,10 +170,13 @@ package final class MajorityRecovery {
     ///
     /// - Parameter completion: Receives `found` unchanged.
     private func restorePartitions(
-        _ found: SurvivingData, without lost: Set<UInt32>, then completion: @escaping Completion<SurvivingData>
+        _ found: SurvivingData, without lost: Set<UInt32>,
+        then completion: @escaping Completion<SurvivingData>
     ) {
         let blocked = Set(found.unopenedLogs.map(\.log.group))
-        let groups = restorablePartitions(without: lost, found.openReplicas).filter { !blocked.contains($0) }
+        let groups = restorablePartitions(without: lost, found.openReplicas).filter {
+            !blocked.contains($0)
+        }
         // A partition that has lost all its replicas gets a new, empty replica. Only this recovery
         // can make that replica a voter, so the recovery fails if the replica is not open.
         let missing = groups.count {
@@ -193,7 +201,8 @@ package final class MajorityRecovery {
     ///
     /// Restoring such a partition would drop that replica from its group, and no reassignment would
     /// add it back.
-    private func restorablePartitions(without lost: Set<UInt32>, _ openReplicas: ReplicasByGroup) -> [RaftGroupID]
+    private func restorablePartitions(without lost: Set<UInt32>, _ openReplicas: ReplicasByGroup)
+        -> [RaftGroupID]
     {
         context.state.topics.flatMap { topic in
             topic.placements.enumerated().compactMap { number, placement -> RaftGroupID? in
@@ -213,15 +222,19 @@ package final class MajorityRecovery {
     /// - Parameter fencesLostServers: Whether the servers also start to refuse the `lost` servers
     ///   permanently.
     private func findSurvivingData(
-        without lost: Set<UInt32>, fencesLostServers: Bool, then completion: @escaping Completion<SurvivingData>
+        without lost: Set<UInt32>, fencesLostServers: Bool,
+        then completion: @escaping Completion<SurvivingData>
     ) {
         Steps<ReplicasByGroup> { [self] next throws(Fault) in
             guard fencesLostServers else {
                 return try listReplicas(without: lost, fencesLostServers: false, then: next)
             }
-            listReplicasUntilStable(without: lost, after: [:], relistings: Self.relistingsMax, then: next)
+            listReplicasUntilStable(
+                without: lost, after: [:], relistings: Self.relistingsMax, then: next)
         }
-        .then { [self] openReplicas, next in findFilesAndRestorePoint(openReplicas, without: lost, then: next) }
+        .then { [self] openReplicas, next in
+            findFilesAndRestorePoint(openReplicas, without: lost, then: next)
+        }
         .run(then: completion)
     }
 
@@ -240,8 +253,12 @@ package final class MajorityRecovery {
         }
         .map { found in unopenedLogs = found }
         .then { [bucket] _, next in bucket.readNewestPoint(then: next) }
-        .then { [bucket] point, next in bucket.findLostRecords(point, for: groups, openReplicas, then: next) }
-        .map { point in SurvivingData(openReplicas: openReplicas, unopenedLogs: unopenedLogs, point: point) }
+        .then { [bucket] point, next in
+            bucket.findLostRecords(point, for: groups, openReplicas, then: next)
+        }
+        .map { point in
+            SurvivingData(openReplicas: openReplicas, unopenedLogs: unopenedLogs, point: point)
+        }
         .run(then: completion)
     }
 
@@ -260,7 +277,8 @@ package final class MajorityRecovery {
                 try listReplicas(without: lost, fencesLostServers: true, then: next)
             }
             .then { [self] found, next throws(Fault) in
-                let isStable = ([.metadata] + restorablePartitions(without: lost, found)).allSatisfy {
+                let isStable = ([.metadata] + restorablePartitions(without: lost, found)).allSatisfy
+                {
                     group in
                     let survivors = found[group]?.map(\.survivor) ?? []
                     guard case .restoration = Survivors.outlook(of: survivors) else { return true }
@@ -316,7 +334,8 @@ package final class MajorityRecovery {
         let view = context.view
         guard !view.controllers.isEmpty, !metadata.lacksEvents else {
             throw Fault(
-                .unreachable, "server \(view.localServer) has not received the cluster metadata yet",
+                .unreachable,
+                "server \(view.localServer) has not received the cluster metadata yet",
                 hint: "Try another server.")
         }
         let silent = remainingServers(without: lost).filter { !view.isConnected($0) }.map {
@@ -364,7 +383,8 @@ package final class MajorityRecovery {
         handlers.add(RestoreQuorumCall.self) { [self] call, _, completion in
             let deadline = context.now.milliseconds + Self.restorationTimeout
             Steps { [context] next in context.askReplicas(.restore(call.restorations), then: next) }
-                .then { [self] _, next in awaitLeaders(of: call.restorations, until: deadline, then: next)
+                .then { [self] _, next in
+                    awaitLeaders(of: call.restorations, until: deadline, then: next)
                 }
                 .run(then: completion)
         }
@@ -388,7 +408,8 @@ package final class MajorityRecovery {
                     // was deleted.
                     let leader = context.view.leader(of: restoration.group)
                     let isElsewhere = leader.map {
-                        $0.term > restoration.term && $0.server ?? context.localServer != context.localServer
+                        $0.term > restoration.term
+                            && $0.server ?? context.localServer != context.localServer
                     }
                     return !led.contains(restoration.group) && isElsewhere == false
                 }
@@ -427,11 +448,14 @@ package final class MajorityRecovery {
                     term: Survivors.nextTerm(after: survivors, known: known),
                     learners: survivors.map(\.id).filter { $0 != id }))
         }
-        forEach(restorations.sorted { $0.key < $1.key }, then: completion) { [context] entry, done in
+        forEach(restorations.sorted { $0.key < $1.key }, then: completion) {
+            [context] entry, done in
             context.log(
                 .warning, "recovering Raft groups that have lost their majority",
                 ["server": "\(entry.key)", "groups": "\(entry.value.count)"])
-            context.call(entry.key, RestoreQuorumCall(restorations: entry.value)) { done($0.map { _ in }) }
+            context.call(entry.key, RestoreQuorumCall(restorations: entry.value)) {
+                done($0.map { _ in })
+            }
         }
     }
 
@@ -507,9 +531,12 @@ extension ClusterLosses {
         var losses = self
         let empty = Set(later.partitions.filter { $0.end == 0 }.map { "\($0.topic)-\($0.number)" })
         for (index, earlier) in partitions.enumerated()
-        where earlier.end > 0 && !earlier.isDamaged && empty.contains("\(earlier.topic)-\(earlier.number)") {
+        where earlier.end > 0 && !earlier.isDamaged
+            && empty.contains("\(earlier.topic)-\(earlier.number)")
+        {
             losses.partitions[index] = Partition(
-                topic: earlier.topic, number: earlier.number, replicaCount: earlier.replicaCount, remaining: [],
+                topic: earlier.topic, number: earlier.number, replicaCount: earlier.replicaCount,
+                remaining: [],
                 source: nil, end: 0)
         }
         for damaged in later.partitions where damaged.isDamaged {

@@ -50,7 +50,8 @@ package struct PeerAddressResolver: Sendable {
     ///   - localServer: This server's number; `nil` before its admission.
     package func servers(of cluster: StoreID, besides localServer: UInt32?) -> [PeerServer] {
         let aliveInGossip = aliveInGossip.filter { $0.cluster == cluster && !$0.address.isEmpty }
-        let published = goneInGossip.filter { $0.cluster == cluster && !$0.address.isEmpty } + aliveInGossip
+        let published =
+            goneInGossip.filter { $0.cluster == cluster && !$0.address.isEmpty } + aliveInGossip
         var wanted = members
         let found = published.reversed().map {
             PeerServer(number: $0.number, store: $0.store.rawValue, address: "")
@@ -60,12 +61,13 @@ package struct PeerAddressResolver: Sendable {
         {
             wanted.append(server)
         }
-        return wanted.filter { $0.number != localServer }.sorted { $0.number < $1.number }.compactMap {
-            server in
-            address(of: server, aliveInGossip: aliveInGossip, published: published).map {
-                PeerServer(number: server.number, store: server.store, address: $0)
+        return wanted.filter { $0.number != localServer }.sorted { $0.number < $1.number }
+            .compactMap {
+                server in
+                address(of: server, aliveInGossip: aliveInGossip, published: published).map {
+                    PeerServer(number: server.number, store: server.store, address: $0)
+                }
             }
-        }
     }
 
     /// The best known address of a server, in the order of preference that ``PeerAddressResolver``
@@ -73,7 +75,9 @@ package struct PeerAddressResolver: Sendable {
     private func address(
         of server: PeerServer, aliveInGossip: [PublishedServer], published: [PublishedServer]
     ) -> String? {
-        if let told = connectedPeers.first(where: { $0.store == server.store }) { return told.address }
+        if let told = connectedPeers.first(where: { $0.store == server.store }) {
+            return told.address
+        }
         let member = aliveInGossip.last { member in
             guard member.store.rawValue == server.store else { return false }
             guard let incarnation = member.incarnation, let recorded = server.start else {

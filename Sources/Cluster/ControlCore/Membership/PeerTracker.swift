@@ -94,7 +94,8 @@ final class PeerTracker {
         }
         let peers = context.state.peers(of: context.settings.identity.store)
             .filter { !lostServers.contains($0.number) }
-        context.outputs.append(.peers(peers, lost: lostServers, lastServer: context.state.lastServer))
+        context.outputs.append(
+            .peers(peers, lost: lostServers, lastServer: context.state.lastServer))
     }
 
     /// If `event` is this server's `start` event, adds the id of this startup to the membership

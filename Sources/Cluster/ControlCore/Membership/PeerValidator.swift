@@ -228,7 +228,8 @@ package struct PeerValidator: Sendable {
                     + "lacks the changes of a later run, or its cluster.id is damaged or was missing",
                 isFinal: true)
         }
-        guard let refusal = refusedCopy(peer)?.refusal, refusal.isFinal, !hasLatestStartID(peer) else {
+        guard let refusal = refusedCopy(peer)?.refusal, refusal.isFinal, !hasLatestStartID(peer)
+        else {
             return nil
         }
         return refusal
@@ -300,7 +301,8 @@ package struct PeerValidator: Sendable {
         if copies.count == Self.copiesMax { copies.removeFirst() }
         copies.append(
             RefusedCopy(
-                server: server, peer: peer.address.isEmpty ? known?.peer ?? peer : peer, refusal: refusal,
+                server: server, peer: peer.address.isEmpty ? known?.peer ?? peer : peer,
+                refusal: refusal,
                 firstAttempt: known?.firstAttempt ?? now, lastAttempt: now))
         return refusal
     }

@@ -30,7 +30,8 @@ struct ServerAdmission {
                 case .success:
                     context.publishViewChange(.admission(call.store, name: call.name, refusal: nil))
                 case .failure(let fault) where !fault.code.isRetryable:
-                    context.publishViewChange(.admission(call.store, name: call.name, refusal: fault))
+                    context.publishViewChange(
+                        .admission(call.store, name: call.name, refusal: fault))
                 case .failure: break
                 }
                 completion(result.map { AdmitCall.Response(state: context.state) })

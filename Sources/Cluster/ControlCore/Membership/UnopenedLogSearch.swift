@@ -88,12 +88,15 @@ final class UnopenedLogSearch {
         return assignments(of: group).flatMap { assigned -> [FoundLog] in
             func candidate(isFromBeforeRebuild: Bool) -> FoundLog {
                 let log = UnopenedLog(
-                    group: group, assignment: assigned.assignment, isFromBeforeRebuild: isFromBeforeRebuild)
+                    group: group, assignment: assigned.assignment,
+                    isFromBeforeRebuild: isFromBeforeRebuild)
                 return FoundLog(server: assigned.server, log: log)
             }
             guard let replica = open.first(where: { $0.survivor.id.server == assigned.server })
             else {
-                return [candidate(isFromBeforeRebuild: false), candidate(isFromBeforeRebuild: true)]
+                return [
+                    candidate(isFromBeforeRebuild: false), candidate(isFromBeforeRebuild: true),
+                ]
             }
             guard let source, !replica.survivor.votes,
                 source.survivor.lastTerm < replica.survivor.term

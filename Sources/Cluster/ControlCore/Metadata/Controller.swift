@@ -129,7 +129,9 @@ final class Controller {
         let lost = controllerState.silence.silent(for: context.settings.replaceAfterMilliseconds)
         // Keep the voters unchanged while a removed server is still connected, so that the server
         // receives the log entry that removes it.
-        if !peers.isRemovedServerConnected { chooseMetadataVoters(state, silent: silent, lost: lost) }
+        if !peers.isRemovedServerConnected {
+            chooseMetadataVoters(state, silent: silent, lost: lost)
+        }
         let isCheckDue =
             controllerState.lastDefaultsCheck.map { now >= $0 + Self.defaultsCheckInterval } ?? true
         if state.topicDefaults.isEmpty, silent.isEmpty, isCheckDue {
@@ -137,13 +139,16 @@ final class Controller {
             defaults.storeIfServersAgree()
         }
         // Older releases cannot open a replica that is added to an existing Raft group.
-        guard state.featureLevel >= ClusterState.movingLevel else { return state.featureLevelUpgrade }
+        guard state.featureLevel >= ClusterState.movingLevel else {
+            return state.featureLevelUpgrade
+        }
         let changes = controllerState.planner.changes(
             of: state, silent: silent, lost: lost, capacities: view.capacities)
         if !changes.isEmpty {
             context.log(.notice, "placing replicas", ["partitions": "\(changes.count)"])
         }
-        return state.featureLevelUpgrade + changes.map { .topic($0) } + eventsForReplacedServers(in: state)
+        return state.featureLevelUpgrade + changes.map { .topic($0) }
+            + eventsForReplacedServers(in: state)
     }
 
     /// Returns the events that drain or remove each server that a newer server has replaced.
@@ -166,7 +171,8 @@ final class Controller {
     }
 
     /// Chooses the voters and learners of the metadata log's Raft group.
-    private func chooseMetadataVoters(_ state: ClusterState, silent: Set<UInt32>, lost: Set<UInt32>) {
+    private func chooseMetadataVoters(_ state: ClusterState, silent: Set<UInt32>, lost: Set<UInt32>)
+    {
         let members = ControllerMembers.choose(
             from: state.loads(silent: silent, capacities: [:]), voters: context.view.controllers,
             lost: lost)
@@ -177,7 +183,8 @@ final class Controller {
         }
         setMetadataMembers(
             RaftGroupTarget(
-                members: Configuration(voters: replicaIDs(members.voters), learners: replicaIDs(members.learners))
+                members: Configuration(
+                    voters: replicaIDs(members.voters), learners: replicaIDs(members.learners))
             ))
     }
 

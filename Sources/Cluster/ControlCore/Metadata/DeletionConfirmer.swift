@@ -38,7 +38,8 @@ final class DeletionConfirmer {
         // A standalone server writes metadata format version 1 until it needs a snapshot. That
         // version has no event to confirm a deletion.
         guard context.settings.layout.hasPeers || metadata.isSnapshotDue else { return [] }
-        let waiting = state.deletions.filter { $0.unconfirmed.contains(context.localServer) }.map(\.id)
+        let waiting = state.deletions.filter { $0.unconfirmed.contains(context.localServer) }.map(
+            \.id)
         let durable = durablyDeletedTopics(waiting)
         guard !durable.isEmpty else { return [] }
         let present = Set(try context.directory.partitions().known.map(\.topic))

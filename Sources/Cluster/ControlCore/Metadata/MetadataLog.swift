@@ -83,8 +83,9 @@ final class MetadataLog {
         var failure: Fault?
         let rebuild = { self.context.outputs.append(.metadata(.rebuildIndex(segment: $0))) }
         do throws(Fault) {
-            let end = try snapshot.replay(from: nextOffset, of: "the metadata log", damagedIndex: rebuild)
-            {
+            let end = try snapshot.replay(
+                from: nextOffset, of: "the metadata log", damagedIndex: rebuild
+            ) {
                 record throws(Fault) in
                 let applied = try replay.apply(
                     key: record.key ?? [], value: record.value ?? [], at: record.offset.rawValue)
@@ -124,9 +125,11 @@ final class MetadataLog {
         _ end: Offset, within milliseconds: Int64, then completion: @escaping Completion<Void>
     ) {
         let fault = Fault(
-            .deadlineExceeded, "the cluster metadata on server \(context.localServer) is out of date")
+            .deadlineExceeded,
+            "the cluster metadata on server \(context.localServer) is out of date")
         context.wait(
-            atMost: milliseconds, until: { self.nextOffset >= end && !self.lacksEvents }, orFail: fault,
+            atMost: milliseconds, until: { self.nextOffset >= end && !self.lacksEvents },
+            orFail: fault,
             then: completion)
     }
 
@@ -144,12 +147,14 @@ final class MetadataLog {
         let batch = builder.finish()
         let term = leadership?.term
         pendingAppendCount += 1
-        Steps { [context] next in context.askMetadataReplica({ .append(batch, inTerm: term, $0) }, then: next) }
-            .then(finishAppend)
-            .run { [self] result in
-                pendingAppendCount -= 1
-                completion(result)
-            }
+        Steps { [context] next in
+            context.askMetadataReplica({ .append(batch, inTerm: term, $0) }, then: next)
+        }
+        .then(finishAppend)
+        .run { [self] result in
+            pendingAppendCount -= 1
+            completion(result)
+        }
     }
 
     /// Passes `end` to `completion` once the committed records before that offset are applied.

@@ -161,7 +161,8 @@ package final class Proposals {
         atMost milliseconds: Int64 = Proposals.timeout, then completion: @escaping Completion<Void>
     ) {
         context.wait(
-            atMost: milliseconds, until: { self.hasController || self.metadata.changeRefusal != nil },
+            atMost: milliseconds,
+            until: { self.hasController || self.metadata.changeRefusal != nil },
             orFail: Self.noController, then: completion)
     }
 
@@ -226,7 +227,8 @@ package final class Proposals {
 
     /// Commits the changes, and retries until each has an outcome or the deadline has passed.
     private func commitWithRetries(
-        _ changes: ArraySlice<RequestedEvent>, after earlier: [ClusterOutcome], until deadline: Int64,
+        _ changes: ArraySlice<RequestedEvent>, after earlier: [ClusterOutcome],
+        until deadline: Int64,
         backoff: Backoff<Int64> = Proposals.retryBackoff,
         then completion: @escaping Completion<[ClusterOutcome]>
     ) {
@@ -257,7 +259,8 @@ package final class Proposals {
         let left = deadline - context.now.milliseconds
         switch fault.code {
         case .notLeader, .unreachable, .deadlineExceeded: return left > 0
-        case .diskFull: return !metadata.appendsLocally && left > Self.timeout - Self.controllerTransferTimeout
+        case .diskFull:
+            return !metadata.appendsLocally && left > Self.timeout - Self.controllerTransferTimeout
         default: return false
         }
     }
@@ -269,7 +272,8 @@ package final class Proposals {
     ///
     /// - Parameter completion: Receives the outcomes of the committed changes.
     private func attemptCommit(
-        _ changes: ArraySlice<RequestedEvent>, then completion: @escaping Completion<[ClusterOutcome]>
+        _ changes: ArraySlice<RequestedEvent>,
+        then completion: @escaping Completion<[ClusterOutcome]>
     ) {
         guard let first = changes.first else { preconditionFailure("an attempt without a change") }
         do throws(Fault) {
@@ -356,7 +360,8 @@ package final class Proposals {
     /// The method is a read barrier, like Raft's ReadIndex. It needs no append, so it works on a
     /// full disk.
     package func catchUp(then completion: @escaping (Result<Void, Fault>) -> Void) {
-        context.call(context.view.controller ?? context.localServer, CommittedOffsetCall()) { [self] result in
+        context.call(context.view.controller ?? context.localServer, CommittedOffsetCall()) {
+            [self] result in
             switch result {
             case .success(let end):
                 metadata.awaitApplied(end, within: Self.timeout / 2, then: completion)
@@ -440,12 +445,15 @@ package final class Proposals {
         // Only the controller accepts a forwarded change. If other servers forwarded it again, two
         // servers could wait for each other. The controller also has the latest cluster state, so
         // it can detect a caller that runs on an old copy of its data directory.
-        guard metadata.isActiveController || metadata.changeRefusal != nil && metadata.appendsLocally else {
+        guard
+            metadata.isActiveController || metadata.changeRefusal != nil && metadata.appendsLocally
+        else {
             throw Fault(.notLeader, "server \(context.localServer) is not the controller")
         }
         if let fault = metadata.changeRefusal ?? caller.dismissal() { throw fault }
         try append([(call.event, call.request)]) { result in
-            completion(result.map { CommitEventCall.Response(end: $0.end, outcome: $0.outcomes[0]) })
+            completion(
+                result.map { CommitEventCall.Response(end: $0.end, outcome: $0.outcomes[0]) })
         }
     }
 }

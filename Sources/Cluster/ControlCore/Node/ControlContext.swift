@@ -45,7 +45,8 @@ final class ControlContext {
     var previousDefaults: TopicDefaults?
     /// Tracks the Raft terms of deleted topics, so that a recreated topic gets a higher leader
     /// epoch.
-    lazy var deletedTerms = DeletedTopicTerms(in: directory, isStandalone: !settings.layout.hasPeers)
+    lazy var deletedTerms = DeletedTopicTerms(
+        in: directory, isStandalone: !settings.layout.hasPeers)
 
     /// The callbacks that wait for a condition or a deadline.
     private var waits: [WaitingCallback] = []
@@ -121,7 +122,8 @@ final class ControlContext {
     ) {
         guard !condition() else { return resume(true) }
         waits.append(
-            WaitingCallback(deadline: now.milliseconds + milliseconds, condition: condition, resume: resume))
+            WaitingCallback(
+                deadline: now.milliseconds + milliseconds, condition: condition, resume: resume))
     }
 
     /// Calls `completion` once a condition holds, or fails with `fault` after a timeout.
@@ -269,10 +271,14 @@ final class ControlContext {
     /// Passes a response to the callback that has the response's correlation id.
     func deliverResponse(_ input: ControlInput) {
         switch input {
-        case .peerResponse(let correlationID, let result): peerCallbacks.removeValue(forKey: correlationID)?(result)
-        case .replicaResponse(let correlationID, let result): replicaCallbacks.removeValue(forKey: correlationID)?(result)
-        case .metadataResponse(let correlationID, let result): metadataCallbacks.removeValue(forKey: correlationID)?(result)
-        case .bucketResponse(let correlationID, let result): bucketCallbacks.removeValue(forKey: correlationID)?(result)
+        case .peerResponse(let correlationID, let result):
+            peerCallbacks.removeValue(forKey: correlationID)?(result)
+        case .replicaResponse(let correlationID, let result):
+            replicaCallbacks.removeValue(forKey: correlationID)?(result)
+        case .metadataResponse(let correlationID, let result):
+            metadataCallbacks.removeValue(forKey: correlationID)?(result)
+        case .bucketResponse(let correlationID, let result):
+            bucketCallbacks.removeValue(forKey: correlationID)?(result)
         case .observed: preconditionFailure("an observation has no ticket")
         }
     }

@@ -48,7 +48,8 @@ struct AncestorAdoption {
     ///
     /// These records exist only in the clusters that this cluster was restored from.
     private func findLostRecords(
-        after observation: ClusterActivityMonitor.Observation, then completion: @escaping Completion<BucketPlan>
+        after observation: ClusterActivityMonitor.Observation,
+        then completion: @escaping Completion<BucketPlan>
     ) {
         let remote = remote
         Steps { next in ReplicaOffsets.gather(context, then: next) }
@@ -59,7 +60,9 @@ struct AncestorAdoption {
                 }
                 .run(then: next)
             }
-            .then { losses, next throws(Fault) in try previewOrCommit(observation, losses, then: next) }
+            .then { losses, next throws(Fault) in
+                try previewOrCommit(observation, losses, then: next)
+            }
             .run(then: completion)
     }
 
@@ -97,7 +100,8 @@ struct AncestorAdoption {
         _ observation: ClusterActivityMonitor.Observation, _ losses: [BucketPlan.Loss],
         then completion: @escaping Completion<BucketPlan>
     ) throws(Fault) {
-        let hold = observation.deletionDelay(atLeast: request.settings.retainedCount, request.settings)
+        let hold = observation.deletionDelay(
+            atLeast: request.settings.retainedCount, request.settings)
         let ancestors = Array(observation.activities.prefix(remote.ancestors.count))
         let effects =
             ancestors.map {
@@ -107,7 +111,8 @@ struct AncestorAdoption {
             + observation.activities.dropFirst(ancestors.count).map {
                 "Cluster \($0.text) uses these objects too; nothing is deleted until it is released."
             }
-        let plan = BucketPlan(effects: effects, losses: losses, watchTime: observation.remainingTime)
+        let plan = BucketPlan(
+            effects: effects, losses: losses, watchTime: observation.remainingTime)
         let alternative =
             "They came after the point that was restored. To keep them, restore the newest point "
             + "into another new cluster."

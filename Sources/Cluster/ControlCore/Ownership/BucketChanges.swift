@@ -41,7 +41,9 @@ package final class BucketChanges {
     ///
     /// The log start offsets do not change. Records that existed only in the old bucket are
     /// reported as lost until the caller deletes those records.
-    package func replace(_ consent: OperatorConsent, then completion: @escaping Completion<BucketPlan>)
+    package func replace(
+        _ consent: OperatorConsent, then completion: @escaping Completion<BucketPlan>
+    )
         throws(Fault)
     {
         guard context.settings.bucket != nil else { throw .noBucket }
@@ -88,7 +90,9 @@ package final class BucketChanges {
     // MARK: Abandoning
 
     /// Disables tiered storage for all topics, and removes the bucket from the cluster state.
-    package func abandon(_ consent: OperatorConsent, then completion: @escaping Completion<BucketPlan>)
+    package func abandon(
+        _ consent: OperatorConsent, then completion: @escaping Completion<BucketPlan>
+    )
         throws(Fault)
     {
         try ownership.require(for: "giving the bucket up")
@@ -130,7 +134,8 @@ package final class BucketChanges {
         }
         let settings = [
             TopicOverride(name: "remote.log.delete.on.disable", value: "true"),
-            TopicOverride(name: "remote.log.download.on.disable", value: "false"), Self.tieringDisabled,
+            TopicOverride(name: "remote.log.download.on.disable", value: "false"),
+            Self.tieringDisabled,
         ]
         forEach(tiered, then: completion) { [topics] topic, done in
             Steps { next throws(Fault) in
@@ -144,15 +149,20 @@ package final class BucketChanges {
     /// Disables tiering in the cluster's topic defaults.
     ///
     /// Does nothing on a standalone server, whose defaults come from its configuration.
-    private func disableTieringInDefaults(then completion: @escaping Completion<Void>) throws(Fault) {
+    private func disableTieringInDefaults(then completion: @escaping Completion<Void>) throws(Fault)
+    {
         guard context.settings.layout.hasPeers,
-            context.state.topicDefaults.contains(TopicOverride(name: Self.tieringDisabled.name, value: "true"))
+            context.state.topicDefaults.contains(
+                TopicOverride(name: Self.tieringDisabled.name, value: "true"))
         else { return completion(.success(())) }
-        try defaults.configure(set: [Self.tieringDisabled], reset: []) { completion($0.map { _ in }) }
+        try defaults.configure(set: [Self.tieringDisabled], reset: []) {
+            completion($0.map { _ in })
+        }
     }
 
     /// The topic setting that disables tiering.
-    private static let tieringDisabled = TopicOverride(name: RemoteTopicSettings.enableName, value: "false")
+    private static let tieringDisabled = TopicOverride(
+        name: RemoteTopicSettings.enableName, value: "false")
 
     // MARK: Shared checks
 
@@ -162,7 +172,8 @@ package final class BucketChanges {
 
     /// Collects the offsets that the servers have on their disks; fails if any server can still
     /// reach the cluster's bucket.
-    private func collectOffsetsIfBucketIsLost(then completion: @escaping Completion<ReplicaOffsets>) {
+    private func collectOffsetsIfBucketIsLost(then completion: @escaping Completion<ReplicaOffsets>)
+    {
         Steps(ownership.proposals.catchUp)
             .then { [self] _, next in checkBucketIsUnused(then: next) }
             .then { [context] _, next in ReplicaOffsets.gather(context, then: next) }

@@ -35,7 +35,9 @@ package final class BucketFolderChanges {
     ///
     /// If another cluster has used this cluster's own folder, it takes that folder back. Otherwise
     /// it takes over the folders of the clusters that this cluster was restored from.
-    package func adopt(_ consent: OperatorConsent, then completion: @escaping Completion<BucketPlan>)
+    package func adopt(
+        _ consent: OperatorConsent, then completion: @escaping Completion<BucketPlan>
+    )
         throws(Fault)
     {
         let request = try makeRequest(consent, for: "an adoption")
@@ -64,7 +66,8 @@ package final class BucketFolderChanges {
 
     /// Declares that another cluster is gone for good, and needs no objects.
     package func release(
-        _ cluster: StoreID, _ consent: OperatorConsent, then completion: @escaping Completion<BucketPlan>
+        _ cluster: StoreID, _ consent: OperatorConsent,
+        then completion: @escaping Completion<BucketPlan>
     ) throws(Fault) {
         let request = try makeRequest(consent, for: "a release")
         Steps(ownership.proposals.catchUp)
@@ -75,12 +78,15 @@ package final class BucketFolderChanges {
     }
 
     /// Checks that the bucket and the feature level allow the request, and returns its context.
-    private func makeRequest(_ consent: OperatorConsent, for feature: String) throws(Fault) -> BucketFolderRequest {
+    private func makeRequest(_ consent: OperatorConsent, for feature: String) throws(Fault)
+        -> BucketFolderRequest
+    {
         guard let settings = context.settings.bucket else { throw .noBucket }
         try monitor.requireVerified()
         try ownership.require(for: feature)
         return BucketFolderRequest(
-            consent: consent, context: context, ownership: ownership, activity: activity, settings: settings)
+            consent: consent, context: context, ownership: ownership, activity: activity,
+            settings: settings)
     }
 }
 

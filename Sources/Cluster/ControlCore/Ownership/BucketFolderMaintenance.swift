@@ -73,8 +73,9 @@ final class BucketFolderMaintenance {
 
     /// Deletes the empty restore points that this cluster made before it was restored, so that
     /// nobody mistakes them for a backup.
-    private func deleteEmptyPoints(among points: [PointName], then completion: @escaping Completion<Void>)
-    {
+    private func deleteEmptyPoints(
+        among points: [PointName], then completion: @escaping Completion<Void>
+    ) {
         let cluster = context.clusterID
         guard let origin = remote.ownership.origin else { return completion(.success(())) }
         let empty = points.filter { $0.number <= origin.lastEmptyNumber }

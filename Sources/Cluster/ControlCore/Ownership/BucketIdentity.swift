@@ -41,7 +41,8 @@ final class BucketIdentity {
         self.ownership = ownership
         // Ignore a failed read. The server then treats an emptied bucket like wrong settings, and
         // waits for an operator, which is safe.
-        savedFile = try? BucketIdentityFile.read(in: context.directory.path, on: context.directory.fileSystem)
+        savedFile = try? BucketIdentityFile.read(
+            in: context.directory.path, on: context.directory.fileSystem)
         lastFound = savedFile?.lastFound
     }
 
@@ -55,10 +56,13 @@ final class BucketIdentity {
     /// file.
     func saveLocalFile() {
         guard token != nil || savedFile != nil else { return }
-        let present = BucketIdentityFile(of: context.clusterID, context.state.remote, lastFound: lastFound)
+        let present = BucketIdentityFile(
+            of: context.clusterID, context.state.remote, lastFound: lastFound)
         // Ignore a failed write: the next call tries again. If the disk has failed, other code that
         // writes to it reports the failure.
-        guard present != savedFile, (try? present.write(in: context.directory)) != nil else { return }
+        guard present != savedFile, (try? present.write(in: context.directory)) != nil else {
+            return
+        }
         savedFile = present
     }
 
@@ -114,7 +118,8 @@ final class BucketIdentity {
         // objects only temporarily, so they may reappear.
         let hold = UInt32(clamping: context.settings.bucket?.retainedCount ?? 0)
         Steps { [self] next in writeIdentityObject(new, then: next) }
-            .then { [ownership] _, next in ownership.commit(.renew(old: old, new: new, hold: hold), then: next)
+            .then { [ownership] _, next in
+                ownership.commit(.renew(old: old, new: new, hold: hold), then: next)
             }
             .then { [self] _, next in verifyCommitted(new, then: next) }
             .run(then: completion)
@@ -126,7 +131,8 @@ final class BucketIdentity {
         Steps { [self] next in writeIdentityObject(token, then: next) }
             .then { [ownership] _, next throws(Fault) in
                 try ownership.gate.recordLevel(ClusterState.objectStorageLevel)
-                ownership.proposals.propose(then: next) { _ in [ClusterEvent(.found(token: token))] }
+                ownership.proposals.propose(then: next) { _ in [ClusterEvent(.found(token: token))]
+                }
             }
             .then { [self] _, next in verifyCommitted(token, then: next) }
             .run(then: completion)

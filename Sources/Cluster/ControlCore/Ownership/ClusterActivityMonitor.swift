@@ -49,7 +49,8 @@ final class ClusterActivityMonitor {
     /// Fails if a cluster writes a restore point meanwhile, or if the wait outlasts this request. A
     /// preview does not wait: it lists the restore points once.
     func awaitInactivity(
-        _ clusters: [StoreID], for consent: OperatorConsent, then completion: @escaping Completion<Observation>
+        _ clusters: [StoreID], for consent: OperatorConsent,
+        then completion: @escaping Completion<Observation>
     ) {
         guard consent != .preview else { return listFolders(at: clusters, then: completion) }
         let deadline = context.now.milliseconds + Self.timeout
@@ -87,7 +88,8 @@ final class ClusterActivityMonitor {
     }
 
     /// Throws if a watched cluster has written a restore point between two listings.
-    private static func requireNoNewPoint(in later: Observation, since earlier: Observation) throws(Fault)
+    private static func requireNoNewPoint(in later: Observation, since earlier: Observation)
+        throws(Fault)
     {
         for (before, after) in zip(earlier.activities, later.activities)
         where after.newest?.number ?? 0 > before.newest?.number ?? 0 {

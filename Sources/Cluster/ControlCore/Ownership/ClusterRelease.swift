@@ -96,7 +96,8 @@ struct ClusterRelease {
         _ dependencies: Dependencies, then completion: @escaping Completion<BucketPlan>
     ) {
         Steps { next in
-            request.activity.awaitInactivity([cluster] + dependencies.heirs, for: request.consent, then: next)
+            request.activity.awaitInactivity(
+                [cluster] + dependencies.heirs, for: request.consent, then: next)
         }
         .then { observation, next in findLostRecords(dependencies, after: observation, then: next) }
         .run(then: completion)
@@ -129,7 +130,9 @@ struct ClusterRelease {
     ///
     /// - Parameter areInheritedKept: Whether to count only the records written since that cluster
     ///   was restored.
-    private static func recordsInFolder(of cluster: StoreID, areInheritedKept: Bool, in bucket: any Bucket)
+    private static func recordsInFolder(
+        of cluster: StoreID, areInheritedKept: Bool, in bucket: any Bucket
+    )
         throws(BucketError) -> [BucketPlan.Loss]?
     {
         let folder = ClusterFolder(of: cluster, in: bucket)
@@ -171,7 +174,8 @@ struct ClusterRelease {
                 ? "Its folder, which has no records of its own, is deleted then."
                 : "With --accept-loss, its folder is deleted after \(settings.durationText(of: longHold)); "
                     + "otherwise it stays.")
-        let plan = BucketPlan(effects: effects, losses: losses, watchTime: observation.remainingTime)
+        let plan = BucketPlan(
+            effects: effects, losses: losses, watchTime: observation.remainingTime)
         let pending = remote.ownership.release(of: cluster)
         let isNew = pending.map { deletesFolder && !$0.deletesFolder } ?? true
         guard request.consent != .preview, isNew else { return completion(.success(plan)) }

@@ -59,7 +59,9 @@ struct FolderDisputeDetector {
     ) {
         let isForeign = listing.points.contains(where: remote.isForeign)
         guard remote.isDisputed || isForeign || listing.claimant != nil else {
-            return dropVanishedPoints(besides: listing.points) { completion($0.map { listing.points }) }
+            return dropVanishedPoints(besides: listing.points) {
+                completion($0.map { listing.points })
+            }
         }
         let number = remote.lastNumber
         let wasDisputed = remote.isDisputed

@@ -30,7 +30,8 @@ struct OwnFolderTakeover {
             return remote.isDisputed && points.contains(where: remote.isForeign)
         }
         .then { hasCopy, next in
-            request.activity.awaitInactivity(hasCopy ? [cluster] : [], for: request.consent, then: next)
+            request.activity.awaitInactivity(
+                hasCopy ? [cluster] : [], for: request.consent, then: next)
         }
         .then(findLostRecords)
         .run(then: completion)
@@ -42,7 +43,8 @@ struct OwnFolderTakeover {
     /// Only a copy of this cluster has these records. They are listed in the copy's newest restore
     /// point.
     private func findLostRecords(
-        after observation: ClusterActivityMonitor.Observation, then completion: @escaping Completion<BucketPlan>
+        after observation: ClusterActivityMonitor.Observation,
+        then completion: @escaping Completion<BucketPlan>
     ) {
         let cluster = context.clusterID
         let hasCopy = !observation.activities.isEmpty
@@ -56,7 +58,9 @@ struct OwnFolderTakeover {
                 }
                 .run(then: next)
             }
-            .then { losses, next throws(Fault) in try previewOrCommit(observation, losses, then: next) }
+            .then { losses, next throws(Fault) in
+                try previewOrCommit(observation, losses, then: next)
+            }
             .run(then: completion)
     }
 
@@ -68,7 +72,8 @@ struct OwnFolderTakeover {
         _ observation: ClusterActivityMonitor.Observation, _ losses: [BucketPlan.Loss],
         then completion: @escaping Completion<BucketPlan>
     ) throws(Fault) {
-        let hold = observation.deletionDelay(atLeast: request.settings.retainedCount, request.settings)
+        let hold = observation.deletionDelay(
+            atLeast: request.settings.retainedCount, request.settings)
         let plan = BucketPlan(
             effects: effects(hasCopy: !observation.activities.isEmpty, hold: hold), losses: losses,
             watchTime: observation.remainingTime)
@@ -109,7 +114,9 @@ struct OwnFolderTakeover {
     ///
     /// During the dispute, a marker in the bucket folder forbids deletions. The committed change
     /// delays deletions too, so the marker may be removed only after the commit.
-    private func commitTakeover(_ change: OwnershipChange, then completion: @escaping Completion<Void>) {
+    private func commitTakeover(
+        _ change: OwnershipChange, then completion: @escaping Completion<Void>
+    ) {
         let cluster = context.clusterID
         let isDisputed = remote.isDisputed
         context.withBucket { bucket throws(BucketError) in

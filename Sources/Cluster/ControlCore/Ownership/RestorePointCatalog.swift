@@ -47,7 +47,9 @@ package struct RestorePointCatalog {
         .map { listings throws(Fault) in
             if let wanted, listings.isEmpty { throw .noStoredCluster(named: wanted) }
             var listings = listings
-            for index in listings.indices { listings[index].isOwn = listings[index].cluster == localCluster }
+            for index in listings.indices {
+                listings[index].isOwn = listings[index].cluster == localCluster
+            }
             return listings
         }
         .run(then: completion)

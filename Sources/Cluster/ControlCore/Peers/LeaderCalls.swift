@@ -80,7 +80,8 @@ extension UnreachableLeadersCall.Response {
 
     package func append(to bytes: inout [UInt8]) {
         bytes.write(connected)
-        bytes.write(leaderships.sorted { $0.key < $1.key }.map { Entry(server: $0.key, notes: $0.value) })
+        bytes.write(
+            leaderships.sorted { $0.key < $1.key }.map { Entry(server: $0.key, notes: $0.value) })
     }
 }
 

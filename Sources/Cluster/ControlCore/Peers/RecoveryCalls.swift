@@ -87,7 +87,8 @@ extension SurvivingReplica: ByteCodable {
         survivor.isLeaving = flags.contains(.isLeaving)
         self.init(group: group, survivor: survivor, end: end)
         if flags.contains(.hasLatestUpload) {
-            latestUpload = uploadSequence == 0 ? .inEarlierTerm : .inLastTerm(sequence: uploadSequence)
+            latestUpload =
+                uploadSequence == 0 ? .inEarlierTerm : .inLastTerm(sequence: uploadSequence)
         }
     }
 

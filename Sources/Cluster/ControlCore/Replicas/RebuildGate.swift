@@ -106,7 +106,8 @@ final class RebuildGate {
     /// elect a successor.
     private func mustStopStalledLeader(_ replica: DamagedReplica) -> Bool {
         let now = context.now.milliseconds
-        guard let since = damagedReplicas[replica.group]?.stalledSince, now - since >= Self.stallTimeout
+        guard let since = damagedReplicas[replica.group]?.stalledSince,
+            now - since >= Self.stallTimeout
         else { return false }
         func isHealthy(_ server: UInt32) -> Bool {
             guard server != context.localServer, let known = failures[server] else { return false }
@@ -127,12 +128,15 @@ final class RebuildGate {
             let group = RaftGroupID(topic: leadership.topic, partition: Int(leadership.partition))
             guard let replica = damagedReplicas[group] else { continue }
             let voters = leadership.followers.filter(\.isVoter)
-            let others = voters.count { $0.isInSync && $0.server != localServer } + (leader == localServer ? 0 : 1)
+            let others =
+                voters.count { $0.isInSync && $0.server != localServer }
+                + (leader == localServer ? 0 : 1)
             guard 2 * others > voters.count + 1 else { continue }
             if !replica.isStopped {
                 let since = replica.since
                 let needed = voters.filter(\.isInSync).map(\.server) + [leader]
-                let wait = stopRequestDelay(of: group, since: since, relyingOn: needed.filter { $0 != localServer })
+                let wait = stopRequestDelay(
+                    of: group, since: since, relyingOn: needed.filter { $0 != localServer })
                 guard context.now.milliseconds - since >= wait else { continue }
                 stopping.append(StopPermit(group: group, term: Term(leadership.term)))
             } else if leader != localServer,
@@ -169,12 +173,15 @@ final class RebuildGate {
     ///
     /// Each server reports its own failure before it asks for the reports of other servers. If two
     /// replicas are damaged together, at least one of their servers therefore sees both failures.
-    private func stopRequestDelay(of group: RaftGroupID, since: Int64, relyingOn servers: [UInt32]) -> Int64 {
+    private func stopRequestDelay(of group: RaftGroupID, since: Int64, relyingOn servers: [UInt32])
+        -> Int64
+    {
         let alsoDamaged = servers.filter { server in
             guard let known = failures[server], known.time >= since else { return true }
             return known.groups.contains(group)
         }
         return alsoDamaged.isEmpty
-            ? 0 : Self.stopRequestSpacing * Int64(1 + alsoDamaged.count { $0 < context.localServer })
+            ? 0
+            : Self.stopRequestSpacing * Int64(1 + alsoDamaged.count { $0 < context.localServer })
     }
 }

@@ -42,7 +42,8 @@ struct ReplicaAssignment {
         var spec = ReplicaSpec(
             group: RaftGroupID(topic: topic.id, partition: folder.partition), topic: topic.name,
             content: .partition(folder, applied.settings.values),
-            membership: raftIdentity(of: folder, topic.placements[folder.partition]), hasPeers: hasPeers)
+            membership: raftIdentity(of: folder, topic.placements[folder.partition]),
+            hasPeers: hasPeers)
         spec.initialTerm = Term(initialTerm(of: folder, topic))
         let placement = topic.placements[folder.partition]
         spec.hasCopies = hasPeers && placement.replicas.count > 1
@@ -64,14 +65,16 @@ struct ReplicaAssignment {
     }
 
     /// The Raft id of a local replica, and the initial members of its Raft group.
-    private func raftIdentity(of folder: ReplicaFolder, _ placement: Placement) -> InitialMembership {
+    private func raftIdentity(of folder: ReplicaFolder, _ placement: Placement) -> InitialMembership
+    {
         guard hasPeers else { return InitialMembership(only: identity.replica) }
         // Only a partition's initial replicas start with a list of members; later replicas learn
         // the members from the log.
         let first = folder.assignment == 1 ? placement.first : nil
         return InitialMembership(
             id: ReplicaID(identity.server, of: identity.store, assignment: folder.assignment),
-            voters: first?.voters.map(initialReplicaID) ?? [], learners: first?.learners.map(initialReplicaID) ?? [])
+            voters: first?.voters.map(initialReplicaID) ?? [],
+            learners: first?.learners.map(initialReplicaID) ?? [])
     }
 
     /// The Raft id of a partition's initial replica on a server.

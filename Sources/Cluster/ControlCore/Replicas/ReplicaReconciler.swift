@@ -93,7 +93,9 @@ final class ReplicaReconciler {
             concernsAll || haveDefaultsChanged || named.contains($0.id)
         }
         // Delete first: a new topic may reuse a deleted topic's name.
-        removeDeletedTopics((concernsAll ? Set(reconciledTopics.keys) : named).subtracting(topics.map(\.id)).sorted())
+        removeDeletedTopics(
+            (concernsAll ? Set(reconciledTopics.keys) : named).subtracting(topics.map(\.id))
+                .sorted())
         reconcile(topics, areNew: true)
     }
 
@@ -172,7 +174,8 @@ final class ReplicaReconciler {
         var plan = ReplicaChanges()
         let defaults = context.topicDefaults
         for topic in topics {
-            addChanges(AppliedTopic(topic: topic, settings: defaults.settings(of: topic)), into: &plan)
+            addChanges(
+                AppliedTopic(topic: topic, settings: defaults.settings(of: topic)), into: &plan)
         }
         closeAndRemove(
             plan.leaving, because: Fault(.notLeader, "the partition has moved to other servers"))

@@ -55,7 +55,9 @@ final class RetentionGate {
 
     /// Catches up with the controller, and then runs the waiting deletions and compactions.
     private func catchUpAndRun() {
-        guard !isCatchingUp, !pendingDeletions.isEmpty || !pendingCompactions.isEmpty else { return }
+        guard !isCatchingUp, !pendingDeletions.isEmpty || !pendingCompactions.isEmpty else {
+            return
+        }
         let expired = pendingDeletions.values.sorted { $0.group < $1.group }
         let planned = pendingCompactions.values.sorted { $0.group < $1.group }
         isCatchingUp = true

@@ -23,7 +23,9 @@ enum TermBound {
     private static let assignmentsPerRecovery: UInt64 = 2
 
     /// A Raft term above all terms that a partition used before its current replica assignment.
-    static func aboveEarlierAssignments(of placement: Placement, in topic: ClusterState.Topic) -> Term {
+    static func aboveEarlierAssignments(of placement: Placement, in topic: ClusterState.Topic)
+        -> Term
+    {
         bound(UInt64(placement.assignment), topic)
     }
 

@@ -80,13 +80,17 @@ struct ShutdownCheck {
         }
         // Ignore groups that are too small or already broken: waiting does not help them, and a
         // restart may repair them.
-        guard voters.count >= 3, working.contains(view.localServer), 2 * working.count > voters.count else {
+        guard voters.count >= 3, working.contains(view.localServer),
+            2 * working.count > voters.count
+        else {
             return nil
         }
         // Only a leader knows which replicas are in sync.
         guard leaders[group] != nil else { return "has no reachable leader" }
         let others = voters.subtracting([view.localServer]).sorted()
-        let reasons = others.compactMap { unavailabilityReason(of: $0, isInSync: inSync.contains($0)) }
+        let reasons = others.compactMap {
+            unavailabilityReason(of: $0, isInSync: inSync.contains($0))
+        }
         guard 2 * (others.count - reasons.count) <= voters.count else { return nil }
         return "would lose its majority: " + reasons.joined(separator: ", ")
     }

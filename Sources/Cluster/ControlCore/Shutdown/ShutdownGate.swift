@@ -51,7 +51,9 @@ package final class ShutdownGate {
     init(_ context: ControlContext) { self.context = context }
 
     func register(in handlers: inout PeerHandlers) {
-        handlers.add(ShutdownPhaseCall.self) { [self] _, _, completion in completion(.success(phase)) }
+        handlers.add(ShutdownPhaseCall.self) { [self] _, _, completion in
+            completion(.success(phase))
+        }
     }
 
     /// Calls `completion` when this server should stop.
@@ -89,7 +91,9 @@ package final class ShutdownGate {
         let start = context.now.milliseconds
         askForPhases { [self] phases in
             let view = context.view
-            let running = view.otherServers.filter { view.isConnected($0) || view.isReachableIndirectly($0) }
+            let running = view.otherServers.filter {
+                view.isConnected($0) || view.isReachableIndirectly($0)
+            }
             guard running.contains(where: { phases[$0, default: .serving] == .serving }) else {
                 return endWait(with: .allStopping)
             }
@@ -99,7 +103,8 @@ package final class ShutdownGate {
             context.gather(StatusReportCall(), from: servers, atMost: Self.responseTimeout) {
                 [self] answers in
                 let reports = answers.mapValues { $0.report }
-                handleCheck(ShutdownCheck(context.view, phases: phases, reports: reports), begun: start)
+                handleCheck(
+                    ShutdownCheck(context.view, phases: phases, reports: reports), begun: start)
             }
         }
     }
@@ -137,12 +142,15 @@ package final class ShutdownGate {
         // at the same moment again. The longer this check took, the wider the range of the delay.
         let spread = UInt64(Self.checkDelayMin + 4 * min(now - start, Self.responseTimeout))
         context.after(
-            milliseconds: Self.checkDelayMin + Int64(context.random.next() % spread), then: checkWhetherSafe)
+            milliseconds: Self.checkDelayMin + Int64(context.random.next() % spread),
+            then: checkWhetherSafe)
     }
 
     private func logReasonToWait(at now: Int64) {
         if let logged {
-            let pause = logged.reasonToWait == reasonToWait ? Self.logIntervals.same : Self.logIntervals.changed
+            let pause =
+                logged.reasonToWait == reasonToWait
+                ? Self.logIntervals.same : Self.logIntervals.changed
             guard now - logged.time >= pause else { return }
         }
         logged = (reasonToWait, now)
@@ -162,7 +170,8 @@ package final class ShutdownGate {
         case .noController:
             context.log(.warning, "shutting down: there is no controller", ["risk": reasonToWait])
         case .timedOut:
-            context.log(.warning, "shutting down: shutdown.wait has expired", ["risk": reasonToWait])
+            context.log(
+                .warning, "shutting down: shutdown.wait has expired", ["risk": reasonToWait])
         case .overridden:
             context.log(.warning, "shutting down: the wait was interrupted", ["risk": reasonToWait])
         }

@@ -171,7 +171,8 @@ package struct ClusterView: Sendable {
         case .metadataVoters(let voters): controllers = voters
         case .diskIsFull(let isFull): setDiskFull(localServer, isFull)
         case .capacity(let capacity): capacities[localServer] = capacity
-        case .elected, .metadataLeadership, .reassignmentsCompleted, .targetsUnconfirmed, .expired, .compactionPlanned, .transferEnded,
+        case .elected, .metadataLeadership, .reassignmentsCompleted, .targetsUnconfirmed, .expired,
+            .compactionPlanned, .transferEnded,
             .rebuildsNeeded, .suspectArchives,
             .failed:
             break
@@ -263,7 +264,8 @@ package struct ClusterView: Sendable {
     ///
     /// A server is expected back if it disconnected only recently and did not announce a shutdown.
     package func isPresumedAlive(_ server: UInt32, at now: Int64) -> Bool {
-        guard !isReachableIndirectly(server), let silence = disconnectedTime(of: server, at: now) else { return true }
+        guard !isReachableIndirectly(server), let silence = disconnectedTime(of: server, at: now)
+        else { return true }
         return silence < Self.reconnectGracePeriod && !stoppedServers.contains(server)
     }
 
@@ -304,7 +306,8 @@ package struct ClusterView: Sendable {
     var leaderPolicy: LeaderPolicy {
         let open = state.servers.filter { $0.mode == .open }.map(\.number)
         return LeaderPolicy(
-            eligible: Set(open.filter { isConnected($0) && !isDiskFull($0) }), isMoving: isReassigning)
+            eligible: Set(open.filter { isConnected($0) && !isDiskFull($0) }),
+            isMoving: isReassigning)
     }
 
     // MARK: Leaders
@@ -340,7 +343,8 @@ package struct ClusterView: Sendable {
 
     /// The leader of a Raft group as another server has reported it, unless this server knows a
     /// later term.
-    private func relayedLeader(of group: RaftGroupID) -> (server: UInt32, note: LeaderAnnouncement)? {
+    private func relayedLeader(of group: RaftGroupID) -> (server: UInt32, note: LeaderAnnouncement)?
+    {
         guard !relayedLeaders.isEmpty, let found = relayedLeaders[group] else { return nil }
         return found.note.term >= leaders[group]?.term ?? .zero ? found : nil
     }
@@ -382,7 +386,8 @@ package struct ClusterView: Sendable {
         return PartitionLeadership(
             leader: leader?.server, term: leader?.term ?? .zero, replicas: replicas,
             inSync: replicas.filter { server in
-                (isConnected(server) || isReachableIndirectly(server)) && inSync?.contains(server) != false
+                (isConnected(server) || isReachableIndirectly(server))
+                    && inSync?.contains(server) != false
             })
     }
 }

@@ -47,9 +47,14 @@ final class LeaderRelay {
             let view = context.view
             var leaderships: [UInt32: [LeaderAnnouncement]] = [:]
             for server in Set(call.servers) where view.isConnected(server) {
-                leaderships[server] = view.groups(ledBy: server).map { view.leaderAnnouncement(of: $0) }
+                leaderships[server] = view.groups(ledBy: server).map {
+                    view.leaderAnnouncement(of: $0)
+                }
             }
-            completion(.success(UnreachableLeadersCall.Response(connected: view.reachableServers, leaderships: leaderships)))
+            completion(
+                .success(
+                    UnreachableLeadersCall.Response(
+                        connected: view.reachableServers, leaderships: leaderships)))
         }
     }
 
@@ -87,7 +92,9 @@ final class LeaderRelay {
         let voters = context.view.controllers
         for (server, response) in responses.sorted(by: { $0.key < $1.key }) {
             let isNews = response.leaderships.keys.contains { leaderships[$0] == nil }
-            guard isNews || !response.leaderships.isEmpty && voters.contains(server) else { continue }
+            guard isNews || !response.leaderships.isEmpty && voters.contains(server) else {
+                continue
+            }
             relays.append(server)
             leaderships.merge(response.leaderships) { first, _ in first }
         }
@@ -98,7 +105,9 @@ final class LeaderRelay {
     /// Transfers the controller role to a metadata voter that reaches more servers than this one.
     ///
     /// A server that cannot reach the controller learns no changes and gets no producer ids.
-    private func transferToBetterConnectedVoter(by responses: [UInt32: UnreachableLeadersCall.Response]) {
+    private func transferToBetterConnectedVoter(
+        by responses: [UInt32: UnreachableLeadersCall.Response]
+    ) {
         let view = context.view
         let reached = Set(view.reachableServers + [view.localServer])
         // The successor must reach a strict superset of the servers reached from here, so that the

@@ -29,10 +29,14 @@ package struct RefusedServers: Sendable {
     private var oldCopyTimes: [UInt32: Int64] = [:]
 
     /// Records that a new server was refused, or forgets its refusal if `refusal` is `nil`.
-    mutating func recordAdmission(_ store: StoreID, _ name: String, refusal: Fault?, at now: Int64) {
-        newServers = newServers.filter { now - $0.value.time < Self.retentionTime && $0.key != store }
+    mutating func recordAdmission(_ store: StoreID, _ name: String, refusal: Fault?, at now: Int64)
+    {
+        newServers = newServers.filter {
+            now - $0.value.time < Self.retentionTime && $0.key != store
+        }
         guard let refusal, newServers.count < Self.refusalsMax else { return }
-        newServers[store] = TimedRefusal(refusal: .init(name: name, reason: refusal.message), time: now)
+        newServers[store] = TimedRefusal(
+            refusal: .init(name: name, reason: refusal.message), time: now)
     }
 
     /// Records that a member was refused because it runs on an old copy of its data directory.
@@ -51,7 +55,8 @@ package struct RefusedServers: Sendable {
     ///
     /// - Parameter members: The data directory ids of the cluster's members, which are left out:
     ///   another server may have admitted a server that was refused here.
-    package func recentRefusals(at now: Int64, besides members: [StoreID]) -> [ServerReport.Refusal] {
+    package func recentRefusals(at now: Int64, besides members: [StoreID]) -> [ServerReport.Refusal]
+    {
         newServers.filter { now - $0.value.time < Self.retentionTime && !members.contains($0.key) }
             .sorted { ($0.value.refusal.name, $0.key) < ($1.value.refusal.name, $1.key) }
             .map(\.value.refusal)

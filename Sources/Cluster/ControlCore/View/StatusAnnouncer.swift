@@ -57,7 +57,8 @@ final class StatusAnnouncer {
             // followers.
             send(
                 .leader(
-                    LeaderAnnouncement(group: group, term: term, inSync: view.inSync(of: group) ?? voters)))
+                    LeaderAnnouncement(
+                        group: group, term: term, inSync: view.inSync(of: group) ?? voters)))
         case .inSync(let group, let term, let servers) where servers != view.inSync(of: group):
             send(.leader(LeaderAnnouncement(group: group, term: term, inSync: servers)))
         case .diskIsFull(let isFull) where isFull != view.isDiskFull(view.localServer):
@@ -95,7 +96,9 @@ final class StatusAnnouncer {
 
     /// Sends this server's time to the connected servers at once if the machine's clock has jumped.
     func announceClockJump() {
-        guard recordClock(of: context.localServer, origin: context.now.machineOrigin) else { return }
+        guard recordClock(of: context.localServer, origin: context.now.machineOrigin) else {
+            return
+        }
         sendTime(to: context.view.connectedServers)
     }
 
@@ -129,7 +132,8 @@ final class StatusAnnouncer {
         let present = context.view.leaderPolicy
         // Send no policy before the cluster state lists this server. The server would not count as
         // eligible, and would transfer its leaderships for no reason.
-        guard present != policy, context.state.server(context.localServer) != nil || policy != nil else {
+        guard present != policy, context.state.server(context.localServer) != nil || policy != nil
+        else {
             return
         }
         policy = present

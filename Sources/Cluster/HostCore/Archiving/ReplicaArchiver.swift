@@ -177,7 +177,9 @@ package final class ReplicaArchiver {
         evictor.losses = losses
         lastCopyGuard.losses = losses
         repairTerms = repairTerms.filter { losses.byGroup[$0.key] == earlier.byGroup[$0.key] }
-        followerRepairTimes = followerRepairTimes.filter { losses.byGroup[$0.key] == earlier.byGroup[$0.key] }
+        followerRepairTimes = followerRepairTimes.filter {
+            losses.byGroup[$0.key] == earlier.byGroup[$0.key]
+        }
     }
 
     /// The offsets that a follower must upload, because it has the last copy of their records.
@@ -205,7 +207,8 @@ package final class ReplicaArchiver {
     func tick() {
         guard permit.cluster != nil else { return }
         let replicas = node.sortedReplicas.filter {
-            $0.log.settings.archive.mode != .off || $0.log.archive != nil || restorePointUploads.isRequested(for: $0.group)
+            $0.log.settings.archive.mode != .off || $0.log.archive != nil
+                || restorePointUploads.isRequested(for: $0.group)
                 || losses.byGroup[$0.group] != nil
         }
         evictor.tick(replicas)
@@ -226,7 +229,10 @@ package final class ReplicaArchiver {
             return lostOffsetsToUpload(of: replica).map { _ in .immediate }
         }
         guard !needsRepair(replica) else { return .immediate }
-        return replica.log.uploadNeed ?? restorePointUploads.round(awaiting: replica).map { _ in .waiting(since: node.now.wall) }
+        return replica.log.uploadNeed
+            ?? restorePointUploads.round(awaiting: replica).map { _ in
+                .waiting(since: node.now.wall)
+            }
     }
 
     /// Returns the upload steps to run now.
@@ -290,7 +296,9 @@ package final class ReplicaArchiver {
     private func continueUpload(_ upload: Upload, _ ended: RunningUpload, in bucket: any Bucket) {
         let group = ended.replica.group
         let replica = ended.replica
-        guard replica.isReady || upload.isFollowerRepair else { return events.append((group, .fenced)) }
+        guard replica.isReady || upload.isFollowerRepair else {
+            return events.append((group, .fenced))
+        }
         switch upload.progress {
         case .running:
             running[group] = ended
@@ -307,7 +315,9 @@ package final class ReplicaArchiver {
 
     private func recordSuccess(of upload: Upload, _ ended: RunningUpload) {
         let group = ended.replica.group
-        if let round = ended.round, upload.plan.isWhole { restorePointUploads.recordUpload(of: group, for: round) }
+        if let round = ended.round, upload.plan.isWhole {
+            restorePointUploads.recordUpload(of: group, for: round)
+        }
         if case .repair = upload.purpose, !upload.isPartial {
             groupsToInspect.remove(group)
             if let loss = ended.loss, loss == losses.byGroup[group] {
@@ -330,7 +340,9 @@ package final class ReplicaArchiver {
             if error.isLoss { reportLoss(SuspectArchive(group)) }
         case .local(let error):
             text = error.description
-            if case .damaged(let damage) = error { repairs.reportDamage(in: group, store: damage.path) }
+            if case .damaged(let damage) = error {
+                repairs.reportDamage(in: group, store: damage.path)
+            }
         }
         if failures[group]?.text != text { events.append((group, .failed(text))) }
         failures[group] = Failure(text: text, time: node.now.milliseconds)

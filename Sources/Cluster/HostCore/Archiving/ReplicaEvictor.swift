@@ -140,7 +140,8 @@ package final class ReplicaEvictor {
     private func mayCheck(_ replica: Replica) -> Bool {
         guard running[replica.group] == nil else { return false }
         guard let failure = failures[replica.group] else { return true }
-        let mayBeRepaired = failure.error.isLoss && replica.log.archive?.manifest != failure.manifest
+        let mayBeRepaired =
+            failure.error.isLoss && replica.log.archive?.manifest != failure.manifest
         return mayBeRepaired || node.now.milliseconds - failure.time >= retryPause
     }
 
@@ -149,7 +150,8 @@ package final class ReplicaEvictor {
         var checks: [ArchiveCheck] = []
         while running.count < ArchiveCheck.runningMax, let (group, cause) = due.popLast() {
             guard let bucket, let replica = node.replica(of: group), mayCheck(replica),
-                let end = evictionEnd(for: cause, in: replica), let state = replica.log.retainedArchive
+                let end = evictionEnd(for: cause, in: replica),
+                let state = replica.log.retainedArchive
             else { continue }
             running[group] = RunningCheck(
                 replica: replica, cause: cause, startTime: node.now.milliseconds,

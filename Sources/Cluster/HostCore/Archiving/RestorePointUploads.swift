@@ -87,7 +87,8 @@ final class RestorePointUploads {
     /// The id of the controller's attempt to create a restore point, if that attempt still waits
     /// for this replica's upload.
     func round(awaiting replica: Replica) -> UInt64? {
-        guard let request = requests[replica.group], let target = request.target, !request.isUploaded,
+        guard let request = requests[replica.group], let target = request.target,
+            !request.isUploaded,
             request.term == replica.raft.term, replica.uploadsForRestorePoints,
             !replica.log.hasArchived(upTo: target)
         else { return nil }
@@ -108,7 +109,8 @@ final class RestorePointUploads {
         case .readReady(let read, _) where requests[replica.group]?.read == read:
             requests[replica.group]?.target = replica.log.highWatermark
             confirmed.append(replica.group)
-        case .readFailed(let read) where requests[replica.group]?.read == read: remove(replica.group)
+        case .readFailed(let read) where requests[replica.group]?.read == read:
+            remove(replica.group)
         default: break
         }
     }

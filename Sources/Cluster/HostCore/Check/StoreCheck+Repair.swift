@@ -40,7 +40,8 @@ extension StoreCheck {
         for name in lost {
             do throws(FileError) {
                 if names.contains(name) {
-                    try files.rename(path + "/" + name, to: path + "/" + name + DamagedLogFolder.suffix)
+                    try files.rename(
+                        path + "/" + name, to: path + "/" + name + DamagedLogFolder.suffix)
                 }
                 if name == StoreIDFile.fileName, let idFile {
                     try LineFile(name, in: path, on: files).write(idFile.lines)

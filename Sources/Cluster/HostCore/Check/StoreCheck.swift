@@ -181,7 +181,8 @@ package final class StoreCheck {
         let identity = NodeIdentity(store: id, membership: membership)
         if isMember, membership == nil { return nil }
         if identity.contradicts(metadata.state, asMemberOf: membership?.cluster) {
-            return Loss(StoreIDFile.fileName, in: path, "or cluster.id contradicts the metadata log")
+            return Loss(
+                StoreIDFile.fileName, in: path, "or cluster.id contradicts the metadata log")
         }
         return foreignJournalLoss
     }

@@ -57,7 +57,8 @@ package struct StoredLog: Sendable {
         guard names?.isEmpty ?? true else {
             var report = try LogVerifier.verify(
                 directory: path, group: group, on: files, vouched: durableExtent, purge: purge,
-                pinned: syncedIndex, witness: lastSyncedEntry, isMended: hasCopies, progress: progress)
+                pinned: syncedIndex, witness: lastSyncedEntry, isMended: hasCopies,
+                progress: progress)
             guard report.mayHaveOlderStores, hasTwoOtherVoters else { return report }
             report.mayHaveOlderStores = false
             report.damages.append(
@@ -68,7 +69,8 @@ package struct StoredLog: Sendable {
         }
         var report = LogVerifier.Report(directory: path)
         if needsFiles || durableExtent != .none || needsFolder && names == nil {
-            let lost = min(durableExtent.start, durableExtent.end).rawValue..<durableExtent.end.rawValue
+            let lost =
+                min(durableExtent.start, durableExtent.end).rawValue..<durableExtent.end.rawValue
             report.damages = [
                 Damage(
                     offsets: lost, path: path, position: 0,
@@ -123,7 +125,9 @@ extension StoreCheck {
             log.group = hash
             // Ignore the log's record in the journal of votes if the log is being rebuilt, or if
             // the record belongs to an earlier replica.
-            guard (try? files.status(of: log.path + DamagedLogFolder.suffix)) == nil else { return log }
+            guard (try? files.status(of: log.path + DamagedLogFolder.suffix)) == nil else {
+                return log
+            }
             guard let record = known[id] else {
                 log.needsFolder = isJournalLost && !isMember && id != .consumerGroups
                 return log

@@ -132,7 +132,9 @@ package final class ReplicaDownloader {
     private func installOrDiscard(_ current: ActiveDownload, mayInstall: Bool) {
         let replica = current.replica
         let group = current.replica.group
-        guard node.replica(of: group) === replica, needsDownload(replica) else { return discardDownload() }
+        guard node.replica(of: group) === replica, needsDownload(replica) else {
+            return discardDownload()
+        }
         guard current.download.isFinished, mayInstall else { return }
         do throws(LogError) {
             switch try node.install(current.download.segment, in: replica) {

@@ -38,7 +38,9 @@ final class RaftGroupReconciler {
         /// current.
         var confirmedTerm: Term?
 
-        init(unreplicatedSyncPolicy: SyncPolicy) { self.unreplicatedSyncPolicy = unreplicatedSyncPolicy }
+        init(unreplicatedSyncPolicy: SyncPolicy) {
+            self.unreplicatedSyncPolicy = unreplicatedSyncPolicy
+        }
     }
 
     /// The most leadership transfers to preferred leaders per second.
@@ -73,7 +75,9 @@ final class RaftGroupReconciler {
 
     private var localServer: UInt32 { UInt32(truncatingIfNeeded: node.settings.node) }
     /// Whether this server may not lead, and must transfer all its leaderships.
-    private var isIneligibleToLead: Bool { policy.map { !$0.eligible.contains(localServer) } ?? false }
+    private var isIneligibleToLead: Bool {
+        policy.map { !$0.eligible.contains(localServer) } ?? false
+    }
 
     init(
         _ node: ReplicaNode, permits: StopPermits, lastCopyGuard: LastCopyGuard, leaderPause: Int64
@@ -127,7 +131,9 @@ final class RaftGroupReconciler {
     }
 
     /// Records that a replica was elected, which delays its next leadership transfer.
-    func recordElection(of group: RaftGroupID) { states[group]?.lastTransfer = node.now.milliseconds }
+    func recordElection(of group: RaftGroupID) {
+        states[group]?.lastTransfer = node.now.milliseconds
+    }
 
     /// Makes a replica that waits to be rebuilt hand over its leadership.
     ///
@@ -153,7 +159,9 @@ final class RaftGroupReconciler {
             guard replica.isReady else { continue }
             let group = replica.group
             let term = replica.raft.term
-            if let target = targets[group], let wanted = target.members, replica.raft.membersAreSettled {
+            if let target = targets[group], let wanted = target.members,
+                replica.raft.membersAreSettled
+            {
                 if replica.raft.configuration == wanted {
                     if let assignment = target.assignment {
                         settled.append(CompletedReassignment(group: group, assignment: assignment))
@@ -181,7 +189,8 @@ final class RaftGroupReconciler {
         // A follower that lacks committed entries counts as lagging after some time.
         guard raft.role == .leader else { return raft.commit < raft.announcedCommit }
         guard let target = targets[replica.group] else { return false }
-        return target.members != nil || target.leader.map { $0 != localServer } ?? false || isIneligibleToLead
+        return target.members != nil || target.leader.map { $0 != localServer } ?? false
+            || isIneligibleToLead
     }
 
     private func reportInSyncVoters(
@@ -287,7 +296,8 @@ final class RaftGroupReconciler {
                         || follower.match == raft.lastIndex)
                     && (mustHandOver || follower.id.server == preferred)
             }
-            guard let successor = candidates.max(by: { ($0.match, $0.id) < ($1.match, $1.id) }) else {
+            guard let successor = candidates.max(by: { ($0.match, $0.id) < ($1.match, $1.id) })
+            else {
                 continue
             }
             state.lastTransfer = now

@@ -71,7 +71,8 @@ package enum HostCommand: Sendable {
         case .peerFound, .peerLost, .stopForRebuild, .stopStalled, .rebuild, .checkFiles,
             .permitArchiving, .setArchiveLosses:
             true
-        case .setTarget, .confirmTargets, .setLeaderPolicy, .refuseServers, .applyRetention, .runCompaction,
+        case .setTarget, .confirmTargets, .setLeaderPolicy, .refuseServers, .applyRetention,
+            .runCompaction,
             .setCopyRate:
             false
         }

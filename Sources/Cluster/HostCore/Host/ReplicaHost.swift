@@ -78,7 +78,9 @@ package final class ReplicaHost {
         node.add(replica, for: owner)
         names[replica.group] = spec.name
         mirrors.configure(replica.group, spec.topicSettings?.mirror)
-        reconciler.add(replica, unreplicatedSyncPolicy: spec.unreplicatedSyncPolicy, relaxesReplication: spec.relaxesReplication)
+        reconciler.add(
+            replica, unreplicatedSyncPolicy: spec.unreplicatedSyncPolicy,
+            relaxesReplication: spec.relaxesReplication)
         reportMetadataVoters(of: replica)
         if replica.group == .metadata, node.settings.isClusterMember { barrier = DeletionBarrier() }
         repairs.add(replica)
@@ -150,7 +152,9 @@ package final class ReplicaHost {
     /// replicas.
     package func reportDamage(in group: RaftGroupID, store path: String) {
         // Prefer eviction: the other replicas may have evicted these entries already.
-        if !archiver.evictor.evict(store: path, of: group) { repairs.reportDamage(in: group, store: path) }
+        if !archiver.evictor.evict(store: path, of: group) {
+            repairs.reportDamage(in: group, store: path)
+        }
     }
 
     // MARK: Commands
@@ -190,9 +194,12 @@ package final class ReplicaHost {
             response.uploadBacklog = archiver.backlog
             response.archiveFailures += downloader.failureReasons
         case .archive(let groups, let round):
-            response.restorePointRows = groups.compactMap { archiver.restorePointUploads.row(of: $0, for: round) }
+            response.restorePointRows = groups.compactMap {
+                archiver.restorePointUploads.row(of: $0, for: round)
+            }
         case .listArchives(let groups):
-            response.archiveStatuses = groups.compactMap(node.replica(of:)).map(ReplicaArchiveStatus.init)
+            response.archiveStatuses = groups.compactMap(node.replica(of:)).map(
+                ReplicaArchiveStatus.init)
         case .mirror(let steps): response.mirrored = steps.compactMap(mirrors.perform)
         case .findDurableEvents:
             response.durableEventsEnd =
@@ -293,7 +300,8 @@ package final class ReplicaHost {
             pendingHandovers.allSatisfy { node.replica(of: $0) != nil },
             "a handover waits for a replica that is not open")
         precondition(
-            metadataLeaderTerm == nil || node.replica(of: .metadata)?.raft.term == metadataLeaderTerm,
+            metadataLeaderTerm == nil
+                || node.replica(of: .metadata)?.raft.term == metadataLeaderTerm,
             "the server controls the cluster in another term than that of its metadata log")
     }
 
@@ -376,7 +384,8 @@ extension SurvivingReplica {
         if replica.isDamaged || replica.log.failure != nil { survivor.canLead = false }
         self.init(group: replica.group, survivor: survivor, end: replica.log.nextOffset)
         latestUpload = replica.log.latestManifest.map {
-            $0.term < survivor.lastTerm ? .inEarlierTerm : .inLastTerm(sequence: UInt32(clamping: $0.sequence))
+            $0.term < survivor.lastTerm
+                ? .inEarlierTerm : .inLastTerm(sequence: UInt32(clamping: $0.sequence))
         }
     }
 }

@@ -55,7 +55,9 @@ package struct ReplicaPublisher {
     /// Returns the replica's state as producers and consumers must see it next.
     ///
     /// - Parameter shown: The high watermark that readers currently see.
-    package mutating func nextPublication(of replica: Replica, after shown: @autoclosure () -> Offset)
+    package mutating func nextPublication(
+        of replica: Replica, after shown: @autoclosure () -> Offset
+    )
         -> Publication
     {
         let failure = failure(of: replica)

@@ -394,7 +394,8 @@ package final class ShardLoop<Open: ShardReplica> {
             switch work {
             case .check(let check): add(.check(check))
             case .rebuild(let group, let members): rebuild(group, formerMembers: members)
-            case .markIncomplete(let group): if let open = replica(of: group) { outputs.append(.markIncomplete(open)) }
+            case .markIncomplete(let group):
+                if let open = replica(of: group) { outputs.append(.markIncomplete(open)) }
             case .removeDamagedLog(let group):
                 if let open = replica(of: group) { add(.removeDamagedLog(open.spec)) }
             case .event(let group, let event): emit(.repair(event), of: group)
@@ -452,7 +453,10 @@ package final class ShardLoop<Open: ShardReplica> {
         }
         for (group, reopen) in due.sorted(by: { $0.key < $1.key }) {
             guard jobs.hasRoom(for: .reopening) else { return }
-            add(.reopen(reopen.spec, node.journalRecord(of: group), startsRebuild: reopen.startsRebuild))
+            add(
+                .reopen(
+                    reopen.spec, node.journalRecord(of: group), startsRebuild: reopen.startsRebuild)
+            )
         }
     }
 
@@ -465,7 +469,9 @@ package final class ShardLoop<Open: ShardReplica> {
             emit(.reopened(replica.log, forRebuild: reopen.startsRebuild), of: spec.group)
             reopens[spec.group] = nil
             adopt(
-                Open(partition: reopen.partition, replica: replica, spec: spec, replacesEarlierReplica: true))
+                Open(
+                    partition: reopen.partition, replica: replica, spec: spec,
+                    replacesEarlierReplica: true))
             if reopen.spec != spec, let settings = reopen.spec.topicSettings {
                 configure(spec.group, settings)
             }

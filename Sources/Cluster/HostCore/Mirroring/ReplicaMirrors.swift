@@ -54,7 +54,9 @@ final class ReplicaMirrors {
     /// Continues to fill the mirrored logs with gaps, and to end the mirroring of promoted topics;
     /// called once a second.
     func tick() {
-        for replica in node.sortedReplicas where replica.log.isMirroring { _ = continuePaddingOrSealing(of: replica) }
+        for replica in node.sortedReplicas where replica.log.isMirroring {
+            _ = continuePaddingOrSealing(of: replica)
+        }
     }
 
     /// Performs the requested append, if any, and returns the state of the log; `nil` unless the
@@ -105,10 +107,13 @@ final class ReplicaMirrors {
     private func copy(_ append: MirrorStep.Append, to replica: Replica) -> Int {
         let log = replica.log
         log.sourceStart = append.sourceStart
-        guard appendStateBeforeGaps(of: append, in: replica), continuePaddingOrSealing(of: replica), !log.hasTooManyTransactions
+        guard appendStateBeforeGaps(of: append, in: replica), continuePaddingOrSealing(of: replica),
+            !log.hasTooManyTransactions
         else { return 0 }
         var rest = append.batches[...]
-        while let first = rest.first, prepareAppend(to: replica, for: first, caughtUp: append.caughtUp) {
+        while let first = rest.first,
+            prepareAppend(to: replica, for: first, caughtUp: append.caughtUp)
+        {
             let entries = entries(of: rest, in: log)
             guard entries.isEmpty || write(entries, to: replica) else { break }
             rest = rest.dropFirst(max(1, entries.count))
@@ -140,7 +145,9 @@ final class ReplicaMirrors {
     ///
     /// It appends a mirror state entry if one is due, and then gap entries up to the batch. If the
     /// batch is not copied, the gap entries also cover the batch's offsets.
-    private func prepareAppend(to replica: Replica, for batch: SourceBatch, caughtUp: Timestamp) -> Bool {
+    private func prepareAppend(to replica: Replica, for batch: SourceBatch, caughtUp: Timestamp)
+        -> Bool
+    {
         let log = replica.log
         guard var mark = log.mirrorMark else {
             preconditionFailure("records before the first mark")
@@ -151,7 +158,9 @@ final class ReplicaMirrors {
             mark.caughtUp = caughtUp
             guard write(mark, to: replica) else { return false }
         }
-        return appendGaps(in: replica, upTo: batch.buffer == nil ? batch.offsets.upperBound : batch.offsets.lowerBound)
+        return appendGaps(
+            in: replica,
+            upTo: batch.buffer == nil ? batch.offsets.upperBound : batch.offsets.lowerBound)
     }
 
     /// Converts the first batches to log entries, as many as fit into one write.

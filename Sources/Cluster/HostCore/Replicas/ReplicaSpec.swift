@@ -74,7 +74,8 @@ package struct ReplicaSpec: Sendable, Equatable {
     package var limits = HistoryLimits()
 
     package init(
-        group: RaftGroupID, topic: String, content: Content, membership: InitialMembership, hasPeers: Bool
+        group: RaftGroupID, topic: String, content: Content, membership: InitialMembership,
+        hasPeers: Bool
     ) {
         self.group = group
         self.topic = topic
@@ -104,7 +105,8 @@ package struct ReplicaSpec: Sendable, Equatable {
             group: .metadata, topic: "__cordwood_metadata",
             // "cordmeta" in ASCII.
             content: .internalLog(folder: "meta", logGroup: 0x636f_7264_6d65_7461, settings),
-            membership: InitialMembership(id: identity.replica, voters: isFounder ? [identity.replica] : []),
+            membership: InitialMembership(
+                id: identity.replica, voters: isFounder ? [identity.replica] : []),
             hasPeers: hasPeers)
         spec.hasCopies = !isFounder
         return spec
@@ -150,11 +152,13 @@ package struct ReplicaSpec: Sendable, Equatable {
     ///
     /// - Parameter startingRebuild: Whether to move the replica's files to a `.damaged` folder, so
     ///   that the replica is rebuilt.
-    package func prepareReopening(in directory: DataDirectory, startingRebuild: Bool) throws(Fault) {
+    package func prepareReopening(in directory: DataDirectory, startingRebuild: Bool) throws(Fault)
+    {
         try onDisk { () throws(FileError) in
             // The failed attempt to open the replica may have created its folder without syncing
             // `partitions/`.
-            try startingRebuild ? damagedLogFolder(in: directory).moveLogAside() : directory.syncPartitions()
+            try startingRebuild
+                ? damagedLogFolder(in: directory).moveLogAside() : directory.syncPartitions()
         }
     }
 
@@ -162,7 +166,8 @@ package struct ReplicaSpec: Sendable, Equatable {
     ///
     /// Until ``removeDamagedLog(in:)`` is called, the replica starts without the right to vote.
     package func markIncomplete(in directory: DataDirectory) throws(Fault) {
-        try onDisk { () throws(FileError) in try damagedLogFolder(in: directory).recordLostEntries() }
+        try onDisk { () throws(FileError) in try damagedLogFolder(in: directory).recordLostEntries()
+        }
     }
 
     /// Removes the `.damaged` folder with the replica's files from before its rebuild; blocks.
@@ -197,14 +202,18 @@ package struct ReplicaSpec: Sendable, Equatable {
             settings = self.settings(of: log)
             logGroup = hash
         }
-        let isRebuilding = try prepareFolder(in: directory, hasVoted: ownRecord?.isForgotten == false)
-        if isRebuilding, let folder { settings.isFreshCopy = try checkRebuiltLogIsIntact(folder, in: directory) }
+        let isRebuilding = try prepareFolder(
+            in: directory, hasVoted: ownRecord?.isForgotten == false)
+        if isRebuilding, let folder {
+            settings.isFreshCopy = try checkRebuiltLogIsIntact(folder, in: directory)
+        }
         do throws(WALError) {
             // Replay the write-ahead log records that the startup could not apply to this log. A
             // replica that is being rebuilt can do without these records, since it fetches all
             // records again.
             if let folder {
-                try LogReplay.replayParked(folder.name, in: directory.wal, acceptsLoss: isRebuilding)
+                try LogReplay.replayParked(
+                    folder.name, in: directory.wal, acceptsLoss: isRebuilding)
             }
         } catch {
             throw Fault(error)
@@ -218,7 +227,8 @@ package struct ReplicaSpec: Sendable, Equatable {
         guard isRebuilding, folder == nil, formerMembers == nil else {
             settings.isRebuilding = isRebuilding
             return try recover(
-                with: settings, logGroup: logGroup, in: directory, record: ownRecord, now: now, seed: seed
+                with: settings, logGroup: logGroup, in: directory, record: ownRecord, now: now,
+                seed: seed
             )
         }
         // The metadata log's rebuild was interrupted, but the server needs this log to start.
@@ -227,14 +237,20 @@ package struct ReplicaSpec: Sendable, Equatable {
         settings.mayHaveLostEntries = true
         do throws(Fault) {
             return try recover(
-                with: settings, logGroup: logGroup, in: directory, record: ownRecord, now: now, seed: seed
+                with: settings, logGroup: logGroup, in: directory, record: ownRecord, now: now,
+                seed: seed
             )
         } catch {
-            guard try onDisk({ () throws(FileError) in try damagedLogFolder(in: directory).restoreOldLog() }) else {
+            guard
+                try onDisk({ () throws(FileError) in
+                    try damagedLogFolder(in: directory).restoreOldLog()
+                })
+            else {
                 throw error
             }
             return try recover(
-                with: settings, logGroup: logGroup, in: directory, record: ownRecord, now: now, seed: seed
+                with: settings, logGroup: logGroup, in: directory, record: ownRecord, now: now,
+                seed: seed
             )
         }
     }
@@ -273,7 +289,9 @@ package struct ReplicaSpec: Sendable, Equatable {
         let damaged = damagedLogFolder(in: directory)
         let parked = directory.wal.parkedPath(of: folder.name)
         return try onDisk { () throws(FileError) in
-            if try directory.fileSystem.status(of: parked) != nil { try damaged.recordLostEntries() }
+            if try directory.fileSystem.status(of: parked) != nil {
+                try damaged.recordLostEntries()
+            }
             return try damaged.hasFreshCopy
         }
     }
@@ -322,7 +340,8 @@ package struct ReplicaSpec: Sendable, Equatable {
     }
 
     /// Creates a replica's folder durably, unless the folder exists.
-    private func createIfMissing(_ folder: ReplicaFolder, in directory: DataDirectory) throws(Fault) {
+    private func createIfMissing(_ folder: ReplicaFolder, in directory: DataDirectory) throws(Fault)
+    {
         try onDisk { () throws(FileError) in
             guard try directory.fileSystem.status(of: directory.path(of: folder)) == nil else {
                 return
@@ -334,12 +353,14 @@ package struct ReplicaSpec: Sendable, Equatable {
     private func settings(of log: LogSettings) -> ReplicaSettings {
         var settings = ReplicaSettings(
             id: membership.id, group: group,
-            bootstrap: Configuration(voters: membership.voters, learners: membership.learners), log: log)
+            bootstrap: Configuration(voters: membership.voters, learners: membership.learners),
+            log: log)
         // Sync every write if the partition has several replicas: a replica counts toward an
         // acknowledgement only after its sync. Only the initial members are known here. If members
         // were added later, the host tightens the sync policy.
         settings.syncing =
-            membership == InitialMembership(only: membership.id) || relaxesReplication ? unreplicatedSyncPolicy : .always
+            membership == InitialMembership(only: membership.id) || relaxesReplication
+            ? unreplicatedSyncPolicy : .always
         settings.leadsFirst = membership.voters.first == membership.id
         settings.initialTerm = initialTerm
         settings.formerMembers = formerMembers ?? []

@@ -22,7 +22,9 @@ package struct UnopenedLog: Sendable, Hashable {
     }
 
     /// The path within the data directory.
-    package var name: String { isFromBeforeRebuild ? logFolderName + DamagedLogFolder.suffix + "/log" : logFolderName }
+    package var name: String {
+        isFromBeforeRebuild ? logFolderName + DamagedLogFolder.suffix + "/log" : logFolderName
+    }
 
     /// The path of the replica's current log within the data directory.
     private var logFolderName: String {

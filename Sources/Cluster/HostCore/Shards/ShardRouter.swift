@@ -40,10 +40,12 @@ package struct ShardRouter: Sendable {
         switch command {
         case .setTarget(_, let group), .checkFiles(let group): [(shard(of: group), command)]
         case .runCompaction(let pass): [(shard(of: pass.group), command)]
-        case .confirmTargets(let targets): split(targets, by: \.group).map { ($0, .confirmTargets($1)) }
+        case .confirmTargets(let targets):
+            split(targets, by: \.group).map { ($0, .confirmTargets($1)) }
         case .applyRetention(let expired):
             split(expired, by: \.group).map { ($0, .applyRetention($1)) }
-        case .stopForRebuild(let permits): split(permits, by: \.group).map { ($0, .stopForRebuild($1)) }
+        case .stopForRebuild(let permits):
+            split(permits, by: \.group).map { ($0, .stopForRebuild($1)) }
         case .stopStalled(let groups): split(groups, by: \.self).map { ($0, .stopStalled($1)) }
         case .rebuild(let groups): split(groups, by: \.self).map { ($0, .rebuild($1)) }
         case .setLeaderPolicy, .refuseServers, .peerFound, .peerLost, .setCopyRate,

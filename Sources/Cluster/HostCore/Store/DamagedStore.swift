@@ -57,7 +57,8 @@ package struct DamagedStore {
             let suffix = DamagedLogFolder.suffix
             try move([
                 "meta", "meta" + suffix, "partitions", DataDirectory.walName, groups,
-                DataDirectory.arrivalsName, DataDirectory.lostServersName, DataDirectory.promiseName,
+                DataDirectory.arrivalsName, DataDirectory.lostServersName,
+                DataDirectory.promiseName,
             ])
             try files.createDirectory(directory.metadata)
             try files.createDirectory(directory.path + "/partitions")

@@ -91,7 +91,8 @@ extension DataDirectory {
 
     /// Replaces `cluster.lost`.
     package func writeLostServers(_ servers: Set<UInt32>) throws(Fault) {
-        try write([Self.lostServersHeader] + servers.sorted().map(String.init), to: Self.lostServersName)
+        try write(
+            [Self.lostServersHeader] + servers.sorted().map(String.init), to: Self.lostServersName)
     }
 
     /// The feature level in `store.id`; levels below 3 are reported as 3.
@@ -103,6 +104,7 @@ extension DataDirectory {
     /// Records a feature level in `store.id`; the directory may then contain that level's file
     /// formats.
     package func write(featureLevel: UInt16) throws(Fault) {
-        try write(StoreIDFile(id: storeID, featureLevel: featureLevel).lines, to: StoreIDFile.fileName)
+        try write(
+            StoreIDFile(id: storeID, featureLevel: featureLevel).lines, to: StoreIDFile.fileName)
     }
 }

@@ -135,7 +135,9 @@ package struct DataDirectory: Sendable {
         var known: [ReplicaFolder] = []
         var strays: [String] = []
         for name in names {
-            let own = Self.isDamagedLogFolder(name) ? String(name.dropLast(DamagedLogFolder.suffix.count)) : name
+            let own =
+                Self.isDamagedLogFolder(name)
+                ? String(name.dropLast(DamagedLogFolder.suffix.count)) : name
             if let folder = ReplicaFolder(name: own) {
                 if own == name || !names.contains(own) { known.append(folder) }
             } else {
@@ -146,7 +148,9 @@ package struct DataDirectory: Sendable {
     }
 
     /// Whether a folder holds the old files of a log that is being rebuilt.
-    package static func isDamagedLogFolder(_ name: String) -> Bool { name.hasSuffix(DamagedLogFolder.suffix) }
+    package static func isDamagedLogFolder(_ name: String) -> Bool {
+        name.hasSuffix(DamagedLogFolder.suffix)
+    }
 
     /// Makes the folders of replicas, durably.
     package func createFolders(_ folders: [ReplicaFolder]) throws(FileError) {

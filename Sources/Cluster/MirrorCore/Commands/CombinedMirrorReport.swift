@@ -12,7 +12,8 @@ struct CombinedMirrorReport {
     /// Each partition's progress, and the server that reported it as the leader.
     ///
     /// If several servers report as the leader of a partition, the highest term wins.
-    private(set) var partitions: [RaftGroupID: (server: UInt32, progress: MirrorReport.PartitionProgress)] = [:]
+    private(set) var partitions:
+        [RaftGroupID: (server: UInt32, progress: MirrorReport.PartitionProgress)] = [:]
     /// The problems and statistics that the controller has reported.
     private(set) var findings: [MirrorReport.MirrorFinding] = []
 
@@ -30,8 +31,8 @@ struct CombinedMirrorReport {
             let controller = context.host.leader(of: .metadata)?.server
             var combined = CombinedMirrorReport()
             for case (let server, .success(let report)) in zip(servers, results) {
-                for progress in report.partitions where progress.term >= combined.partitions[progress.group]?.progress.term ?? .zero
-                {
+                for progress in report.partitions
+                where progress.term >= combined.partitions[progress.group]?.progress.term ?? .zero {
                     combined.partitions[progress.group] = (server, progress)
                 }
                 if server == controller { combined.findings = report.findings }
@@ -44,6 +45,8 @@ struct CombinedMirrorReport {
     ///
     /// An element is `nil` if no leader of that partition has responded.
     func progress(of topic: ClusterState.Topic) -> [MirrorReport.PartitionProgress?] {
-        (0..<topic.partitionCount).map { partitions[RaftGroupID(topic: topic.id, partition: $0)]?.progress }
+        (0..<topic.partitionCount).map {
+            partitions[RaftGroupID(topic: topic.id, partition: $0)]?.progress
+        }
     }
 }

@@ -68,7 +68,8 @@ package final class MirrorCommands {
             .then { [self] id, next throws(Fault) in try plan(mirror(of: id), then: next) }
         guard !isDryRun else { return planned.run(then: completion) }
         planned
-            .then { [self] plan, next in createMirror(mirror(of: plan.clusterID), plan, then: next) }
+            .then { [self] plan, next in createMirror(mirror(of: plan.clusterID), plan, then: next)
+            }
             .run(then: completion)
     }
 
@@ -155,7 +156,8 @@ package final class MirrorCommands {
             .run(then: completion)
     }
 
-    private func status(of name: String?, in report: CombinedMirrorReport) throws(Fault) -> [MirrorStatus]
+    private func status(of name: String?, in report: CombinedMirrorReport) throws(Fault)
+        -> [MirrorStatus]
     {
         let mirrors =
             if let name { [try context.state.mirror(name)] } else { context.state.mirrors }
@@ -174,8 +176,9 @@ package final class MirrorCommands {
     /// - Parameter acceptsLoss: Whether the operator accepts the loss of records that the source
     ///   deleted or compacted before they were copied. If so, partitions that stopped for such a
     ///   loss resume too.
-    package func resume(_ name: String, acceptsLoss: Bool, then completion: @escaping Completion<Void>)
-    {
+    package func resume(
+        _ name: String, acceptsLoss: Bool, then completion: @escaping Completion<Void>
+    ) {
         metadataCatchUp
             .map { [context] _ throws(Fault) in try context.state.mirror(name) }
             .then { [self] mirror, next in resume(mirror, acceptsLoss: acceptsLoss, then: next) }
@@ -272,7 +275,8 @@ package final class MirrorCommands {
     }
 
     private func importOffsets(
-        _ mirror: Mirror, patterns: [String], then completion: @escaping Completion<OffsetImportResult>
+        _ mirror: Mirror, patterns: [String],
+        then completion: @escaping Completion<OffsetImportResult>
     ) {
         let source = context.sourceClient(mirror.name)
         let topics = context.topics(of: mirror.name).filter(\.isMirror)
@@ -280,7 +284,8 @@ package final class MirrorCommands {
         let refresh = RefreshMirrorCall(mirror: mirror.name, readsTopics: false, groups: patterns)
         Steps { next in source.readMetadata(of: names, clusterID: mirror.clusterID, then: next) }
             .map { metadata in SourceGroupReader(source: source, metadata: metadata) }
-            .then { groups, next in groups.findActiveGroups(consuming: Set(names), matching: patterns, then: next)
+            .then { groups, next in
+                groups.findActiveGroups(consuming: Set(names), matching: patterns, then: next)
             }
             .then { [context] (consumers, next: @escaping Completion<OffsetImportResult>) in
                 let active = consumers.map(\.group.id)
@@ -351,7 +356,9 @@ package final class MirrorCommands {
     /// Reads the ACLs of a source cluster.
     ///
     /// The source must be defined in the settings, but needs no mirror.
-    package func readAccessRules(of name: String, then completion: @escaping Completion<SourceAccessRules>) {
+    package func readAccessRules(
+        of name: String, then completion: @escaping Completion<SourceAccessRules>
+    ) {
         let anyCode: Int8 = 1
         var describe = DescribeAclsRequest()
         describe.resourceTypeFilter = anyCode
@@ -367,7 +374,9 @@ package final class MirrorCommands {
             .run(then: completion)
     }
 
-    private static func convertACLs(in response: DescribeAclsResponse) throws(Fault) -> SourceAccessRules {
+    private static func convertACLs(in response: DescribeAclsResponse) throws(Fault)
+        -> SourceAccessRules
+    {
         guard response.errorCode == .none else {
             throw Fault(source: response.errorCode, about: "its cluster", needing: "Describe")
         }

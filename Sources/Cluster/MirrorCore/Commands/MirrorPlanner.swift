@@ -51,7 +51,9 @@ final class MirrorPlanner {
                         source: .topicAuthorizationFailed, about: "topic \(entry.sourceTopic.name)")
                 )
             }
-            if entry.settings.failure?.code == .accessDenied { plan.addProblem(entry.settings.failure) }
+            if entry.settings.failure?.code == .accessDenied {
+                plan.addProblem(entry.settings.failure)
+            }
         }
         warnOfUnmatched(
             mirror.topics, among: metadata.topics.map(\.name).filter(mirror.covers), kind: "topic")

@@ -106,7 +106,9 @@ extension MirrorStatus.Partition {
     ) {
         self.init(number: number, state: .unknown)
         let isCopying = topic.mirror?.phase == .copying
-        if let (server, progress) = report.partitions[RaftGroupID(topic: topic.id, partition: number)] {
+        if let (server, progress) = report.partitions[
+            RaftGroupID(topic: topic.id, partition: number)]
+        {
             leader = server
             start = progress.logStartOffset
             end = progress.highWatermark

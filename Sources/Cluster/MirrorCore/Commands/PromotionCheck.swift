@@ -51,16 +51,20 @@ struct PromotionCheck {
     /// After waiting for ``MirrorSettings/promotionQuietTime``, it checks the local logs and the
     /// source's consumers. It then imports the committed offsets, and checks that the source's end
     /// offsets have not changed.
-    private func confirmSourceIsIdle(_ first: SourceSnapshot, then completion: @escaping Completion<EndOffsets>) {
+    private func confirmSourceIsIdle(
+        _ first: SourceSnapshot, then completion: @escaping Completion<EndOffsets>
+    ) {
         let lastImport = RefreshMirrorCall(
             mirror: mirror.name, readsTopics: true, groups: mirror.groups, topics: topics.map(\.id))
-        Steps<Void> { next in context.schedule(after: context.settings.promotionQuietTime) { next(.success(())) } }
-            .then { _, next in checkLogs(reach: first.ends, then: next) }
-            .then { _, next in checkNoConsumers(in: first.metadata, then: next) }
-            .then { _, next in context.callController(lastImport, then: next) }
-            .then { _, next in readSource(expecting: first.ends, then: next) }
-            .map { last in last.ends }
-            .run(then: completion)
+        Steps<Void> { next in
+            context.schedule(after: context.settings.promotionQuietTime) { next(.success(())) }
+        }
+        .then { _, next in checkLogs(reach: first.ends, then: next) }
+        .then { _, next in checkNoConsumers(in: first.metadata, then: next) }
+        .then { _, next in context.callController(lastImport, then: next) }
+        .then { _, next in readSource(expecting: first.ends, then: next) }
+        .map { last in last.ends }
+        .run(then: completion)
     }
 
     // MARK: The source
@@ -126,14 +130,16 @@ struct PromotionCheck {
     ) {
         let groups = SourceGroupReader(source: source, metadata: metadata)
         let names = Set(topics.map(\.name))
-        Steps { next in groups.findActiveGroups(consuming: names, matching: mirror.groups, then: next) }
-            .map { consumers throws(Fault) -> Void in
-                guard let (group, topic) = consumers.first else { return }
-                throw Fault(
-                    .invalidArgument, "\(group.displayName) still consumes \(topic) at the source",
-                    hint: Self.hint)
-            }
-            .run(then: completion)
+        Steps { next in
+            groups.findActiveGroups(consuming: names, matching: mirror.groups, then: next)
+        }
+        .map { consumers throws(Fault) -> Void in
+            guard let (group, topic) = consumers.first else { return }
+            throw Fault(
+                .invalidArgument, "\(group.displayName) still consumes \(topic) at the source",
+                hint: Self.hint)
+        }
+        .run(then: completion)
     }
 
     // MARK: The local logs
@@ -155,7 +161,8 @@ struct PromotionCheck {
     /// Throws unless a local partition ends at `sourceEnd`, is not stopped, and has no open
     /// transaction.
     private func checkLog(
-        _ partition: Int, of topic: ClusterState.Topic, _ progress: MirrorReport.PartitionProgress?, sourceEnd: Int64
+        _ partition: Int, of topic: ClusterState.Topic, _ progress: MirrorReport.PartitionProgress?,
+        sourceEnd: Int64
     ) throws(Fault) {
         let name = "\(topic.name)-\(partition)"
         if let stop = context.state.topic(id: topic.id)?.mirror?.stop(of: partition), stop.holds {

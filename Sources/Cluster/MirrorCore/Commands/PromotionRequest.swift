@@ -65,7 +65,8 @@ final class PromotionRequest {
         Steps(checkMirrors)
             .then { [self] _, next in readReport(then: next) }
             .then { [self] report, next in commitPromotions(with: report, then: next) }
-            .then { [self] _, next in awaitCompletion(until: context.now + Self.timeout, then: next) }
+            .then { [self] _, next in awaitCompletion(until: context.now + Self.timeout, then: next)
+            }
             .then { [context] _, next in context.awaitMetadataApplied(then: next) }
             .run(then: completion)
     }
@@ -93,11 +94,15 @@ final class PromotionRequest {
     }
 
     /// Commits the start of each topic's promotion, together with the source's end offsets.
-    private func commitPromotions(with report: CombinedMirrorReport, then completion: @escaping Completion<Void>) {
+    private func commitPromotions(
+        with report: CombinedMirrorReport, then completion: @escaping Completion<Void>
+    ) {
         let actions = copyingTopics.map { topic -> MirrorChange.Action in
             // A forced promotion does not ask the source, so it uses the end offsets that the local
             // leaders last saw.
-            let lastSeen = report.progress(of: topic).map { max($0?.sourceEnd ?? 0, $0?.highWatermark ?? 0) }
+            let lastSeen = report.progress(of: topic).map {
+                max($0?.sourceEnd ?? 0, $0?.highWatermark ?? 0)
+            }
             let ends = checkedEnds[topic.id] ?? lastSeen
             return .promote(topic.id, .init(isForced: isForced, gap: gap, sourceEnds: ends))
         }
@@ -105,7 +110,8 @@ final class PromotionRequest {
     }
 
     /// Waits until the controller has completed the promotion of all requested topics.
-    private func awaitCompletion(until deadline: Int64, then completion: @escaping Completion<Void>) {
+    private func awaitCompletion(until deadline: Int64, then completion: @escaping Completion<Void>)
+    {
         guard let topic = topics.first(where: \.isMirror) else {
             guard topics.count == ids.count else {
                 let fault = Fault(
@@ -124,6 +130,8 @@ final class PromotionRequest {
             )
             return completion(.failure(fault))
         }
-        context.schedule(after: Self.pollInterval) { [self] in awaitCompletion(until: deadline, then: completion) }
+        context.schedule(after: Self.pollInterval) { [self] in
+            awaitCompletion(until: deadline, then: completion)
+        }
     }
 }

@@ -64,7 +64,8 @@ final class MirrorController {
             known.topicWatcher.task.tick(at: context.now, every: settings.topicInterval) { done in
                 known.topicWatcher.syncTopics(then: done)
             }
-            known.offsetImporter.task.tick(at: context.now, every: settings.offsetInterval) { done in
+            known.offsetImporter.task.tick(at: context.now, every: settings.offsetInterval) {
+                done in
                 known.offsetImporter.importChanges(then: done)
             }
         }
@@ -73,12 +74,16 @@ final class MirrorController {
     /// Reads a source's topics and committed offsets at an operator's request.
     ///
     /// The caller has confirmed that this server is still the controller.
-    func refresh(_ call: RefreshMirrorCall, then completion: @escaping Completion<RefreshMirrorCall.Response>)
+    func refresh(
+        _ call: RefreshMirrorCall, then completion: @escaping Completion<RefreshMirrorCall.Response>
+    )
         throws(Fault)
     {
         let known = tasks(of: try context.state.mirror(call.mirror))
         Steps { next in Self.refreshTopics(for: call, with: known.topicWatcher, then: next) }
-            .then { _, next in Self.refreshOffsets(for: call, with: known.offsetImporter, then: next) }
+            .then { _, next in
+                Self.refreshOffsets(for: call, with: known.offsetImporter, then: next)
+            }
             .map { groups in RefreshMirrorCall.Response(groups: call.topics.isEmpty ? groups : []) }
             .run(then: completion)
     }
@@ -88,7 +93,8 @@ final class MirrorController {
         then completion: @escaping Completion<Void>
     ) {
         guard call.readsTopics else { return completion(.success(())) }
-        watcher.task.enqueue({ watcher.syncTopics(requiring: call.topics, then: $0) }, then: completion)
+        watcher.task.enqueue(
+            { watcher.syncTopics(requiring: call.topics, then: $0) }, then: completion)
     }
 
     private static func refreshOffsets(
@@ -103,7 +109,9 @@ final class MirrorController {
     /// The controller's problems and statistics for all mirrors, as status reports show them.
     var findings: [MirrorReport.MirrorFinding] {
         context.state.mirrors.flatMap { mirror in
-            findings(about: mirror).map { MirrorReport.MirrorFinding(mirror: mirror.name, finding: $0) }
+            findings(about: mirror).map {
+                MirrorReport.MirrorFinding(mirror: mirror.name, finding: $0)
+            }
         }
     }
 

@@ -42,7 +42,9 @@ final class OffsetImportHandler {
     }
 
     /// Returns this server's coordinator for a partition of the internal topic for consumer groups.
-    private func coordinator(ofGroupsPartition groupsPartition: Int) throws(Fault) -> MirrorHost.Coordinator {
+    private func coordinator(ofGroupsPartition groupsPartition: Int) throws(Fault)
+        -> MirrorHost.Coordinator
+    {
         guard let coordinator = context.host.coordinator(ofGroupsPartition: groupsPartition) else {
             throw Self.noCoordinator
         }
@@ -72,7 +74,9 @@ final class OffsetImportHandler {
     ) {
         let copying = context.state.topics.filter { $0.mirror?.phase == .copying }
         let topics = Dictionary(copying.map { ($0.id, $0) }) { first, _ in first }
-        var groups = call.groups.filter { context.groupsPartition(of: $0.group) == call.groupsPartition }
+        var groups = call.groups.filter {
+            context.groupsPartition(of: $0.group) == call.groupsPartition
+        }
         var pendingCount = groups.count
         guard pendingCount > 0 else { return completion(.success(.init(groups: []))) }
         // Send all offset commits now: a promotion may have begun by the next iteration of the
@@ -131,7 +135,9 @@ final class OffsetImportHandler {
     ) throws(Fault) {
         let coordinator = try coordinator(ofGroupsPartition: call.groupsPartition)
         Steps(context.catchUpWithMetadata)
-            .then { [self] _, next in confirmLeadership(ofGroupsPartition: call.groupsPartition, then: next) }
+            .then { [self] _, next in
+                confirmLeadership(ofGroupsPartition: call.groupsPartition, then: next)
+            }
             .then { [self] _, next in awaitImports(of: call.topic, then: next) }
             .then { topic, next in Self.findHighestOffsets(in: topic, at: coordinator, then: next) }
             .map { offsets in EndImportsCall.Response(offsets: offsets) }
@@ -139,7 +145,9 @@ final class OffsetImportHandler {
     }
 
     /// Confirms that this server still leads a partition of the internal topic for consumer groups.
-    private func confirmLeadership(ofGroupsPartition groupsPartition: Int, then completion: @escaping Completion<Void>) {
+    private func confirmLeadership(
+        ofGroupsPartition groupsPartition: Int, then completion: @escaping Completion<Void>
+    ) {
         guard context.hasPeers else { return completion(.success(())) }
         let log = RaftGroupID(topic: GroupsTopic.id, partition: groupsPartition)
         context.host.confirmLeadership(of: log, then: completion)
@@ -155,7 +163,9 @@ final class OffsetImportHandler {
             return completion(.failure(Fault(.invalidArgument, "the topic is not being promoted")))
         }
         if inFlightCounts[id] == nil { return completion(.success(topic)) }
-        context.schedule(after: Self.pollInterval) { [self] in awaitImports(of: id, then: completion) }
+        context.schedule(after: Self.pollInterval) { [self] in
+            awaitImports(of: id, then: completion)
+        }
     }
 
     /// Finds, for each partition of a topic, the highest offset imported for any group of a

@@ -101,7 +101,8 @@ final class OffsetImporter {
             cacheResetTime = startTime
         }
         let patterns = context.mirror(name)?.groups ?? []
-        let round = ImportRound(context.nextImportRound(in: term), patterns: patterns, isFull: false)
+        let round = ImportRound(
+            context.nextImportRound(in: term), patterns: patterns, isFull: false)
         Steps { [self] next in runImport(round, topics: [], then: next) }
             .map { [self] _ in lastSuccess = (startTime, round.groupCount) }
             .run(then: completion)
@@ -118,7 +119,8 @@ final class OffsetImporter {
     }
 
     private func runImport(
-        _ round: ImportRound, topics ids: [TopicID], then completion: @escaping Completion<[GroupOffsets]>
+        _ round: ImportRound, topics ids: [TopicID],
+        then completion: @escaping Completion<[GroupOffsets]>
     ) {
         let topics = context.topics(of: name).filter {
             $0.mirror?.phase == .copying && (ids.isEmpty || ids.contains($0.id))
@@ -131,7 +133,8 @@ final class OffsetImporter {
         Steps { next in source.readMetadata(of: names, clusterID: mirror.clusterID, then: next) }
             .then { [self] (metadata, next: @escaping Completion<[GroupOffsets]>) in
                 selectTopics(topics, in: metadata, for: round, areRequired: !ids.isEmpty)
-                transferOffsets(round, from: SourceGroupReader(source: source, metadata: metadata), then: next)
+                transferOffsets(
+                    round, from: SourceGroupReader(source: source, metadata: metadata), then: next)
             }
             .run(then: completion)
     }
@@ -161,7 +164,9 @@ final class OffsetImporter {
         then completion: @escaping Completion<[GroupOffsets]>
     ) {
         Steps { [self] next in readOffsets(for: round, from: source, then: next) }
-            .then { [self] groups, next in clampOffsets(groups, in: round, source.metadata, then: next) }
+            .then { [self] groups, next in
+                clampOffsets(groups, in: round, source.metadata, then: next)
+            }
             .then { [self] groups, next in sendToCoordinators(groups, in: round, then: next) }
             .map { groups throws(Fault) -> [GroupOffsets] in
                 if let fault = round.failure { throw fault }
@@ -207,7 +212,9 @@ final class OffsetImporter {
                 let entry = GroupOffsets.Entry(
                     topic: topic.id, partition: partition, offset: offset, metadata: commit.metadata
                 )
-                if round.isFull || storedOffsets[OffsetKey(entry, of: group)] != entry { entries.append(entry) }
+                if round.isFull || storedOffsets[OffsetKey(entry, of: group)] != entry {
+                    entries.append(entry)
+                }
             case .failure(let fault):
                 // A transactional application often has an open transaction, which makes its
                 // offsets unreadable. A later periodic import reads them.
@@ -230,7 +237,8 @@ final class OffsetImporter {
             TopicPartition(topic: names[entry.topic] ?? "", partition: entry.partition)
         }
         let keys = Set(groups.flatMap(\.entries).map(key)).sorted()
-        context.sourceClient(name).listOffsets(at: .latest, of: keys.map(metadata.partition)) { results in
+        context.sourceClient(name).listOffsets(at: .latest, of: keys.map(metadata.partition)) {
+            results in
             round.recordFailure(in: results)
             let ends = Dictionary(uniqueKeysWithValues: zip(keys, results))
             let clamped = groups.map { group in
@@ -259,7 +267,8 @@ final class OffsetImporter {
             for entry in group.entries { storedOffsets[OffsetKey(entry, of: group.group)] = nil }
         }
         gather(buildCalls(for: groups, in: round)) { [context] call, done in
-            context.call(context.coordinator(ofGroupsPartition: call.groupsPartition), call, then: done)
+            context.call(
+                context.coordinator(ofGroupsPartition: call.groupsPartition), call, then: done)
         } then: { [self] results in
             round.recordFailure(in: results)
             let answered = results.compactMap(\.value).flatMap(\.groups)
@@ -269,14 +278,18 @@ final class OffsetImporter {
     }
 
     /// Batches the offsets of consumer groups into calls, each for a single group coordinator.
-    private func buildCalls(for groups: [GroupOffsets], in round: ImportRound) -> [ImportOffsetsCall] {
+    private func buildCalls(for groups: [GroupOffsets], in round: ImportRound)
+        -> [ImportOffsetsCall]
+    {
         var calls: [ImportOffsetsCall] = []
         var unfilled: [Int: (index: Int, size: Int)] = [:]
         for group in groups where !group.entries.isEmpty {
             let groupsPartition = context.groupsPartition(of: group.group)
             var batch = unfilled[groupsPartition] ?? (index: calls.count, size: 0)
             if batch.index == calls.count {
-                calls.append(ImportOffsetsCall(groupsPartition: groupsPartition, round: round.number, groups: []))
+                calls.append(
+                    ImportOffsetsCall(
+                        groupsPartition: groupsPartition, round: round.number, groups: []))
             }
             calls[batch.index].groups.append(group)
             batch.size += group.group.utf8.count

@@ -24,7 +24,9 @@ final class PromotionDriver {
     func tick(_ topics: [ClusterState.Topic]) {
         let idle = topics.filter { !topicsInProgress.contains($0.id) }
         let promoting = idle.filter { $0.mirror?.phase == .promoting }
-        for topic in promoting.prefix(max(0, Self.topicsInProgressMax - topicsInProgress.count)) { endImportsAndCommitBounds(topic) }
+        for topic in promoting.prefix(max(0, Self.topicsInProgressMax - topicsInProgress.count)) {
+            endImportsAndCommitBounds(topic)
+        }
         let sealing = idle.filter { $0.mirror?.phase == .sealing }
         if !sealing.isEmpty { finishPromotions(sealing) }
     }
@@ -49,7 +51,8 @@ final class PromotionDriver {
     ) {
         gather(Array(0..<context.groupsPartitionCount)) { [context] groupsPartition, done in
             context.call(
-                context.coordinator(ofGroupsPartition: groupsPartition), EndImportsCall(groupsPartition: groupsPartition, topic: topic),
+                context.coordinator(ofGroupsPartition: groupsPartition),
+                EndImportsCall(groupsPartition: groupsPartition, topic: topic),
                 then: done)
         } then: { results in
             completion(values(of: results))
@@ -59,7 +62,9 @@ final class PromotionDriver {
     /// Returns, for each partition, a lower bound for the offsets of records that producers append.
     ///
     /// The bound is the source's end offset or the highest imported offset, whichever is higher.
-    private static func offsetLowerBounds(of topic: ClusterState.Topic, _ responses: [EndImportsCall.Response])
+    private static func offsetLowerBounds(
+        of topic: ClusterState.Topic, _ responses: [EndImportsCall.Response]
+    )
         -> [Int64]
     {
         var bounds = topic.mirror?.promotion?.sourceEnds ?? []

@@ -32,10 +32,13 @@ final class TopicWatcher {
     ///
     /// - Parameter required: The call fails if one of these topics cannot be updated. Failures of
     ///   other topics are only listed in ``findings``.
-    func syncTopics(requiring required: [TopicID] = [], then completion: @escaping Completion<Void>) {
+    func syncTopics(requiring required: [TopicID] = [], then completion: @escaping Completion<Void>)
+    {
         guard let mirror = context.mirror(name) else { return completion(.success(())) }
         Steps { [context] next in SourceTopicListing.read(for: mirror, in: context, then: next) }
-            .then { [self] listing, next in updateTopics(listing, isPaused: mirror.isPaused, then: next) }
+            .then { [self] listing, next in
+                updateTopics(listing, isPaused: mirror.isPaused, then: next)
+            }
             .map { [context] failures throws(Fault) -> Void in
                 let names = required.compactMap { context.state.topic(id: $0)?.name }
                 for (topic, fault) in failures where names.contains(topic) { throw fault }
@@ -51,7 +54,8 @@ final class TopicWatcher {
         then completion: @escaping Completion<[(topic: String, fault: Fault)]>
     ) {
         gather(listing.entries) { [self] (entry, done: @escaping Completion<Void>) in
-            createOrUpdateTopic(entry, in: listing.metadata, isPaused: isPaused) { [context] result in
+            createOrUpdateTopic(entry, in: listing.metadata, isPaused: isPaused) {
+                [context] result in
                 // Call back from a timer, so that many unchanged topics cause no deep recursion.
                 context.schedule(after: 0) { done(result) }
             }
@@ -68,7 +72,9 @@ final class TopicWatcher {
         }
     }
 
-    private static func refusedSettings(of entry: SourceTopicListing.Entry) -> [MirrorReport.Finding] {
+    private static func refusedSettings(of entry: SourceTopicListing.Entry) -> [MirrorReport
+        .Finding]
+    {
         let reasons = entry.settings.value?.refused ?? []
         return reasons.map { .refusedSetting(topic: entry.sourceTopic.name, reason: $0) }
     }
@@ -92,7 +98,9 @@ final class TopicWatcher {
             return createTopic(entry.sourceTopic, settings: settings, then: completion)
         }
         Steps { [self] next in copySettings(settings, to: local, then: next) }
-            .then { [self] _, next in addPartitions(to: local, total: entry.sourceTopic.leaders.count, then: next) }
+            .then { [self] _, next in
+                addPartitions(to: local, total: entry.sourceTopic.leaders.count, then: next)
+            }
             .run(then: completion)
     }
 
@@ -110,7 +118,8 @@ final class TopicWatcher {
         _ sourceTopic: SourceMetadata.Topic, settings: [TopicOverride],
         then completion: @escaping Completion<Void>
     ) {
-        let mirrored = MirroredTopic(source: name, sourceID: sourceTopic.id ?? 0, settings: settings)
+        let mirrored = MirroredTopic(
+            source: name, sourceID: sourceTopic.id ?? 0, settings: settings)
         context.host.runOnControlPlane(
             { node, done throws(Fault) in
                 try node.topics.create(
@@ -159,7 +168,10 @@ final class TopicWatcher {
                 let growth = min(end.rawValue - promotedEnd, MirroredTopic.gapMax)
                 if growth > 0 { surplus[key.topic, default: 0] += growth }
             }
-            resume(surplus.sorted { $0.key < $1.key }.map { .grownAfterPromotion(topic: $0, offsetCount: $1) })
+            resume(
+                surplus.sorted { $0.key < $1.key }.map {
+                    .grownAfterPromotion(topic: $0, offsetCount: $1)
+                })
         }
     }
 }

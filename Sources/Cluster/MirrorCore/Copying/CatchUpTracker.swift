@@ -27,7 +27,9 @@ struct CatchUpTracker {
     var sourceEnd: Offset? { latest?.end }
 
     /// Records a time at which the log had all of the source's records; ignores an earlier time.
-    mutating func markCaughtUp(at known: Timestamp) { caughtUpTime = max(caughtUpTime ?? known, known) }
+    mutating func markCaughtUp(at known: Timestamp) {
+        caughtUpTime = max(caughtUpTime ?? known, known)
+    }
 
     /// Records the source's high watermark from a fetch response.
     mutating func observe(sourceEnd: Offset, at now: Timestamp) {

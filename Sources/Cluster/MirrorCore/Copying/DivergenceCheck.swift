@@ -29,7 +29,8 @@ struct DivergenceCheck {
     ///
     /// If the source's metadata already shows a divergence, stops copying the partition and returns
     /// `nil`.
-    static func begin(for attempt: PartitionCopier.Attempt, in metadata: SourceMetadata) throws(Fault)
+    static func begin(for attempt: PartitionCopier.Attempt, in metadata: SourceMetadata)
+        throws(Fault)
         -> Self?
     {
         let copier = attempt.copier
@@ -43,7 +44,8 @@ struct DivergenceCheck {
             throw Fault(.unreachable, "the source has no available leader of \(partition.name)")
         }
         let position = copier.attemptPosition
-        if let epoch = position.lastSourceEpoch, let leaderEpoch = leader.epoch, leaderEpoch < epoch {
+        if let epoch = position.lastSourceEpoch, let leaderEpoch = leader.epoch, leaderEpoch < epoch
+        {
             let reason =
                 "the source's leader epoch is \(leaderEpoch), and records of epoch \(epoch) were copied"
             // Equal topic ids rule out a recreated topic, so the broker's metadata is stale.
@@ -55,7 +57,8 @@ struct DivergenceCheck {
         }
         copier.beginDivergenceCheck()
         return DivergenceCheck(
-            leader: leader, attempt: attempt, logEnd: position.end, lastEpoch: position.lastSourceEpoch)
+            leader: leader, attempt: attempt, logEnd: position.end,
+            lastEpoch: position.lastSourceEpoch)
     }
 
     /// Runs the checks of partitions that have the same leader at the source.
@@ -80,7 +83,9 @@ struct DivergenceCheck {
     ///
     /// The logs have diverged if the source lacks `epoch`, the last epoch that was copied. They
     /// have also diverged if that epoch ends at the source before the local log's end.
-    private func stopIfDiverged(lastEpoch epoch: Int32, sourceEnd found: SourceClient.EpochEnd?) throws(Fault) {
+    private func stopIfDiverged(lastEpoch epoch: Int32, sourceEnd found: SourceClient.EpochEnd?)
+        throws(Fault)
+    {
         guard let found else {
             throw Fault(.unreachable, "the source does not know where its epoch \(epoch) ends")
         }

@@ -44,7 +44,9 @@ struct FetchedRecords {
     ) {
         end = start
         var position = 0
-        while rejection == nil, batches.count < countMax, bytes.count - position > Self.magicPosition {
+        while rejection == nil, batches.count < countMax,
+            bytes.count - position > Self.magicPosition
+        {
             let rest = unsafe UnsafeRawBufferPointer(rebasing: bytes[position...])
             let magic = unsafe Int8(bitPattern: rest[Self.magicPosition])
             guard magic == BatchHeader.magicValue else {

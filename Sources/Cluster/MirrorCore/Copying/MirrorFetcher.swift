@@ -92,7 +92,8 @@ final class MirrorFetcher {
                 let copier =
                     known[group].flatMap { $0.term == term ? $0 : nil }
                     ?? PartitionCopier(partition, of: topic, term: term, at: context.wallTime)
-                copier.update(topic: topic, tombstoneRetention: retention, isPaused: mirror.isPaused)
+                copier.update(
+                    topic: topic, tombstoneRetention: retention, isPaused: mirror.isPaused)
                 copiers.append(copier)
             }
         }
@@ -148,7 +149,9 @@ final class MirrorFetcher {
         context.host.performOnLogs(steps.map(\.step)) { [context] result in
             let found = result.value ?? []
             let positions = Dictionary(found.map { ($0.group, $0) }) { first, _ in first }
-            for (copier, _) in steps { copier.endLogRequest(with: positions[copier.group], at: context.now) }
+            for (copier, _) in steps {
+                copier.endLogRequest(with: positions[copier.group], at: context.now)
+            }
         }
     }
 
@@ -163,7 +166,8 @@ final class MirrorFetcher {
                     throw Fault(.notLeader, "deposed")
                 }
             }
-            .then { [context] _, next in context.commit([.stop(copier.topic.id, stop)], then: next) }
+            .then { [context] _, next in context.commit([.stop(copier.topic.id, stop)], then: next)
+            }
             .run { [context] _ in copier.endStopProposal(at: context.now) }
     }
 
@@ -173,7 +177,8 @@ final class MirrorFetcher {
     ///
     /// Does nothing if a Metadata request is in flight, or was sent too recently.
     private func maybeFindLeaders(for attempts: [PartitionCopier.Attempt]) {
-        guard !attempts.isEmpty, !isReadingMetadata, isDueElseScheduleWakeUp(at: nextMetadataTime) else { return }
+        guard !attempts.isEmpty, !isReadingMetadata, isDueElseScheduleWakeUp(at: nextMetadataTime)
+        else { return }
         isReadingMetadata = true
         nextMetadataTime = context.now + Self.metadataIntervalMin
         let topics = SourceClient.groupByTopic(attempts, topic: \.copier.key.topic).map(\.topic)
@@ -224,7 +229,8 @@ final class MirrorFetcher {
         brokers[address] = .fetching
         // Version 13 names topics by id, so it cannot return the records of a recreated topic.
         let versionMax: Int16 = request.topics.allSatisfy { $0.topicId != .zero } ? 13 : 12
-        source.sendKeepingRawResponse(SourceRequest(request, .fetch, 10...versionMax, to: address)) {
+        source.sendKeepingRawResponse(SourceRequest(request, .fetch, 10...versionMax, to: address))
+        {
             [self] result in
             brokers[address] = .delayed(until: sendTime.milliseconds + Self.lingerTime)
             let copiers = attempts.filter(\.isCurrent).map(\.copier)
@@ -317,7 +323,8 @@ final class MirrorFetcher {
     }
 
     private func processPartitionData(
-        _ data: FetchResponse.PartitionData, of response: SourceResponse, for copier: PartitionCopier,
+        _ data: FetchResponse.PartitionData, of response: SourceResponse,
+        for copier: PartitionCopier,
         sendTime: Timestamp, batchesLeft: inout Int
     ) {
         var name: String { "\(copier.key.topic)-\(copier.key.partition)" }
@@ -325,19 +332,22 @@ final class MirrorFetcher {
             return copier.handleOffsetOutOfRange(at: context.now)
         }
         guard data.errorCode == .none else {
-            return copier.failAttempt(Fault(source: data.errorCode, about: name).message, at: context.now)
+            return copier.failAttempt(
+                Fault(source: data.errorCode, about: name).message, at: context.now)
         }
         guard (0...MirroredTopic.offsetMax).contains(data.highWatermark),
             data.logStartOffset <= data.highWatermark
         else {
-            return copier.failAttempt("the source states impossible offsets of \(name)", at: context.now)
+            return copier.failAttempt(
+                "the source states impossible offsets of \(name)", at: context.now)
         }
         let bounds = Offset(max(0, data.logStartOffset))..<Offset(data.highWatermark)
         let range = if case .slice(let range) = data.records { range } else { 0..<0 }
         let count = unsafe response.bytes.withUnsafeBytes { bytes in
             unsafe copier.enqueueRecords(
                 UnsafeRawBufferPointer(rebasing: bytes[range]), bounds: bounds,
-                memoryReservation: response.memoryReservation, countMax: batchesLeft, sendTime: sendTime,
+                memoryReservation: response.memoryReservation, countMax: batchesLeft,
+                sendTime: sendTime,
                 at: context.host.time)
         }
         guard count > 0 else { return }

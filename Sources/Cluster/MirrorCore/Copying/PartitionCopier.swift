@@ -160,7 +160,8 @@ final class PartitionCopier {
         let lag = max(0, now.milliseconds(since: caughtUpTime ?? creationTime))
         // Report a short lag as zero if the log has reached the source's end: the long poll would
         // have returned any new record.
-        let isAtEnd = failure == nil && hasPassedDivergenceCheck && position?.end == catchUpTracker.sourceEnd
+        let isAtEnd =
+            failure == nil && hasPassedDivergenceCheck && position?.end == catchUpTracker.sourceEnd
         return isAtEnd && lag <= 3 * Int64(MirrorFetcher.fetchWaitMax) ? 0 : lag
     }
 
@@ -257,7 +258,8 @@ final class PartitionCopier {
     }
 
     private func beginAppend() -> Write {
-        let inFlight = queue.beginAppend(after: attemptPosition, caughtUp: catchUpTracker.caughtUpTime)
+        let inFlight = queue.beginAppend(
+            after: attemptPosition, caughtUp: catchUpTracker.caughtUpTime)
         writeInFlight = .append(inFlight)
         return .logRequest(MirrorStep(group, inFlight.append))
     }
@@ -412,7 +414,8 @@ final class PartitionCopier {
     ///   - sendTime: When the fetch was sent; the response may be much older than its arrival.
     /// - Returns: The number of queued batches.
     func enqueueRecords(
-        _ records: UnsafeRawBufferPointer, bounds: Range<Offset>, memoryReservation: (any Sendable)?,
+        _ records: UnsafeRawBufferPointer, bounds: Range<Offset>,
+        memoryReservation: (any Sendable)?,
         countMax: Int, sendTime: Timestamp, at time: NodeTime
     ) -> Int {
         needsOwnFetch = false
@@ -429,7 +432,8 @@ final class PartitionCopier {
         }
         guard case .fetchable(var cursor) = state else { return 0 }
         let fetched = unsafe FetchedRecords(
-            records, after: cursor.nextOffset, allowsCompaction: !mayHaveMissedTombstones(at: time.wall),
+            records, after: cursor.nextOffset,
+            allowsCompaction: !mayHaveMissedTombstones(at: time.wall),
             countMax: countMax)
         if let rejection = fetched.rejection, fetched.batches.isEmpty {
             stopOrFail(for: rejection, at: time.milliseconds)
@@ -459,7 +463,8 @@ final class PartitionCopier {
         let next = cursor.nextOffset
         if offset > next {
             guard offset.distance(from: next) <= MirroredTopic.gapMax else {
-                return failAttempt("the source starts more than 2^42 offsets after \(next)", at: now)
+                return failAttempt(
+                    "the source starts more than 2^42 offsets after \(next)", at: now)
             }
             let isAccepted = lastStop?.kind == .overtaken && lastStop?.offset == next.rawValue
             guard cursor.isLogNew || isAccepted || topic.mirrorSettings?.followsSource == true
@@ -527,7 +532,8 @@ final class PartitionCopier {
             precondition(topic.mirror?.phase == .copying, "\(key) is copied during a promotion")
             precondition(lastStop?.holds != true, "\(key) is copied although it is stopped")
         }
-        precondition(hasPassedDivergenceCheck || queue.isDrained, "\(key) has queued appends in \(state)")
+        precondition(
+            hasPassedDivergenceCheck || queue.isDrained, "\(key) has queued appends in \(state)")
         if queue.blockedSince != nil {
             precondition(!queue.isDrained || isWriting, "\(key) is blocked without an append")
         }

@@ -75,7 +75,9 @@ final class MirrorContext {
     var groupsPartitionCount: Int { hasPeers ? GroupsTopic.partitionCount : 1 }
 
     /// Returns the partition of the internal groups topic that stores a consumer group.
-    func groupsPartition(of group: String) -> Int { hasPeers ? GroupsTopic.partition(of: group) : 0 }
+    func groupsPartition(of group: String) -> Int {
+        hasPeers ? GroupsTopic.partition(of: group) : 0
+    }
 
     /// Returns the server that is the group coordinator for a partition of the internal groups
     /// topic.
@@ -83,7 +85,8 @@ final class MirrorContext {
     /// The coordinator is the partition's leader. If no leader is known, the result is this server,
     /// which then rejects the call.
     func coordinator(ofGroupsPartition groupsPartition: Int) -> UInt32 {
-        host.leader(of: RaftGroupID(topic: GroupsTopic.id, partition: groupsPartition))?.server ?? ownServer
+        host.leader(of: RaftGroupID(topic: GroupsTopic.id, partition: groupsPartition))?.server
+            ?? ownServer
     }
 
     /// Returns the sequence number for a new import of committed offsets.

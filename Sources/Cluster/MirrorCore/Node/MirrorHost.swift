@@ -35,7 +35,8 @@ package protocol MirrorHost: AnyObject {
     /// Asks this server's replicas to append batches, or to report their offsets.
     ///
     /// The replicas perform the requests in the order of the calls.
-    func performOnLogs(_ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>)
+    func performOnLogs(
+        _ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>)
     func confirmLeadership(of group: RaftGroupID, then completion: @escaping Completion<Void>)
     /// Runs an operation of the control plane.
     func runOnControlPlane(

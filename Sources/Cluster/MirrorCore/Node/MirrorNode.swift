@@ -50,7 +50,9 @@ package final class MirrorNode {
     /// Creates the node of a server.
     ///
     /// - Parameter ownServer: This server's number in its cluster.
-    package init(_ host: any MirrorHost, settings: MirrorSettings, ownServer: UInt32, hasPeers: Bool) {
+    package init(
+        _ host: any MirrorHost, settings: MirrorSettings, ownServer: UInt32, hasPeers: Bool
+    ) {
         context = MirrorContext(host, settings, ownServer: ownServer, hasPeers: hasPeers)
         commands = MirrorCommands(context)
         importHandler = OffsetImportHandler(context)
@@ -205,7 +207,9 @@ package final class MirrorNode {
     /// Reports the progress of the mirrored partitions that this server leads.
     ///
     /// - Parameter topics: The topics to report on; all topics if empty.
-    private func reportProgress(of topics: [TopicID], then completion: @escaping Completion<MirrorReport>) {
+    private func reportProgress(
+        of topics: [TopicID], then completion: @escaping Completion<MirrorReport>
+    ) {
         applyClusterState()
         let wanted = Set(topics)
         let copiers = fetchers.flatMap(\.fetcher.copiers).filter {
@@ -234,7 +238,8 @@ package final class MirrorNode {
                 highWatermark: position.highWatermark.rawValue,
                 missedOffsets: missed.lowerBound.rawValue..<missed.upperBound.rawValue,
                 sourceEnd: copier.catchUpTracker.sourceEnd?.rawValue,
-                lag: copier.lag(at: context.wallTime, storedTime: position.caughtUpTime), isSealed: position.isSealed,
+                lag: copier.lag(at: context.wallTime, storedTime: position.caughtUpTime),
+                isSealed: position.isSealed,
                 failure: copier.failure?.reason ?? "")
         }
     }

@@ -34,8 +34,9 @@ package struct MirrorStats: Sendable {
     package init() {}
 
     /// Adds a partition to its topic's totals; a topic's partitions must be added consecutively.
-    mutating func add(_ copier: PartitionCopier, of mirror: String, isFailing: Bool, at now: Timestamp)
-    {
+    mutating func add(
+        _ copier: PartitionCopier, of mirror: String, isFailing: Bool, at now: Timestamp
+    ) {
         if topics.last?.name != copier.key.topic {
             topics.append(Topic(mirror: mirror, name: copier.key.topic))
         }

@@ -123,7 +123,10 @@ extension MirrorReport.PartitionProgress: ByteCodable {
     }
 
     func append(to bytes: inout [UInt8]) {
-        var offsets = [logStartOffset, lastStableOffset, highWatermark, missedOffsets.lowerBound, missedOffsets.upperBound]
+        var offsets = [
+            logStartOffset, lastStableOffset, highWatermark, missedOffsets.lowerBound,
+            missedOffsets.upperBound,
+        ]
         if let sourceEnd { offsets.append(sourceEnd) }
 
         bytes.write(group)

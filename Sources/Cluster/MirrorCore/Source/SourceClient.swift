@@ -214,7 +214,8 @@ final class SourceClient {
                     var item = OffsetForLeaderEpochRequest.OffsetForLeaderPartition()
                     item.partition = partitions[index].key.partition
                     item.leaderEpoch = epochs[index]
-                    item.currentLeaderEpoch = partitions[index].leader?.epoch ?? Self.unknownLeaderEpoch
+                    item.currentLeaderEpoch =
+                        partitions[index].leader?.epoch ?? Self.unknownLeaderEpoch
                     return item
                 }
                 return topic

@@ -77,7 +77,8 @@ struct SourceGroupReader {
     ///
     /// If an open transaction is changing a partition's offset, that partition's result is a fault.
     func fetchOffsets(
-        of group: Group, in topics: Set<String>, then completion: @escaping Completion<[FetchedOffset]>
+        of group: Group, in topics: Set<String>,
+        then completion: @escaping Completion<[FetchedOffset]>
     ) {
         var fetch = OffsetFetchRequest()
         fetch.groupId = group.id
@@ -88,7 +89,9 @@ struct SourceGroupReader {
             .map { response throws(Fault) -> [FetchedOffset] in
                 try Self.check(response.errorCode, about: group.displayName)
                 let commits = response.topics.filter { topics.contains($0.name) }.flatMap { topic in
-                    topic.partitions.compactMap { Self.fetchedOffset($0, in: topic.name, of: group) }
+                    topic.partitions.compactMap {
+                        Self.fetchedOffset($0, in: topic.name, of: group)
+                    }
                 }
                 var seen: Set<TopicPartition> = []
                 return commits.filter { seen.insert($0.partition).inserted }
@@ -152,7 +155,8 @@ struct SourceGroupReader {
             guard row.errorCode == .none else {
                 return completion(
                     .failure(
-                        Fault(source: row.errorCode, about: group.displayName, needing: "Describe")))
+                        Fault(source: row.errorCode, about: group.displayName, needing: "Describe"))
+                )
             }
             let names = row.members.flatMap { member in
                 member.subscribedTopicNames

@@ -59,13 +59,15 @@ struct SourceMetadata {
             for partition in row.partitions
             where leaders.indices.contains(Int(partition.partitionIndex)) {
                 leaders[Int(partition.partitionIndex)] = addresses[partition.leaderId].map {
-                    Leader(address: $0, epoch: partition.leaderEpoch < 0 ? nil : partition.leaderEpoch)
+                    Leader(
+                        address: $0, epoch: partition.leaderEpoch < 0 ? nil : partition.leaderEpoch)
                 }
             }
             // Bit 3 is the Read operation. Kafka sends `Int32.min` if it omits the operations.
             let operations = row.topicAuthorizedOperations
             return Topic(
-                name: name, id: row.topicId == .zero ? nil : UInt128(row.topicId), error: row.errorCode, leaders: leaders,
+                name: name, id: row.topicId == .zero ? nil : UInt128(row.topicId),
+                error: row.errorCode, leaders: leaders,
                 isUnreadable: operations != .min && operations & 1 << 3 == 0)
         }.sorted { $0.name < $1.name }
     }

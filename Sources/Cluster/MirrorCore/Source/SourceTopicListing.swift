@@ -46,7 +46,8 @@ struct SourceTopicListing {
         }
         Steps { next in
             CopiedSettings.read(
-                of: wanted.map(\.name), from: context.sourceClient(mirror.name), at: metadata.responder,
+                of: wanted.map(\.name), from: context.sourceClient(mirror.name),
+                at: metadata.responder,
                 messageBytesLimit: context.settings.messageBytesLimit, then: next)
         }
         .map { settings -> SourceTopicListing in

@@ -53,7 +53,8 @@ package struct DeadLetters: Sendable {
         let copySizeLimit = min(sizeMax, Self.copySizeMax) - BatchHeader.size - letterOverhead
         var sourceRecords = SourceRecords()
         if copiesRecords {
-            sourceRecords = try readSourceRecords(from: first, of: log, sizeMax: copySizeLimit, inflatedSizeMax)
+            sourceRecords = try readSourceRecords(
+                from: first, of: log, sizeMax: copySizeLimit, inflatedSizeMax)
         }
         var builder = BatchBuilder()
         var end = first.rawValue
@@ -90,7 +91,8 @@ package struct DeadLetters: Sendable {
     private func headers(_ offset: Int64, _ deliveries: Int16, _ message: String) -> [Record.Header]
     {
         let fields: [(String, String)] = [
-            ("topic", sourceTopic), ("partition", "\(key.partition.partition)"), ("offset", "\(offset)"),
+            ("topic", sourceTopic), ("partition", "\(key.partition.partition)"),
+            ("offset", "\(offset)"),
             ("group", key.group), ("delivery.count", "\(deliveries)"), ("message", message),
         ]
         return fields.map { Record.Header("__dlq.errors.\($0)", Array($1.utf8)) }

@@ -140,7 +140,8 @@ final class SharePartitionLeader {
         }
         switch result {
         case .success(let loaded):
-            records = SharePartition(loaded.state, truncatedAt: loaded.truncationOffset, settings, at: context.now)
+            records = SharePartition(
+                loaded.state, truncatedAt: loaded.truncationOffset, settings, at: context.now)
             writer.durableState = loaded.state
             phase = .ready
         case .failure(let fault):
@@ -169,7 +170,8 @@ final class SharePartitionLeader {
         }
         if records != nil { maintainRecords(at: now) }
         let deadline = records?.nextDeadline
-        if sessions.isEmpty, writer.isIdle, deadline == nil, writer.durableState.archivingCount == 0 {
+        if sessions.isEmpty, writer.isIdle, deadline == nil, writer.durableState.archivingCount == 0
+        {
             return end(because: Fault(.cancelled, "the share partition is not in use"))
         }
         for case let time? in [deadline, writer.deadline, retryDeadline, deadLetterDeadline]
@@ -237,7 +239,8 @@ final class SharePartitionLeader {
 
     /// Sends the share partition's state to the coordinator; ends this leader if it is fenced.
     private func writeState(_ state: ShareState) {
-        context.host.callCoordinator(ShareStateCall(key: key, step: .write(state))) { [self] result in
+        context.host.callCoordinator(ShareStateCall(key: key, step: .write(state))) {
+            [self] result in
             let error: GroupError? =
                 switch result {
                 case .success(let answer): answer.error
@@ -329,7 +332,8 @@ final class SharePartitionLeader {
     /// later.
     ///
     /// - Parameter result: The offset after the last record whose dead letter was written.
-    private func handleDeadLetterResult(of spans: [ShareState.Span], _ result: Result<Int64, Fault>) {
+    private func handleDeadLetterResult(of spans: [ShareState.Span], _ result: Result<Int64, Fault>)
+    {
         guard !hasEnded else { return }
         switch result {
         case .success(let end):
@@ -424,7 +428,8 @@ final class SharePartitionLeader {
                 found.filtered(for: read.isolation), from: read.offset.rawValue, &acquisition)
         // An empty read means that other reads have used up the memory.
         case .success: if acquisition.recordCount == 0 { pauseReads(because: nil) }
-        case .failure(let fault): if read.offset >= log.bounds.lowerBound { pauseReads(because: fault) }
+        case .failure(let fault):
+            if read.offset >= log.bounds.lowerBound { pauseReads(because: fault) }
         }
         return nil
     }

@@ -81,7 +81,9 @@ struct ShareStateLoader {
                 guard let stored = state.term, stored < term else { return log.highWatermark }
                 return try log.endOffset(ofTerm: stored).offset
             },
-            then: { found in completion(found.map { LoadedState(state: state, truncationOffset: $0.rawValue) }) }
+            then: { found in
+                completion(found.map { LoadedState(state: state, truncationOffset: $0.rawValue) })
+            }
         )
     }
 

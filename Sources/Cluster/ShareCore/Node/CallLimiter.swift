@@ -62,7 +62,8 @@ package final class CallLimiter {
 
     /// Begins a call now, or queues it if its destination is at the concurrency limit.
     package func run<Value>(
-        for destination: Destination, then completion: @escaping Completion<Value>, _ call: @escaping Call<Value>
+        for destination: Destination, then completion: @escaping Completion<Value>,
+        _ call: @escaping Call<Value>
     ) {
         let begin = { [unowned self] in
             call { [unowned self] result in
@@ -83,7 +84,9 @@ package final class CallLimiter {
     /// The reminder is dropped if too many calls are queued for that server. A dropped or failed
     /// reminder needs no handling, because the coordinator repeats reminders.
     package func sendReminder<Value>(to server: UInt32, _ call: @escaping Call<Value>) {
-        guard queues[.server(server)]?.waiting.count ?? 0 < limits.reminderBacklogMax else { return }
+        guard queues[.server(server)]?.waiting.count ?? 0 < limits.reminderBacklogMax else {
+            return
+        }
         run(for: .server(server), then: { _ in }, call)
     }
 
@@ -96,7 +99,9 @@ package final class CallLimiter {
             preconditionFailure("a call to \(destination) has finished, but none was running")
         }
         if let begin = queues[destination]?.waiting.popFirst() {
-            assert(runningCount == limit(of: destination), "a call to \(destination) has waited below the limit")
+            assert(
+                runningCount == limit(of: destination),
+                "a call to \(destination) has waited below the limit")
             begin()
         } else {
             queues[destination] = runningCount > 1 ? CallQueue(runningCount: runningCount - 1) : nil

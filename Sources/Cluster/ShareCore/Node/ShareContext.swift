@@ -40,7 +40,9 @@ final class ShareContext {
 
     /// Whether sessions and share partition leaders may take `bytes` more bytes of memory.
     func hasMemory(for bytes: Int) -> Bool {
-        bytes <= 0 || bytes <= ShareNode.sessionAndLeaderLimit(of: footprintMax) - sessionAndLeaderFootprint
+        bytes <= 0
+            || bytes <= ShareNode.sessionAndLeaderLimit(of: footprintMax)
+                - sessionAndLeaderFootprint
     }
 
     /// The bytes of the memory budget that are still free for in-flight records.
@@ -70,7 +72,9 @@ final class ShareContext {
 
     var allLeaders: [SharePartitionLeader] { leaders.values.joined().sorted { $0.id < $1.id } }
 
-    func leaders(of partition: GroupPartition) -> [SharePartitionLeader] { leaders[partition] ?? [] }
+    func leaders(of partition: GroupPartition) -> [SharePartitionLeader] {
+        leaders[partition] ?? []
+    }
 
     func leader(of key: ShareKey) -> SharePartitionLeader? {
         leaders[key.partition]?.first { $0.key == key }

@@ -36,14 +36,16 @@ package protocol ShareHost: AnyObject {
     ///
     /// If memory is short, all reads but one may return no batches.
     func readLogs(
-        _ reads: [ShareLogRead], then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void)
+        _ reads: [ShareLogRead],
+        then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void)
     /// Finds an offset in a partition's log by running `query`.
     ///
     /// `query` is allowed to block, and to decompress batches.
     func findOffset(
         in partition: GroupPartition,
         _ query:
-            @escaping @Sendable (UnifiedLog, _ inflatedSizeMax: Int) throws(UnifiedLogError) -> Offset,
+            @escaping @Sendable (UnifiedLog, _ inflatedSizeMax: Int) throws(UnifiedLogError) ->
+            Offset,
         then completion: @escaping Completion<Offset>)
 
     /// Asks the group's coordinator to load or write the state of a share partition.

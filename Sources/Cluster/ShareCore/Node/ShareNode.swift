@@ -116,7 +116,9 @@ package final class ShareNode {
 
     /// Closes the sessions of a closed connection, and releases their records.
     package func closeSessions(of connection: UInt64) {
-        for key in sessionKeysByConnection.removeValue(forKey: connection) ?? [] { closeSession(key) }
+        for key in sessionKeysByConnection.removeValue(forKey: connection) ?? [] {
+            closeSession(key)
+        }
     }
 
     /// Closes the sessions of a connection that the server itself has closed.
@@ -185,8 +187,10 @@ package final class ShareNode {
             "sessions and leaders take \(sessionBytes + leaderBytes) bytes, not \(context.sessionAndLeaderFootprint)"
         )
         precondition(
-            context.sessionAndLeaderFootprint <= Self.sessionAndLeaderLimit(of: context.footprintMax),
-            "sessions and leaders exceed their memory limit with \(context.sessionAndLeaderFootprint) bytes")
+            context.sessionAndLeaderFootprint
+                <= Self.sessionAndLeaderLimit(of: context.footprintMax),
+            "sessions and leaders exceed their memory limit with \(context.sessionAndLeaderFootprint) bytes"
+        )
         precondition(
             context.recordFootprint == recordBytes,
             "the records in flight take \(recordBytes) bytes, not \(context.recordFootprint)")

@@ -20,7 +20,8 @@ extension FetchedBatches {
             return false
         }
         do throws(BatchError) {
-            try forEachRecord(inflatedSizeMax: Self.inflatedSizeMax, where: extendRanges) { _ in true
+            try forEachRecord(inflatedSizeMax: Self.inflatedSizeMax, where: extendRanges) { _ in
+                true
             }
             return ranges
         } catch {

@@ -45,7 +45,9 @@ struct InFlightRecords: Sendable {
     mutating func append(_ offsets: Range<Int64>, _ state: DeliveryState) {
         guard !offsets.isEmpty else { return }
         recordCount += offsets.count
-        guard let last = spans.last else { return spans.append(Span(offsets: offsets, state: state)) }
+        guard let last = spans.last else {
+            return spans.append(Span(offsets: offsets, state: state))
+        }
         precondition(last.offsets.upperBound <= offsets.lowerBound, "\(offsets) is in flight twice")
         if last.offsets.upperBound == offsets.lowerBound, last.state == state {
             spans[spans.count - 1].offsets = last.offsets.lowerBound..<offsets.upperBound
@@ -60,7 +62,9 @@ struct InFlightRecords: Sendable {
     ///
     /// - Returns: Whether any state has changed.
     @discardableResult
-    mutating func update(_ offsets: Range<Int64> = 0..<Int64.max, _ change: (Span) -> DeliveryState?)
+    mutating func update(
+        _ offsets: Range<Int64> = 0..<Int64.max, _ change: (Span) -> DeliveryState?
+    )
         -> Bool
     {
         let found = overlapping(offsets).indices

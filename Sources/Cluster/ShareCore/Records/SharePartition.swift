@@ -42,12 +42,16 @@ struct SharePartition: Sendable {
     ///
     /// - Parameter truncationOffset: The offset from which the log may have been truncated since
     ///   the state was stored.
-    init(_ stored: ShareState, truncatedAt truncationOffset: Int64, _ settings: ShareSettings, at now: Int64) {
+    init(
+        _ stored: ShareState, truncatedAt truncationOffset: Int64, _ settings: ShareSettings,
+        at now: Int64
+    ) {
         self.settings = settings
         endOffset = min(stored.end, truncationOffset)
         counts = stored.counts
         for span in stored.spans {
-            var state = InFlightRecords.DeliveryState(status: span.status, deliveries: span.deliveries)
+            var state = InFlightRecords.DeliveryState(
+                status: span.status, deliveries: span.deliveries)
             if span.status == .delayed {
                 state.deadline = now + settings.backoff(afterDeliveries: span.deliveries)
             }
@@ -135,14 +139,16 @@ struct SharePartition: Sendable {
     /// Acquires the deliverable records in a range of offsets, as far as the limits allow.
     ///
     /// The range must lie within one record batch.
-    mutating func acquire(_ batch: Range<Int64>, inFlightLimit: Int, into acquisition: inout Acquisition)
-    {
+    mutating func acquire(
+        _ batch: Range<Int64>, inFlightLimit: Int, into acquisition: inout Acquisition
+    ) {
         // Unless the fetch's record limit is strict, the response acquires the whole batch.
         let wanted = acquisition.isRecordLimitStrict ? acquisition.recordsMax : .max
         func lock(_ offsets: Range<Int64>, deliveries: Int16) -> InFlightRecords.DeliveryState {
             acquisition.add(offsets, deliveryCount: deliveries + 1)
             return .init(
-                deliveries: deliveries, lockOwner: acquisition.sessionID, deadline: acquisition.lockDeadline)
+                deliveries: deliveries, lockOwner: acquisition.sessionID,
+                deadline: acquisition.lockDeadline)
         }
         for span in inFlight.overlapping(batch) where span.state.isDeliverable {
             let isDeliveredAlone = mustDeliverAlone(span.state)
@@ -165,12 +171,16 @@ struct SharePartition: Sendable {
     // MARK: Ending deliveries
 
     /// Applies a session's acknowledgements; if any is invalid, throws and applies none.
-    mutating func acknowledge(_ ranges: [Acknowledgement.ValidatedRange], by sessionID: UInt64, at now: Int64)
+    mutating func acknowledge(
+        _ ranges: [Acknowledgement.ValidatedRange], by sessionID: UInt64, at now: Int64
+    )
         throws(ShareError)
     {
         for range in ranges where range.kind != .gap {
             let heldCount = inFlight.overlapping(range.offsets).reduce(0) {
-                $0 + ($1.state.lockOwner == sessionID ? $1.offsets.clamped(to: range.offsets).count : 0)
+                $0
+                    + ($1.state.lockOwner == sessionID
+                        ? $1.offsets.clamped(to: range.offsets).count : 0)
             }
             guard heldCount == range.offsets.count else {
                 throw .invalidRecordState(
@@ -181,7 +191,9 @@ struct SharePartition: Sendable {
                 throw .invalidRecordState("\(GroupConfigKey.lockRenewal.rawValue) is false")
             }
         }
-        for range in ranges { endLocks(range.offsets, as: range.kind, at: now) { $0.lockOwner == sessionID } }
+        for range in ranges {
+            endLocks(range.offsets, as: range.kind, at: now) { $0.lockOwner == sessionID }
+        }
     }
 
     /// Releases the records that a session has acquired; returns whether it had any.
@@ -193,14 +205,18 @@ struct SharePartition: Sendable {
     ///
     /// A leader failover has the same effect.
     mutating func unlockRecords(of sessionID: UInt64) {
-        inFlight.update { $0.state.lockOwner == sessionID ? .init(deliveries: $0.state.deliveries) : $0.state }
+        inFlight.update {
+            $0.state.lockOwner == sessionID ? .init(deliveries: $0.state.deliveries) : $0.state
+        }
     }
 
     /// Ends the acquisition locks and redelivery backoffs that have expired; returns whether there
     /// were any.
     mutating func expireLocksAndBackoffs(at now: Int64) -> Bool {
         guard let nextDeadline, nextDeadline <= now else { return false }
-        endLocks(0..<endOffset, as: .release, at: now) { $0.lockOwner != nil && $0.hasExpired(at: now) }
+        endLocks(0..<endOffset, as: .release, at: now) {
+            $0.lockOwner != nil && $0.hasExpired(at: now)
+        }
         inFlight.update {
             $0.state.hasExpired(at: now) ? .init(deliveries: $0.state.deliveries) : $0.state
         }
@@ -217,7 +233,8 @@ struct SharePartition: Sendable {
     ) -> Bool {
         inFlight.update(offsets) { span in
             guard isSelected(span.state) else { return span.state }
-            var state = InFlightRecords.DeliveryState(deliveries: min(span.state.deliveries + 1, .max - 1))
+            var state = InFlightRecords.DeliveryState(
+                deliveries: min(span.state.deliveries + 1, .max - 1))
             switch kind {
             case .accept, .gap: return nil
             case .renew:
@@ -257,7 +274,8 @@ struct SharePartition: Sendable {
         for span in inFlight.spans {
             let state = span.state
             precondition(
-                span.offsets.upperBound <= endOffset, "\(span.offsets) is in flight beyond the end \(endOffset)"
+                span.offsets.upperBound <= endOffset,
+                "\(span.offsets) is in flight beyond the end \(endOffset)"
             )
             precondition(
                 state.lockOwner == nil || state.status == .available,

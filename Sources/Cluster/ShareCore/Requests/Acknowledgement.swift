@@ -39,7 +39,9 @@ package struct Acknowledgement: Sendable, Equatable {
 
     /// Validates the acknowledgements of a partition, and merges adjacent offsets with the same
     /// acknowledgement type.
-    static func validatedRanges(of all: [Acknowledgement], mayRenew: Bool) throws(ShareError) -> [ValidatedRange] {
+    static func validatedRanges(of all: [Acknowledgement], mayRenew: Bool) throws(ShareError)
+        -> [ValidatedRange]
+    {
         var ranges: [ValidatedRange] = []
         // Sort first: some clients list the gap acknowledgements after all other offsets.
         for batch in all.sorted(by: { $0.first < $1.first }) {

@@ -30,7 +30,9 @@ struct ReadPlan {
     ///
     /// - Returns: `false` if no read was added, because the deliverable record must be delivered
     ///   alone.
-    mutating func add(_ deliverable: SharePartition.DeliverableRange, of leader: SharePartitionLeader) -> Bool {
+    mutating func add(
+        _ deliverable: SharePartition.DeliverableRange, of leader: SharePartitionLeader
+    ) -> Bool {
         guard reads.isEmpty || !deliverable.isDeliveredAlone else { return false }
         let count = min(deliverable.offsets.count, fetch.recordsMax - recordCount)
         let bytes = min(count * leader.bytesPerOffset, fetch.bytesMax - size)

@@ -115,7 +115,9 @@ final class ShareSession {
         }
         nextEpoch = nextEpoch == .max ? 1 : nextEpoch + 1
         let named = request.partitions.sorted { $0.key < $1.key }
-        if let fetch { try updatePartitions(adding: named.map(\.key), forgetting: fetch.forgottenPartitions) }
+        if let fetch {
+            try updatePartitions(adding: named.map(\.key), forgetting: fetch.forgottenPartitions)
+        }
         refreshSettings()
         let pending = PendingRequest(request, at: context.now, respond)
         for (partition, acknowledgements) in named {
@@ -146,7 +148,9 @@ final class ShareSession {
         endFetch()
         if !removed.isEmpty { forgetPartitions(removed) }
         let added = named.filter { !partitionSet.contains($0) && !removed.contains($0) }
-        let size = baseSize + Self.partitionFootprint * (sessionPartitions.count + forgottenPartitions.count + added.count)
+        let size =
+            baseSize + Self.partitionFootprint
+            * (sessionPartitions.count + forgottenPartitions.count + added.count)
         guard context.hasMemory(for: size - footprint) else { throw .sessionLimitReached }
         context.sessionAndLeaderFootprint += size - footprint
         footprint = size
@@ -161,8 +165,10 @@ final class ShareSession {
         }
         sessionPartitions.removeAll { removed.contains($0.partition) }
         partitionSet.subtract(removed)
-        forgottenPartitions = removed.union(forgottenPartitions).filter { leader(of: $0)?.hasLocks(of: id) == true }
-            .sorted()
+        forgottenPartitions = removed.union(forgottenPartitions).filter {
+            leader(of: $0)?.hasLocks(of: id) == true
+        }
+        .sorted()
     }
 
     private func leader(of partition: GroupPartition) -> SharePartitionLeader? {
@@ -180,10 +186,12 @@ final class ShareSession {
         } catch {
             throw .fault(error)
         }
-        let ranges = try Acknowledgement.validatedRanges(of: all, mayRenew: pending.request.mayRenew)
+        let ranges = try Acknowledgement.validatedRanges(
+            of: all, mayRenew: pending.request.mayRenew)
         guard let leader = leader(of: partition) else { throw .locksLost }
         try leader.acknowledge(ranges, by: id) { [self] fault in
-            pending.response.partitions[partition]?.acknowledgementError = fault.map(ShareError.fault)
+            pending.response.partitions[partition]?.acknowledgementError = fault.map(
+                ShareError.fault)
             pending.pendingWriteCount -= 1
             completeIfDurable(pending)
         }
@@ -220,7 +228,9 @@ final class ShareSession {
     /// Makes the session's acquired records available again without increasing their delivery
     /// count.
     func unlockRecords() {
-        for partition in sessionPartitions.map(\.partition) + forgottenPartitions { leader(of: partition)?.unlockRecords(of: id) }
+        for partition in sessionPartitions.map(\.partition) + forgottenPartitions {
+            leader(of: partition)?.unlockRecords(of: id)
+        }
     }
 
     // MARK: Fetching
@@ -255,7 +265,9 @@ final class ShareSession {
         var firstServed: Int?
         for step in sessionPartitions.indices where !plan.isFull {
             let index = (firstIndex + step) % sessionPartitions.count
-            if let (leader, deliverable) = deliverableRange(at: index, pending), plan.add(deliverable, of: leader) {
+            if let (leader, deliverable) = deliverableRange(at: index, pending),
+                plan.add(deliverable, of: leader)
+            {
                 firstServed = firstServed ?? index
             }
         }
@@ -266,7 +278,8 @@ final class ShareSession {
         firstIndex = firstServed + 1
         isReading = true
         for leader in plan.leaders { leader.beginRead(by: self) }
-        plan.run(on: context.host) { [self, plan] in acquireAndRespond($0, of: plan, pending, fetch) }
+        plan.run(on: context.host) { [self, plan] in acquireAndRespond($0, of: plan, pending, fetch)
+        }
     }
 
     /// Lets a fetch without records wait until its deadline.
@@ -285,14 +298,17 @@ final class ShareSession {
         do throws(Fault) {
             let leader = try registeredLeader(at: index, pending)
             if let fault = leader.fault { throw fault }
-            guard leader.isDurable(sessionPartitions[index].epochSequence), let deliverable = leader.nextDeliverableRange else {
+            guard leader.isDurable(sessionPartitions[index].epochSequence),
+                let deliverable = leader.nextDeliverableRange
+            else {
                 return nil
             }
             try pending.request.authorize(partition)
             sessionPartitions[index].hasReportedFault = false
             return (leader, deliverable)
         } catch {
-            pending.response.partitions[partition, default: ShareResponse.PartitionResult()].fetchFault = error
+            pending.response.partitions[partition, default: ShareResponse.PartitionResult()]
+                .fetchFault = error
             if !sessionPartitions[index].hasReportedFault {
                 pending.deadline = min(pending.deadline, context.now)
             }
@@ -307,7 +323,8 @@ final class ShareSession {
     {
         if let leader = sessionPartitions[index].leader, !leader.hasEnded { return leader }
         try pending.request.authorize(sessionPartitions[index].partition)
-        let leader = try context.openLeader(of: ShareKey(group: group, sessionPartitions[index].partition))
+        let leader = try context.openLeader(
+            of: ShareKey(group: group, sessionPartitions[index].partition))
         leader.sessions.append(self)
         sessionPartitions[index].leader = leader
         // Verify the state epoch: an idle leader makes no state writes, so it would not notice that
@@ -328,11 +345,13 @@ final class ShareSession {
         isReading = false
         var acquisition = Acquisition(
             sessionID: id, lockDeadline: context.now + settings.values.lockDuration,
-            recordsMax: pending === currentFetch ? fetch.recordsMax : 0, isRecordLimitStrict: fetch.isRecordLimitStrict,
+            recordsMax: pending === currentFetch ? fetch.recordsMax : 0,
+            isRecordLimitStrict: fetch.isRecordLimitStrict,
             bytesLeft: fetch.bytesMax)
         for (leader, (read, result)) in zip(plan.leaders, zip(plan.reads, results)) {
             guard let batches = leader.endRead(read, result, into: &acquisition) else { continue }
-            var partitionResult = pending.response.partitions[read.partition] ?? ShareResponse.PartitionResult()
+            var partitionResult =
+                pending.response.partitions[read.partition] ?? ShareResponse.PartitionResult()
             partitionResult.batches = batches
             partitionResult.acquired = acquisition.acquired
             partitionResult.fetchFault = nil

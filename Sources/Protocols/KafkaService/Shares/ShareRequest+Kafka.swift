@@ -35,7 +35,8 @@ extension ShareRequest {
         // With a limit of 0 the first batch is returned all the same, as in a fetch.
         (fetch.bytesMin, fetch.bytesMax) = (Int(request.minBytes), Int(max(1, request.maxBytes)))
         for topic in request.forgottenTopicsData {
-            fetch.forgottenPartitions.formUnion(topic.partitions.map { GroupPartition(topic.topicId, $0) })
+            fetch.forgottenPartitions.formUnion(
+                topic.partitions.map { GroupPartition(topic.topicId, $0) })
         }
         self.fetch = fetch
     }

@@ -119,7 +119,10 @@ final class PeerGate: PeerNetworkDelegate {
 
     func dismisses(_ other: PeerIdentity) -> Bool {
         let (refusal, isOldCopy) = state.withLock { state in
-            (state.validator.permanentRefusal(of: .init(other)), state.validator.isOldCopy(.init(other)))
+            (
+                state.validator.permanentRefusal(of: .init(other)),
+                state.validator.isOldCopy(.init(other))
+            )
         }
         if isOldCopy { broker?.noteOldCopy(of: other.server) }
         return refusal != nil

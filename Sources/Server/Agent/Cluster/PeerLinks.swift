@@ -68,14 +68,16 @@ final class PeerLinks: ClusterLink {
             let own = gate.identity
             guard state.isOpen, let cluster = own.cluster else { return }
             state.resolver.connectedPeers = gate.connectedPeers
-            let addresses = state.resolver.servers(of: StoreID(rawValue: cluster), besides: own.server)
-                .compactMap { server in
-                    ListenAddress(server.address).map {
-                        PeerAddress(
-                            server: server.number, store: server.store, host: $0.host, port: $0.port
-                        )
-                    }
+            let addresses = state.resolver.servers(
+                of: StoreID(rawValue: cluster), besides: own.server
+            )
+            .compactMap { server in
+                ListenAddress(server.address).map {
+                    PeerAddress(
+                        server: server.number, store: server.store, host: $0.host, port: $0.port
+                    )
                 }
+            }
             guard addresses != state.present else { return }
             state.present = addresses
             // Under the lock, so that the network gets changes in their order. It calls only the

@@ -16,7 +16,9 @@ extension ClusterAdmin {
     }
 
     /// Declares that a cluster, given by its id or name, is gone for good.
-    package func release(_ cluster: String, _ consent: OperatorConsent) async throws(Fault) -> BucketPlan {
+    package func release(_ cluster: String, _ consent: OperatorConsent) async throws(Fault)
+        -> BucketPlan
+    {
         let id = try await otherCluster(cluster)
         return try await changeBucket { node, done throws(Fault) in
             try node.folders.release(id, consent, then: done)

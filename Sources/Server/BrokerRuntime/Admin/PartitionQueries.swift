@@ -48,7 +48,8 @@ public struct PartitionQueries: Sendable {
             (0..<topic.partitionCount).map { RaftGroupID(topic: topic.topicID, partition: $0) }
         }
         let leaders = view.read { view in
-            Set(groups.compactMap { view.leader(of: $0)?.server }).intersection(view.reachableServers)
+            Set(groups.compactMap { view.leader(of: $0)?.server }).intersection(
+                view.reachableServers)
         }
         await view.awaitElections(of: groups, lost: await endedServers(among: leaders))
     }

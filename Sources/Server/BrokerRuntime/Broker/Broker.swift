@@ -133,7 +133,8 @@ public final class Broker: Sendable {
             store: store.id, membership: layout.hasPeers ? store.membership : nil)
         var controlSettings = settings.control(of: identity, layout: layout)
         if layout.hasPeers {
-            controlSettings.postponesGroupLogMoves = try GroupCoordinator.needsMove(in: store.directory)
+            controlSettings.postponesGroupLogMoves = try GroupCoordinator.needsMove(
+                in: store.directory)
         }
         controlSettings.bucket = remote == nil ? nil : settings.points
         let control = ControlPlane()

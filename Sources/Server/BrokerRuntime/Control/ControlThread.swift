@@ -123,7 +123,8 @@ final class ControlThread: @unchecked Sendable {
         case .replicas(let command): parts.replicas.perform(command)
         case .topicsChanged(let topics): parts.catalog.show(topics, from: parts.replicas)
         case .askReplicas(let request, let ticket):
-            parts.replicas.request(request) { [queue] in queue.push(.input(.replicaResponse(ticket, $0)))
+            parts.replicas.request(request) { [queue] in
+                queue.push(.input(.replicaResponse(ticket, $0)))
             }
         case .metadata(let command): perform(command)
         case .call(let server, let kind, let payload, let timeout, let ticket):

@@ -117,7 +117,8 @@ final class BrokerShareHost: ShareHost, NodeHost {
     }
 
     func readLogs(
-        _ reads: [ShareLogRead], then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void
+        _ reads: [ShareLogRead],
+        then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void
     ) {
         if let results = router.read(
             reads, in: Reservation(in: router.memory.responses), mayBlock: false)

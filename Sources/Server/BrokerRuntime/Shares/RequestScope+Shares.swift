@@ -58,7 +58,9 @@ extension RequestScope {
     /// - Parameter isDismissal: Whether the server has ended it, so that the deliveries do not count.
     package func closeShares(of connection: UInt64, isDismissal: Bool) {
         broker.shares.thread.submit {
-            isDismissal ? $0.node.closeSessionsKeepingDeliveryCounts(of: connection) : $0.node.closeSessions(of: connection)
+            isDismissal
+                ? $0.node.closeSessionsKeepingDeliveryCounts(of: connection)
+                : $0.node.closeSessions(of: connection)
         }
     }
 

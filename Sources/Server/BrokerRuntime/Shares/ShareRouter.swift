@@ -50,7 +50,9 @@ struct ShareRouter: Sendable {
     /// Performs reads; `nil` if they have to wait for memory, or for the disk without `mayBlock`.
     ///
     /// - Parameter archived: Woken once records have come from the bucket, if the reads are to wait for them.
-    func read(_ reads: [ShareLogRead], in memory: Reservation, mayBlock: Bool, archived: Waiter? = nil)
+    func read(
+        _ reads: [ShareLogRead], in memory: Reservation, mayBlock: Bool, archived: Waiter? = nil
+    )
         -> [Result<FetchedBatches, Fault>]?
     {
         var results: [Result<FetchedBatches, Fault>] = []

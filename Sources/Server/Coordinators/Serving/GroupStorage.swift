@@ -55,7 +55,8 @@ struct GroupStorage: Sendable {
 
     private func openFolder() throws(Fault) -> Partition {
         try replicas.openInternal(
-            ConsumerGroupsFolder.spec(of: replicas.identity), batchSizeMax: GroupsTopic.batchSizeMax)
+            ConsumerGroupsFolder.spec(of: replicas.identity), batchSizeMax: GroupsTopic.batchSizeMax
+        )
     }
 
     /// Asks a majority whether this server still leads the log in the coordinator's term.

@@ -88,7 +88,9 @@ extension Partition {
     ) async throws(Fault) -> Value {
         let log = LogID(group)
         let local = try await disk.readers.run {
-            Result { () throws(UnifiedLogError) in try body(UnifiedLog(snapshot, of: log, from: nil)) }
+            Result { () throws(UnifiedLogError) in
+                try body(UnifiedLog(snapshot, of: log, from: nil))
+            }
         }
         guard case .failure(.needsBucket) = local, let remote = disk.remote else {
             return try local.mapError(readFault).get()

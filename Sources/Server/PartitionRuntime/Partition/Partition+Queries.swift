@@ -72,7 +72,8 @@ extension Partition {
     /// Runs a query that decompresses batches; after a failure it runs again with the highest limit.
     package func inspect<Value: Sendable>(
         _ body:
-            @escaping @Sendable (UnifiedLog, _ inflatedSizeMax: Int) throws(UnifiedLogError) -> Value
+            @escaping @Sendable (UnifiedLog, _ inflatedSizeMax: Int) throws(UnifiedLogError) ->
+            Value
     ) async throws(Fault) -> Value {
         try await inspect(snapshot(), body)
     }
@@ -117,6 +118,7 @@ extension Partition {
     public func endOffset(
         ofTerm term: Term
     ) async throws(Fault) -> (term: Term, offset: Offset) {
-        try await query(snapshot()) { log throws(UnifiedLogError) in try log.endOffset(ofTerm: term) }
+        try await query(snapshot()) { log throws(UnifiedLogError) in try log.endOffset(ofTerm: term)
+        }
     }
 }

@@ -30,7 +30,8 @@ extension LogThread.Handover {
             if spec.folder != nil { reportRecovery(of: replica.log, in: partition) }
             return Self(
                 log: PartitionReplica(
-                    partition: partition, replica: replica, spec: spec, replacesEarlierReplica: false))
+                    partition: partition, replica: replica, spec: spec,
+                    replacesEarlierReplica: false))
         }
     }
 

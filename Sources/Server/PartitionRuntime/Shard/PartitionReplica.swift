@@ -99,7 +99,9 @@ final class PartitionReplica: ShardReplica {
     }
 
     private func askCoordinators() {
-        guard let questions = admissions?.takeCoordinatorRequests(), !questions.isEmpty else { return }
+        guard let questions = admissions?.takeCoordinatorRequests(), !questions.isEmpty else {
+            return
+        }
         partition.shard.hooks.callCoordinators(questions) { [partition] call, reply in
             partition.shard.submit(.admitted(partition, call, reply))
         }
@@ -108,7 +110,8 @@ final class PartitionReplica: ShardReplica {
     /// Takes a coordinator's reply to a question about waiting batches.
     func note(_ reply: TransactionReply, to call: TransactionCall) {
         refuse(
-            admissions?.handle(reply, to: call) ?? [], Fault(reply.error ?? .unavailable, of: call.id)
+            admissions?.handle(reply, to: call) ?? [],
+            Fault(reply.error ?? .unavailable, of: call.id)
         )
     }
 

@@ -31,7 +31,8 @@ final class GroupPort {
         process.control.request("enable groups") { node, done throws(Fault) in
             done(
                 .success(
-                    try node.groups.enableProtocol("the protocol", level: ClusterState.consumerGroupsLevel))
+                    try node.groups.enableProtocol(
+                        "the protocol", level: ClusterState.consumerGroupsLevel))
             )
         } reply: { [self] (result: Result<Void, Fault>) in
             if case .success = result { isEnabled = true }

@@ -342,7 +342,8 @@ final class MirrorLedger {
             let isPassed = offsets.contains {
                 $0.location.topic == replica.group.topic.number
                     && $0.location.partition == replica.group.partition
-                    && $0.committed.importRound != nil && $0.committed.offset.rawValue > entry.offset
+                    && $0.committed.importRound != nil
+                    && $0.committed.offset.rawValue > entry.offset
             }
             guard isPassed else { continue }
             throw Convergence.Difference(

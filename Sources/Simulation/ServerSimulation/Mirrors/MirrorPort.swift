@@ -31,7 +31,8 @@ final class MirrorPort: MirrorHost, SimulatedNodeHost {
         source.fetchBytes = process.random.pick([200, 1 << 20])
         // A cluster that was restored from this one lacks the source.
         if process.world.mirror != nil { settings.sources = [SimulatedSource.name: source] }
-        node = MirrorNode(self, settings: settings, ownServer: process.number, hasPeers: process.hasPeers)
+        node = MirrorNode(
+            self, settings: settings, ownServer: process.number, hasPeers: process.hasPeers)
     }
 
     /// Passes the node to a step in a later turn.
@@ -103,7 +104,9 @@ final class MirrorPort: MirrorHost, SimulatedNodeHost {
         process.world.mirror?.brokers.send(request, then: thread.returning(completion))
     }
 
-    func performOnLogs(_ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>) {
+    func performOnLogs(
+        _ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>
+    ) {
         process.shards.ask(
             .mirror(steps), then: thread.returning { completion($0.map(\.mirrored)) })
     }

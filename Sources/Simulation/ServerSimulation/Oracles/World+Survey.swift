@@ -8,7 +8,8 @@ extension World {
     func survey() -> ClusterSurvey? {
         guard let asker = running.first, let view = asker.control.node?.view else { return nil }
         var survey = ClusterSurvey(
-            asker: asker.number, cluster: view.state, connected: Set(view.reachableServers + [view.localServer]),
+            asker: asker.number, cluster: view.state,
+            connected: Set(view.reachableServers + [view.localServer]),
             answers: [:])
         for process in running where survey.connected.contains(process.number) {
             survey.answers[process.number] = .init(process.report(process.shards.leaderships))

@@ -176,7 +176,8 @@ struct RestoreCheck {
             timeline.fail(
                 "the committed offset \(commit.offset) of \(commit.group) is not restored")
         }
-        guard point.rows.allSatisfy({ $0.coverage == .complete(upTo: point.time) || !$0.isTiered }) else { return }
+        guard point.rows.allSatisfy({ $0.coverage == .complete(upTo: point.time) || !$0.isTiered })
+        else { return }
         for serial in restored.values.flatMap(\.values).sorted().map(
             UInt64.init(truncatingIfNeeded:))
         {

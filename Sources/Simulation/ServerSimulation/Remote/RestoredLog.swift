@@ -25,8 +25,10 @@ struct RestoredLog {
     private let committed: [Record]
 
     /// - Parameter heirs: The clusters through which the point has come.
-    init(_ records: [Offset: Record], of row: RestorePointRow, from source: World, through heirs: [World])
-    {
+    init(
+        _ records: [Offset: Record], of row: RestorePointRow, from source: World,
+        through heirs: [World]
+    ) {
         let (group, end) = (row.log.group, row.end)
         let written = source.compactions.writtenRecords(of: group)
         let plain = written.filter { !source.transactions.has($1.record.origin.serial) }

@@ -151,7 +151,8 @@ final class ControlThread {
 
     private func perform(_ output: ControlOutput) {
         switch output {
-        case .view(.relayedLeaders(let led)): if !led.isEmpty { process.timeline.mark(.leaderRelayed) }
+        case .view(.relayedLeaders(let led)):
+            if !led.isEmpty { process.timeline.mark(.leaderRelayed) }
         case .view(.state(let state)):
             process.clocks.hasOthers = state.servers.count > 1
             if !state.mirrors.isEmpty { process.mirrors?.submit { _ in } }

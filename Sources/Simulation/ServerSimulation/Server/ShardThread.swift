@@ -82,7 +82,8 @@ final class ShardThread {
             in: process.directory, record: records[spec.group], now: process.time.wall,
             seed: process.random.next())
         let callers = ReplicaCallers(
-            partition: .init(of: spec, in: world), replica: replica, spec: spec, replacesEarlierReplica: false
+            partition: .init(of: spec, in: world), replica: replica, spec: spec,
+            replacesEarlierReplica: false
         )
         submit { $0.adopt(callers) }
         return replica
@@ -175,7 +176,8 @@ final class ShardThread {
     private func appendQueued(of callers: ReplicaCallers, to loop: Loop) {
         guard callers.replica.callers != nil else { return }
         callers.appendQueued(to: loop.node)
-        process.transactions.send(callers.admissions.takeCoordinatorRequests()) { [self] call, reply in
+        process.transactions.send(callers.admissions.takeCoordinatorRequests()) {
+            [self] call, reply in
             submit { [self] loop in
                 for append in callers.admissions.handle(reply, to: call) {
                     append.completion(.failure(Fault(reply.error ?? .unavailable, of: call.id)))
@@ -295,7 +297,8 @@ final class ShardThread {
                 }
             case .run(let job, _): begin(job)
             // A real server only logs the failure too.
-            case .markIncomplete(let callers): try? callers.spec.markIncomplete(in: process.directory)
+            case .markIncomplete(let callers):
+                try? callers.spec.markIncomplete(in: process.directory)
             case .reply(let reply): reply()
             case .event(let readers, let event): probe.check(event, of: readers)
             }

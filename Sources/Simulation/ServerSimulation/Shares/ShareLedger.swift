@@ -144,7 +144,8 @@ final class ShareLedger {
     func end(_ call: Call, _ response: ShareResponse, epochs: [GroupPartition: UInt64]) {
         if response.error == .sessionLimitReached { call.session.isOpen = false }
         for (outcome, lock) in call.outcomes {
-            let error = response.error ?? response.partitions[outcome.partition]?.acknowledgementError
+            let error =
+                response.error ?? response.partitions[outcome.partition]?.acknowledgementError
             let name = "offset \(outcome.offset) of \(outcome.partition.name)"
             timeline.trace("\(outcome.kind) \(name): \(error.map { "\($0)" } ?? "confirmed")")
             switch (error, lock, outcome.kind) {

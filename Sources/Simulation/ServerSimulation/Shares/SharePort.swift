@@ -157,7 +157,8 @@ final class SharePort: ShareHost, SimulatedNodeHost {
     }
 
     func readLogs(
-        _ reads: [ShareLogRead], then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void
+        _ reads: [ShareLogRead],
+        then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void
     ) {
         let results = reads.map { read in
             inspect(read.partition) { log throws(UnifiedLogError) in
@@ -213,7 +214,8 @@ final class SharePort: ShareHost, SimulatedNodeHost {
         process.after(0) { [self] in
             guard !hasEnded else { return }
             let epoch = epochs[letters.key.partition] ?? 0
-            callLimiter.run(for: .deadLetters(topic: letters.deadLetterTopic), then: completion) { [self] finish in
+            callLimiter.run(for: .deadLetters(topic: letters.deadLetterTopic), then: completion) {
+                [self] finish in
                 append(letters, epoch: epoch, then: thread.returning(finish))
             }
         }

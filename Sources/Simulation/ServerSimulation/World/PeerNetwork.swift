@@ -120,7 +120,9 @@ final class PeerNetwork {
     }
 
     /// Whether a server accepts another one, which is told to stop after a final refusal.
-    private func accepts(_ judge: ServerProcess, _ other: ServerProcess, as peer: PeerValidator.Peer)
+    private func accepts(
+        _ judge: ServerProcess, _ other: ServerProcess, as peer: PeerValidator.Peer
+    )
         -> Bool
     {
         guard let refusal = judge.policy.refusal(of: peer, at: judge.time.milliseconds) else {

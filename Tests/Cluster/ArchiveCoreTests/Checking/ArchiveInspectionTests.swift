@@ -245,7 +245,9 @@ struct ArchiveInspectionTests {
         try harness.archive().requireObjects(for: offsets)
         remove(suffix, from: harness)
         #expect(
-            #expect(throws: BucketError.self) { try harness.archive().requireObjects(for: offsets) }?.isLoss
+            #expect(throws: BucketError.self) {
+                try harness.archive().requireObjects(for: offsets)
+            }?.isLoss
                 == true)
     }
 

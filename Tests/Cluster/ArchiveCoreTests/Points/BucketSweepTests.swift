@@ -54,7 +54,9 @@ struct BucketSweepTests {
         let heirs = try sweep.expirePoints(in: bucket)
         guard heirs.isEmpty else { return heirs }
         try sweep.readPoints(in: bucket)
-        for log in try sweep.logs(in: bucket) { _ = try sweep.deleteUnreferencedObjects(of: log, in: bucket) }
+        for log in try sweep.logs(in: bucket) {
+            _ = try sweep.deleteUnreferencedObjects(of: log, in: bucket)
+        }
         return []
     }
 

@@ -43,7 +43,9 @@ struct ClusterFolderTests {
     func yielding() throws {
         #expect(try !folder.isInactive(sinceClaimBy: owner))
         try folder.add(.init(owner: owner, lastNumber: 4))
-        #expect(try folder.isInactive(sinceClaimBy: owner) && !folder.isInactive(sinceClaimBy: StoreID(rawValue: 0xbb)))
+        #expect(
+            try folder.isInactive(sinceClaimBy: owner)
+                && !folder.isInactive(sinceClaimBy: StoreID(rawValue: 0xbb)))
         try writePoint(5)
         #expect(try !folder.isInactive(sinceClaimBy: owner))
         try folder.add(.init(owner: owner, lastNumber: 5))

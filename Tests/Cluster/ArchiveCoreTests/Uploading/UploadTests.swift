@@ -70,8 +70,9 @@ struct UploadTests {
             return try part.read(from: bucket)
         }
 
-        func metadata<Value: ObjectMetadata>(_ part: ObjectPart) throws(BucketError) -> Value
-        { try part.decode(block(part)) }
+        func metadata<Value: ObjectMetadata>(_ part: ObjectPart) throws(BucketError) -> Value {
+            try part.decode(block(part))
+        }
         func prefetchBlockCount(in key: String) -> Int { 0 }
         func prefetch(blocks: [ObjectPart]) {}
         func prefetch<Value: ObjectMetadata>(metadata part: ObjectPart) -> Value? { nil }

@@ -57,7 +57,8 @@ struct UnopenedLogSearchTests {
         search.search([.metadata], on: [1, 2], besides: [.metadata: open]) { result = $0 }
         for case .call(2, let kind, let payload, _, let ticket) in context.outputs {
             handlers.answer(kind.rawValue, payload, from: PeerCaller()) { response in
-                context.deliverResponse(.peerResponse(ticket, fault.map { .failure($0) } ?? response))
+                context.deliverResponse(
+                    .peerResponse(ticket, fault.map { .failure($0) } ?? response))
             }
         }
         let findings = try #require(result).get()

@@ -72,7 +72,8 @@ final class StandaloneServer {
     }
 
     func setControlling(_ isControlling: Bool) {
-        inputs.append(.observed(.report(.metadataLeadership(isControlling ? (Term(1), .zero) : nil))))
+        inputs.append(
+            .observed(.report(.metadataLeadership(isControlling ? (Term(1), .zero) : nil))))
         settle()
     }
 
@@ -137,7 +138,8 @@ final class StandaloneServer {
             node.answer(kind: kind.rawValue, payload: payload, from: PeerCaller()) { [weak self] in
                 self?.inputs.append(.peerResponse(ticket, $0))
             }
-        case .askReplicas(_, let ticket): inputs.append(.replicaResponse(ticket, .success(HostResponse())))
+        case .askReplicas(_, let ticket):
+            inputs.append(.replicaResponse(ticket, .success(HostResponse())))
         case .bucket where tasksBeforeHold == 0:
             tasksBeforeHold = nil
             heldTask = output

@@ -34,9 +34,12 @@ struct PeerBytesTests {
     @Test("each kind of call between control planes keeps its number on the wire")
     func kinds() {
         let kinds: [PeerCallKind] = [
-            AdmitCall.kind, CommitEventCall.kind, StatusReportCall.kind, TransferLeadershipCall.kind, AwaitMetadataCall.kind,
-            ListReplicasCall.kind, RestoreQuorumCall.kind, CommittedOffsetCall.kind, TopicDefaultsCall.kind,
-            UnreachableLeadersCall.kind, ShutdownPhaseCall.kind, StopPermitCall.kind, UnopenedLogsCall.kind,
+            AdmitCall.kind, CommitEventCall.kind, StatusReportCall.kind,
+            TransferLeadershipCall.kind, AwaitMetadataCall.kind,
+            ListReplicasCall.kind, RestoreQuorumCall.kind, CommittedOffsetCall.kind,
+            TopicDefaultsCall.kind,
+            UnreachableLeadersCall.kind, ShutdownPhaseCall.kind, StopPermitCall.kind,
+            UnopenedLogsCall.kind,
             RestorePointRowsCall.kind,
         ]
         #expect(kinds.map(\.rawValue) == [1, 2, 3, 4, 5, 9, 10, 16, 17, 19, 22, 23, 24, 28])
@@ -62,7 +65,9 @@ struct PeerBytesTests {
 
     @Test("the call that asks a server which log directories have files keeps its wire format")
     func files() {
-        let logs = [false, true].map { UnopenedLog(group: group, assignment: 2, isFromBeforeRebuild: $0) }
+        let logs = [false, true].map {
+            UnopenedLog(group: group, assignment: 2, isFromBeforeRebuild: $0)
+        }
         check(UnopenedLogsCall(logs: logs), "\(narrowGroup) 00000002 00 \(narrowGroup) 00000002 01")
     }
 
@@ -71,7 +76,9 @@ struct PeerBytesTests {
         let log = LogID(topic: TopicID(high: 1, low: .max), partition: 7)
         check(RestorePointRowsCall(round: 2, logs: [log]), "0000000000000002 \(narrowGroup)")
         check(
-            RestorePointRowsCall.Response(rows: [RestorePointRow(log: log, state: nil, term: Term(3))]),
+            RestorePointRowsCall.Response(rows: [
+                RestorePointRow(log: log, state: nil, term: Term(3))
+            ]),
             "\(narrowGroup) 0000000000000003 0000000000000000 ffffffffffffffff 0000000000000000 00"
         )
     }
@@ -193,7 +200,9 @@ struct PeerBytesTests {
         troubled.deadLetterFailures = [.init(group: "g", reason: "missing")]
         #expect(ServerReport(troubled.encoded) == troubled)
         for bytes in golden.truncations + golden.corruptions {
-            guard let encoded = StatusReportCall.Response(decoding: bytes)?.encoded else { continue }
+            guard let encoded = StatusReportCall.Response(decoding: bytes)?.encoded else {
+                continue
+            }
             #expect(StatusReportCall.Response(decoding: encoded)?.encoded == encoded)
         }
     }
@@ -273,7 +282,9 @@ struct PeerBytesTests {
             \(wideGroup) 0000000000000009 0000000000000002 00000000000003ec
             0000000000000001 0000000000000003 ffffffffffffffff
             """)
-        #expect(RestoreQuorumCall(decoding: RestoreQuorumCall(restorations: [order]).encoded)?.restorations == [order])
+        #expect(
+            RestoreQuorumCall(decoding: RestoreQuorumCall(restorations: [order]).encoded)?
+                .restorations == [order])
         check(RestoreQuorumCall.Response(), "")
     }
 
@@ -330,7 +341,8 @@ struct PeerBytesTests {
             // Only an explicit 0 means a full disk.
             for bytes in golden.truncations where kind != 2 {
                 #expect(
-                    PeerNotification(kind: kind, payload: bytes).map { $0.encoded.payload == bytes } ?? true
+                    PeerNotification(kind: kind, payload: bytes).map { $0.encoded.payload == bytes }
+                        ?? true
                 )
             }
             for bytes in golden.corruptions {

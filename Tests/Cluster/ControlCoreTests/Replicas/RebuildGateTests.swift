@@ -54,7 +54,9 @@ struct RebuildGateTests {
                 state.apply(.server(.admit(store: store, name: "s\(other)", silent: nil)))
             }
             context.updateView(.state(state))
-            for other in UInt32(1)...3 where other != number { context.updateView(.connected(other)) }
+            for other in UInt32(1)...3 where other != number {
+                context.updateView(.connected(other))
+            }
         }
 
         /// Reports the damage once a second; returns the first command to the replica, and its
@@ -68,7 +70,8 @@ struct RebuildGateTests {
                 ])
                 for case .call(let server, _, _, _, let ticket) in context.outputs
                 where !silent.contains(server) {
-                    context.deliverResponse(.peerResponse(ticket, .success(report(of: server).encoded)))
+                    context.deliverResponse(
+                        .peerResponse(ticket, .success(report(of: server).encoded)))
                 }
                 for case .call(1, .stopPermit, _, _, let ticket) in context.outputs {
                     let response = permits.map { StopPermitCall.Response(permits: $0).encoded }

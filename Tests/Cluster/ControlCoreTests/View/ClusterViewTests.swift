@@ -45,7 +45,9 @@ struct ClusterViewTests {
         var cluster = state
         cluster.apply(.topicCreated(id: group.topic, name: "logs", partitionCount: 1, settings: []))
         cluster.apply(.topicDeleted(id: group.topic))
-        let view = view(after: .state(cluster), .groupsDeleted([group]), .notification(.leader(note(2)), from: 2))
+        let view = view(
+            after: .state(cluster), .groupsDeleted([group]),
+            .notification(.leader(note(2)), from: 2))
         #expect(view.leader(of: group) == nil)
         #expect(view.inSync(of: group) == nil)
     }
@@ -53,13 +55,15 @@ struct ClusterViewTests {
     @Test("a server ignores a leader's announcement if it already knows a leader of a later term")
     func earlierTerm() {
         let view = view(
-            after: .notification(.leader(note(3, inSync: [3])), from: 3), .notification(.leader(note(2)), from: 2))
+            after: .notification(.leader(note(3, inSync: [3])), from: 3),
+            .notification(.leader(note(2)), from: 2))
         #expect(view.leader(of: group) == ClusterView.Leader(server: 3, term: Term(3)))
         #expect(view.inSync(of: group) == [3])
     }
 
     @Test(
-        "a server accepts the leader that a new replica reports, despite a removed one's later term")
+        "a server accepts the leader that a new replica reports, despite a removed one's later term"
+    )
     func returningReplica() {
         var cluster = state
         let replicas = [ReplicaSet(voters: [2, 1, 3])]
@@ -98,7 +102,9 @@ struct ClusterViewTests {
         "a server's unreachable time counts from its first disconnect, and ends when it reconnects")
     func silence() {
         var view = view(at: 5)
-        #expect(view.disconnectedTime(of: 1, at: 10) == nil && view.disconnectedTime(of: 2, at: 10) == nil)
+        #expect(
+            view.disconnectedTime(of: 1, at: 10) == nil
+                && view.disconnectedTime(of: 2, at: 10) == nil)
         #expect(view.disconnectedTime(of: 4, at: 10) == 5, "server 4 has never connected")
         view.apply(.disconnected(2), at: 10)
         view.apply(.disconnected(2), at: 30)
@@ -112,7 +118,10 @@ struct ClusterViewTests {
         #expect(view().leaderPolicy == LeaderPolicy(eligible: [1, 2, 3], isMoving: false))
         #expect(view(after: .disconnected(3)).leaderPolicy.eligible == [1, 2])
         #expect(view(after: .report(.diskIsFull(true))).leaderPolicy.eligible == [2, 3])
-        #expect(view(after: .notification(.diskState(isFull: true), from: 2)).leaderPolicy.eligible == [1, 3])
+        #expect(
+            view(after: .notification(.diskState(isFull: true), from: 2)).leaderPolicy.eligible == [
+                1, 3,
+            ])
         var cluster = state
         cluster.apply(.server(.setMode(2, .maintenance)))
         #expect(view(after: .state(cluster)).leaderPolicy.eligible == [1, 3])

@@ -39,7 +39,9 @@ struct ReplicaCleanerTests {
             while let step = cleaner.nextStep() { cleaner.end(step, step.run()) }
             cluster.run(seconds: 1)
         }
-        return cluster.take(from: 1) { if case .compactionPlanned(let pass) = $0 { pass } else { nil } }
+        return cluster.take(from: 1) {
+            if case .compactionPlanned(let pass) = $0 { pass } else { nil }
+        }
     }
 
     @Test("a planned compaction starts only after the topic's settings are confirmed as current")

@@ -20,7 +20,11 @@ struct ReplicaHostTests {
     private func settled(_ cluster: HostCluster, at server: UInt32) -> Set<UInt32> {
         Set(
             cluster.take(from: server) {
-                if case .reassignmentsCompleted(let groups) = $0 { groups.first?.assignment } else { nil }
+                if case .reassignmentsCompleted(let groups) = $0 {
+                    groups.first?.assignment
+                } else {
+                    nil
+                }
             })
     }
 
@@ -51,7 +55,8 @@ struct ReplicaHostTests {
         let cluster = try HostCluster()
         cluster[3].perform(.refuseServers([1, 2]))
         cluster.run(seconds: 3)
-        cluster.perform(.setTarget(RaftGroupTarget(members: members([1, 3]), assignment: 2), of: group))
+        cluster.perform(
+            .setTarget(RaftGroupTarget(members: members([1, 3]), assignment: 2), of: group))
         cluster.run(seconds: 5)
         #expect(cluster.leaders == [1])
         #expect(cluster.replica(1).raft.configuration == members([1, 2, 3]))
@@ -65,7 +70,8 @@ struct ReplicaHostTests {
     func outdatedGoal() throws {
         let cluster = try HostCluster()
         cluster.confirmsTargets = false
-        cluster.perform(.setTarget(RaftGroupTarget(members: members([1, 2]), assignment: 2), of: group))
+        cluster.perform(
+            .setTarget(RaftGroupTarget(members: members([1, 2]), assignment: 2), of: group))
         cluster.run(seconds: 3)
         let earlier = cluster.take(from: 1) {
             if case .targetsUnconfirmed(let targets) = $0 { targets } else { nil }
@@ -92,7 +98,8 @@ struct ReplicaHostTests {
         }
         cluster.run(seconds: 5)
         #expect(reported() == [[1, 2, 3]])
-        cluster.perform(.setTarget(RaftGroupTarget(members: members([1, 2]), assignment: 2), of: group))
+        cluster.perform(
+            .setTarget(RaftGroupTarget(members: members([1, 2]), assignment: 2), of: group))
         cluster.run(seconds: 10)
         #expect(reported() == [[1, 2]])
     }
@@ -109,7 +116,8 @@ struct ReplicaHostTests {
         #expect(replica.syncing == .never)
         // Server 2 never answers, so it stays a learner.
         cluster[2].perform(.refuseServers([1]))
-        cluster.perform(.setTarget(RaftGroupTarget(members: members([1, 2]), assignment: 2), of: group))
+        cluster.perform(
+            .setTarget(RaftGroupTarget(members: members([1, 2]), assignment: 2), of: group))
         cluster.run(seconds: 3)
         #expect(replica.syncing == .always)
         #expect(replica.raft.configuration.learners == [HostCluster.id(2)])
@@ -122,7 +130,8 @@ struct ReplicaHostTests {
         cluster.run(seconds: 3)
         #expect(replica.syncing == .always)
 
-        cluster.perform(.setTarget(RaftGroupTarget(members: members([1]), assignment: 3), of: group))
+        cluster.perform(
+            .setTarget(RaftGroupTarget(members: members([1]), assignment: 3), of: group))
         cluster.run(seconds: 5)
         cluster.perform(.setTarget(RaftGroupTarget(), of: group))
         cluster.run(seconds: 2)

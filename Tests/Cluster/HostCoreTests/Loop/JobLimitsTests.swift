@@ -12,8 +12,10 @@ struct JobLimitsTests {
         let spec = try HostCluster().stores[0].spec
         let folder = try #require(spec.folder)
         var jobs = JobLimits()
-        let starts = [ShardJob.removeFolder(folder), .removeFolder(folder), .removeDamagedLog(spec)]
-            .map { jobs.add($0) }
+        let starts = [
+            ShardJob.removeFolder(folder), .removeFolder(folder), .removeDamagedLog(spec),
+        ]
+        .map { jobs.add($0) }
         #expect(starts == [true, true, false])
         #expect(jobs.isChangingFiles(of: spec.group) && jobs.hasRoom(for: .reopening))
         guard case .removeDamagedLog? = jobs.end(.removeFolder(folder)) else {

@@ -40,7 +40,9 @@ struct StopPermitsTests {
         let servers = order.map { UInt32($0) }
         let cluster = try cluster(unsound: servers)
         let permits = try servers.map { try ask(1, for: $0, in: cluster) }
-        for (server, permit) in zip(servers, permits) { cluster[server].perform(.stopForRebuild(permit)) }
+        for (server, permit) in zip(servers, permits) {
+            cluster[server].perform(.stopForRebuild(permit))
+        }
         cluster.run(seconds: 30)
         #expect(stopped(in: cluster) == [servers[0]])
         let leader = try #require(cluster.leaders.first)

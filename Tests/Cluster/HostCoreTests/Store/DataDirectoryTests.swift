@@ -126,7 +126,8 @@ struct DataDirectoryTests {
             #expect(DamagedStore(again).isCause(of: fault))
             guard isComplete else { continue }
             #expect(again.storeID == DamagedStore(directory).successor.storeID)
-            #expect(try disk.list(DamagedStore(directory).damagedFilesPath) == ["meta", "partitions"])
+            #expect(
+                try disk.list(DamagedStore(directory).damagedFilesPath) == ["meta", "partitions"])
             return
         }
     }

@@ -16,7 +16,8 @@ struct TopicDefaultsFileTests {
         let defaults = try #require(TopicDefaultsFile(lines: golden)?.defaults)
         #expect(defaults.settings.cleanupPolicy == .neither && defaults.partitionCount == 3)
         #expect(
-            TopicDefaultsFile(lines: TopicDefaultsFile(defaults).lines.map { $0[...] })?.defaults == defaults)
+            TopicDefaultsFile(lines: TopicDefaultsFile(defaults).lines.map { $0[...] })?.defaults
+                == defaults)
         #expect(TopicDefaultsFile(nil).lines == ["cordwood-topic-defaults-1", "2799223555"])
     }
 
@@ -28,6 +29,7 @@ struct TopicDefaultsFileTests {
         var changed = golden
         shorter.remove(at: line)
         changed[line] += "0"
-        #expect(TopicDefaultsFile(lines: shorter) == nil && TopicDefaultsFile(lines: changed) == nil)
+        #expect(
+            TopicDefaultsFile(lines: shorter) == nil && TopicDefaultsFile(lines: changed) == nil)
     }
 }

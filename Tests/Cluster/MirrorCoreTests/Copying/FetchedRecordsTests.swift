@@ -37,7 +37,8 @@ struct FetchedRecordsTests {
 
     @Test("a fetched batch is rejected if the local log ends in the middle of that batch")
     func straddling() {
-        #expect(read(TestBatch(base: 9).bytes).rejection == .straddlesLogEnd(Offset(9)..<Offset(11)))
+        #expect(
+            read(TestBatch(base: 9).bytes).rejection == .straddlesLogEnd(Offset(9)..<Offset(11)))
     }
 
     @Test("a mirror copies empty batches and unknown control batches as gaps in the offsets")
@@ -59,7 +60,8 @@ struct FetchedRecordsTests {
     func compacted() {
         for batch in [TestBatch(base: 13), TestBatch(base: 12, count: 1)] {
             #expect(
-                read(first + batch.bytes, allowsCompaction: false).rejection == .compacted(Offset(12)))
+                read(first + batch.bytes, allowsCompaction: false).rejection
+                    == .compacted(Offset(12)))
             #expect(read(first + batch.bytes).batches.count == 2)
         }
     }

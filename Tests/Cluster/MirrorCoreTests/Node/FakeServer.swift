@@ -113,7 +113,9 @@ final class FakeServer: MirrorHost {
         }
     }
 
-    func performOnLogs(_ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>) {
+    func performOnLogs(
+        _ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>
+    ) {
         let positions = steps.map { step in
             let count = step.append.map { append($0, to: step.group) }
             let (end, mark) = logs[step.group] ?? (.zero, nil)

@@ -31,7 +31,8 @@ struct MirrorCallsTests {
     @Test("each kind of call about mirrors keeps its number on the wire")
     func kinds() {
         let kinds = [
-            ProbeSourceCall.kind, MirrorReportCall.kind, RefreshMirrorCall.kind, ImportOffsetsCall.kind,
+            ProbeSourceCall.kind, MirrorReportCall.kind, RefreshMirrorCall.kind,
+            ImportOffsetsCall.kind,
             EndImportsCall.kind,
         ]
         #expect(kinds.map(\.rawValue) == [29, 30, 31, 32, 33] && kinds == MirrorNode.callKinds)
@@ -50,7 +51,9 @@ struct MirrorCallsTests {
             error: .groupSubscribedToTopic)
         let groups = [GroupOffsets(group: "g", entries: [entry])]
         let hex = "00000001 0001 67 00000001 \(idHex) 00000003 0000000000000004 0001 78 0056"
-        check(ImportOffsetsCall(groupsPartition: 5, round: 6, groups: groups), "05 0000000000000006 \(hex)")
+        check(
+            ImportOffsetsCall(groupsPartition: 5, round: 6, groups: groups),
+            "05 0000000000000006 \(hex)")
         check(ImportOffsetsCall.Response(groups: groups), hex)
         check(EndImportsCall(groupsPartition: 5, topic: id), "05 \(idHex)")
         check(EndImportsCall.Response(offsets: [7]), "00000001 0000000000000007")
@@ -66,7 +69,8 @@ struct MirrorCallsTests {
         let row = MirrorReport.PartitionProgress(
             group: RaftGroupID(topic: id, partition: 3), term: Term(4), logStartOffset: 5,
             lastStableOffset: 6,
-            highWatermark: 7, missedOffsets: 1..<2, sourceEnd: nil, lag: 9, isSealed: false, failure: "")
+            highWatermark: 7, missedOffsets: 1..<2, sourceEnd: nil, lag: 9, isSealed: false,
+            failure: "")
         check(
             MirrorReport(partitions: [row]),
             """
@@ -95,8 +99,10 @@ struct MirrorCallsTests {
         let row = MirrorReport.PartitionProgress(
             group: RaftGroupID(topic: id, partition: 3), term: Term(4), logStartOffset: 5,
             lastStableOffset: 6,
-            highWatermark: 7, missedOffsets: 1..<5, sourceEnd: 8, lag: 9, isSealed: true, failure: "f")
-        let finding = MirrorReport.MirrorFinding(mirror: "m", finding: .grownAfterPromotion(topic: "t", offsetCount: 10))
+            highWatermark: 7, missedOffsets: 1..<5, sourceEnd: 8, lag: 9, isSealed: true,
+            failure: "f")
+        let finding = MirrorReport.MirrorFinding(
+            mirror: "m", finding: .grownAfterPromotion(topic: "t", offsetCount: 10))
         check(
             MirrorReport(partitions: [row], findings: [finding]),
             """
@@ -120,7 +126,8 @@ struct MirrorCallsTests {
         ])
     func wireFormat(finding: MirrorReport.Finding, hex: String) {
         check(
-            MirrorReport(findings: [.init(mirror: "m", finding: finding)]), "00000000 00000001 \(hex)")
+            MirrorReport(findings: [.init(mirror: "m", finding: finding)]),
+            "00000000 00000001 \(hex)")
     }
 
     @Test("decoding a mirror report skips a finding of an unknown kind")

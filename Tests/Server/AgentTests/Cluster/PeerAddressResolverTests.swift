@@ -74,6 +74,8 @@ struct PeerAddressResolverTests {
         ])
         resolver.connectedPeers = [PeerServer(number: 4, store: 4, address: "four")]
         #expect(
-            resolver.servers(of: Self.cluster, besides: 1).map(\.address) == ["two", "four", "five"])
+            resolver.servers(of: Self.cluster, besides: 1).map(\.address) == [
+                "two", "four", "five",
+            ])
     }
 }

@@ -15,7 +15,8 @@ struct PeerValidatorTests {
     ) -> PeerValidator.Peer {
         PeerValidator.Peer(
             server: number, store: store, start: .init(incarnation: incarnation, mark: mark),
-            lineage: lineage.map { .init(incarnation: $0, mark: $0) }, name: number.map { "s\($0)" } ?? "new",
+            lineage: lineage.map { .init(incarnation: $0, mark: $0) },
+            name: number.map { "s\($0)" } ?? "new",
             address: "host-\(mark)")
     }
 
@@ -54,7 +55,8 @@ struct PeerValidatorTests {
     func strangers() {
         var validator = validator
         #expect(
-            validator.validate(server(1, store: 11))?.reason.contains("different data directory") == true)
+            validator.validate(server(1, store: 11))?.reason.contains("different data directory")
+                == true)
     }
 
     @Test("servers that were given up are refused, whatever else is known of them")
@@ -145,7 +147,8 @@ struct PeerValidatorTests {
         validator.connectionClosed(to: later)
         #expect(validator.connectedPeers.isEmpty)
         // A backup from before that start lacks its votes.
-        #expect(validator.validate(server(1, store: 10, incarnation: 6, mark: 7, lineage: [5])) != nil)
+        #expect(
+            validator.validate(server(1, store: 10, incarnation: 6, mark: 7, lineage: [5])) != nil)
     }
 
     @Test("a copy is reported, and told to stop once the server has outlived its start")
