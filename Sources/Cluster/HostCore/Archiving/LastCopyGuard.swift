@@ -13,12 +13,12 @@ internal import Replication
 ///
 /// Each replica evicts independently, so one replica may have segments that all other replicas
 /// lack. The leader lets a replica drop its segments only if a recent check has found all objects
-/// in the bucket. If objects are known to be lost, the leader instead waits until their
-/// records are uploaded again, put back or trimmed.
+/// in the bucket. If objects are known to be lost, the leader instead waits until their records are
+/// uploaded again or deleted, or until an operator puts the objects back.
 ///
 /// Availability takes priority in two cases. First, an unresponsive replica is replaced without a
-/// check. Second, a follower is reset by a Raft snapshot if the partition has lacked a majority
-/// without that follower for 5 s, or if the bucket does not respond.
+/// check. Second, a Raft snapshot may reset a follower if the bucket does not respond, or if for 5
+/// s the leader could not commit without that follower.
 final class LastCopyGuard {
     private enum State {
         /// A check of the log's objects in the bucket is queued or running.
@@ -30,9 +30,11 @@ final class LastCopyGuard {
     /// The most milliseconds for which a leader delays a Raft snapshot to wait for a check of the
     /// bucket.
     ///
-    /// The wait starts again whenever a check of any log on this shard succeeds.
+    /// The wait starts again whenever a check of any log on this shard succeeds, because that shows
+    /// that the bucket responds.
     private static let snapshotTimeout: Int64 = 15_000
-    /// The most milliseconds for which a leader delays a Raft snapshot that it needs to commit.
+    /// The most milliseconds for which a leader delays a Raft snapshot if it cannot commit entries
+    /// without the follower that needs the snapshot.
     private static let majorityTimeout: Int64 = 5000
     /// Milliseconds for which the result of a successful check is valid.
     private static let checkValidity: Int64 = 5000
@@ -44,7 +46,8 @@ final class LastCopyGuard {
 
     private let node: ReplicaNode
     private var states: [RaftGroupID: State] = [:]
-    /// When each leader first delayed a Raft snapshot that it needs to commit.
+    /// For each leader that cannot commit entries until it sends a Raft snapshot, when it first
+    /// delayed that snapshot.
     private var majorityWaits: [RaftGroupID: (term: Term, since: Int64)] = [:]
     /// The Raft groups whose objects wait to be checked in the bucket.
     private var due: [RaftGroupID] = []
@@ -98,9 +101,11 @@ final class LastCopyGuard {
         return node.now.milliseconds - max(since, lastSuccess ?? since) >= Self.snapshotTimeout
     }
 
-    /// Whether a leader that cannot commit without a Raft snapshot has delayed it long enough.
+    /// Whether a leader that cannot commit entries until it sends a Raft snapshot has delayed that
+    /// snapshot long enough.
     ///
-    /// Right after an election, the other followers may only not have responded yet.
+    /// The leader waits because it may not need the snapshot after all: right after an election,
+    /// the other followers may be healthy but have not responded yet.
     private func hasWaitedForMajority(_ leader: Replica) -> Bool {
         let now = node.now.milliseconds
         guard let wait = majorityWaits[leader.group], wait.term == leader.raft.term else {
@@ -120,8 +125,10 @@ final class LastCopyGuard {
         }
         if let loss = losses.byGroup[group] {
             states[group] = nil
-            // A replica that is behind may have unreadable records in a transaction that is still
-            // open there. It cannot upload them without the outcome, so it reports none.
+            // Refuse even if no replica has reported a copy of the lost records. A lagging replica
+            // may have them in a transaction that is still open in its log. It does not report
+            // these records, because it cannot upload them until it knows the transaction's
+            // outcome.
             return loss.keeper == nil && loss.unreadable == nil
         }
         switch states[group] {

@@ -18,8 +18,8 @@ package final class ReplicaArchiver {
     /// An upload whose step is running.
     private struct RunningUpload {
         let replica: Replica
-        /// The id of the controller's attempt to create a restore point, if one waits for the
-        /// upload.
+        /// The id of the controller's attempt to create a restore point, if such an attempt waits
+        /// for the upload.
         let round: UInt64?
         /// The log's lost objects, as the metadata log had recorded them when the upload began.
         let loss: ArchiveLoss?
@@ -59,15 +59,15 @@ package final class ReplicaArchiver {
     private var failures: [RaftGroupID: Failure] = [:]
     /// The Raft groups whose archives are checked for lost objects before their next upload.
     private var groupsToInspect: Set<RaftGroupID> = []
-    /// For each log with lost objects, the term in which this shard's leader finished uploading
-    /// their records again.
+    /// For each log with lost objects, the term in which its leader on this shard finished
+    /// uploading the lost records again.
     private var repairTerms: [RaftGroupID: Term] = [:]
     /// For each log with lost objects, the time at which a follower on this shard last uploaded the
     /// lost records.
     private var followerRepairTimes: [RaftGroupID: Int64] = [:]
     /// The archives with suspected losses that have yet to be reported to the control plane.
     private var suspects: [SuspectArchive] = []
-    /// The Raft groups whose logs had an upload due at the last tick; the most urgent is last.
+    /// The Raft groups whose logs had an upload due at the last tick, sorted by rising urgency.
     private var due: [RaftGroupID] = []
     /// The Raft groups that are committing the log entry that records a finished upload.
     ///

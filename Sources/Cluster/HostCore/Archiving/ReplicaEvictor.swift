@@ -15,7 +15,7 @@ package import Replication
 ///
 /// Invariant: a segment is evicted only after this replica has read the manifest and the footers of
 /// the segment's objects from the bucket. That check must have begun at most ``checkValidity``
-/// before the eviction.
+/// milliseconds before the eviction.
 package final class ReplicaEvictor {
     /// The reason for an eviction.
     private enum Cause {
@@ -82,8 +82,11 @@ package final class ReplicaEvictor {
         damagedStores[group] = nil
     }
 
-    /// Schedules the eviction of a damaged segment file; returns `false` unless all its entries are
-    /// safely archived.
+    /// Schedules the eviction of a damaged segment, so that its records are read from the bucket
+    /// instead.
+    ///
+    /// - Returns: Whether the eviction was scheduled. That requires all of the segment's entries to
+    ///   be safely archived.
     package func evict(store path: String, of group: RaftGroupID) -> Bool {
         guard bucket != nil, failures[group]?.error.isLoss != true,
             let replica = node.replica(of: group),

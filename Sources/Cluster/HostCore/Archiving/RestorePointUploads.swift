@@ -9,7 +9,7 @@ internal import Replication
 
 /// Tracks the uploads that the controller waits for while it creates a restore point.
 ///
-/// 1. The controller asks a log's leader for the log's row in the restore point.
+/// 1. The controller asks a log's leader for the row that describes the log in the restore point.
 /// 2. A majority confirms the leadership, and the high watermark becomes the upload's target.
 /// 3. Once the committed archive reaches the target, the leader returns the row.
 ///

@@ -32,7 +32,7 @@ extension StoreCheck {
 
     /// Recreates the lost files other than logs; ``StoredLog/repair(on:)`` recreates `groups/`.
     ///
-    /// - Parameter newID: A random id, used for the parts of the store's id that cannot be recovered.
+    /// - Parameter newID: A random id, used for the bits of the store id that cannot be recovered.
     /// - Returns: The paths of the new files.
     package func repair(newID: StoreID) throws(Fault) -> [String] {
         let lost = losses.map(\.name).filter { isRepairable($0) && $0 != DataDirectory.groupsName }

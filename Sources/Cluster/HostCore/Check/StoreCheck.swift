@@ -13,11 +13,11 @@ internal import Replication
 /// A starting server, `debug verify` and `debug repair` all use this check. It does not verify the
 /// records in the logs: log recovery and the replay of the write-ahead log do that.
 ///
-/// | claim | evidence |
+/// | what is checked | evidence |
 /// |---|---|
 /// | `hardstate` must exist | any log, since this journal of votes is created first |
 /// | `hardstate` is current | the elections in `meta/`, and the folders in `partitions/` |
-/// | `store.id` is right | the journal's records, with half of the id; in a cluster, `meta/` |
+/// | `store.id` is right | journal records, which hold half of the id; in a cluster, `meta/` |
 /// | `groups/` must exist | the journal's record for the consumer groups' log |
 package final class StoreCheck {
     /// A file or folder that is missing, damaged or out of date.
@@ -242,8 +242,8 @@ package final class StoreCheck {
 
     /// Throws if a missing, damaged or outdated file prevents the server's start.
     ///
-    /// A cluster member checks its identity against the metadata log later, using only committed
-    /// events.
+    /// For a cluster member, this method does not compare the server's identity with the metadata
+    /// log. The server does that later, with only the committed events.
     func requireStartableStore() throws(Fault) {
         try refuse(isMember ? unreadable : losses)
         // Refuse a journal from another data directory: with that journal, the server would treat
@@ -254,7 +254,7 @@ package final class StoreCheck {
 
     /// Throws if a standalone server has any missing, damaged or outdated file.
     ///
-    /// A cluster member rejoins its cluster instead.
+    /// Does nothing for a cluster member, which recovers from such damage by rejoining its cluster.
     func requireStandaloneStore() throws(Fault) {
         if !isMember, isAlone { try refuse(losses) }
     }

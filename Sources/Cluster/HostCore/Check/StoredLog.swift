@@ -20,8 +20,10 @@ package struct StoredLog: Sendable {
     var durableExtent = DurableExtent.none
     /// The part of a compacted log from which tombstones may have been purged.
     var purge = PurgeExtent.none
-    /// The index up to which the log must have the entries that were synced but not known to be
-    /// committed.
+    /// The index of the last entry that was synced but not known to be committed; zero if there is
+    /// no such entry.
+    ///
+    /// The log must have all entries up to this index.
     var syncedIndex = LogIndex.zero
     /// The index and term of the last entry that the journal records as synced.
     ///
@@ -98,7 +100,7 @@ package struct StoredLog: Sendable {
             directory: path, group: group, on: files, vouched: durableExtent)
         guard syncedIndex > durableExtent.index else { return report }
         // Some entries were synced but not known to be committed, and the journal has no offsets
-        // for them. If these entries are lost, replace them with a gap entry that covers no
+        // for them. If these entries are lost, replace them with a placeholder entry that covers no
         // offsets.
         var extent = durableExtent
         extent.index = syncedIndex

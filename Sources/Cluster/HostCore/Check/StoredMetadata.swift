@@ -11,8 +11,8 @@ package struct StoredMetadata: Sendable {
     private(set) var events: [ClusterEvent] = []
     /// The term of the latest leader election in the log.
     ///
-    /// A log from a release without a journal of votes records no election, so the term is Raft's
-    /// initial term.
+    /// It is zero for a log that was written by an early release without a journal of votes,
+    /// because such a log records no elections.
     private(set) var electedTerm = Term.zero
     /// The error of the first event that this release does not know.
     private(set) var unsupported: Fault?

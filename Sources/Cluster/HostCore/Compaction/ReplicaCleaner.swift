@@ -23,7 +23,7 @@ package final class ReplicaCleaner {
         case ready
         /// A step runs on another thread.
         case running
-        /// The compaction pass waits until its replica's log can go on.
+        /// The compaction pass waits for its replica's log.
         ///
         /// The log must apply the result of the last step, or check the pass against the confirmed
         /// topic settings.
@@ -71,7 +71,7 @@ package final class ReplicaCleaner {
     /// Whether this shard has, or waits for, the right to compact; only one shard of a server
     /// compacts at a time.
     private var wantsCleaningTurn = false
-    /// The Raft groups whose logs needed compaction at the last scan; the most urgent is last.
+    /// The Raft groups whose logs needed compaction at the last scan, sorted by rising urgency.
     private var due: [RaftGroupID] = []
     private var failures: [RaftGroupID: (error: LogError, time: Int64)] = [:]
     /// The time of the next scan for logs that need compaction; `nil` before the first scan.

@@ -33,8 +33,8 @@ package final class ReplicaDownloader {
     private let archiver: ReplicaArchiver
     private let repairs: ReplicaRepairs
     private var current: ActiveDownload?
-    /// The Raft groups whose replicas needed a download at the last tick; the next to download is
-    /// last.
+    /// The Raft groups whose replicas needed a download at the last tick, served from the end of
+    /// the array.
     private var due: [RaftGroupID] = []
     private var failures: [RaftGroupID: Failure] = [:]
     private var events: [(RaftGroupID, DownloadEvent)] = []
@@ -63,7 +63,7 @@ package final class ReplicaDownloader {
         return events
     }
 
-    /// Continues to turn off tiered storage for the logs whose settings ask for that, and finds the
+    /// Takes the next step for each log whose tiered storage is being turned off. Then finds the
     /// downloads that are due.
     func tick() {
         let replicas = node.sortedReplicas.filter {

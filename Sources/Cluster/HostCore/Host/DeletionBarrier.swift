@@ -10,8 +10,10 @@ internal import Replication
 package enum DeletionPermit: Sendable {
     /// Votes and folders may be deleted: the metadata events that remove the replicas are durable.
     case granted
-    /// Only folders may be deleted, to free space: the disk is full, so the metadata events that
-    /// remove the replicas may not be durable.
+    /// Folders may be deleted to free space, because the disk is full.
+    ///
+    /// The votes must stay, because the metadata events that remove the replicas may not be
+    /// durable.
     case forced
     /// Nothing may be deleted: the metadata events that remove the replicas cannot be made durable
     /// now.

@@ -119,8 +119,9 @@ final class RaftGroupReconciler {
     /// If the leader's target may be outdated, this method asks the control plane to confirm the
     /// target, and returns `false`.
     ///
-    /// A replica that has left the Raft group keeps its log until the reassignment is complete.
-    /// Another reassignment can bring that replica back.
+    /// Compaction needs the answer before it removes tombstones. A replica that has left the Raft
+    /// group keeps its log until the reassignment is complete. Another reassignment can bring that
+    /// replica back, and the replica would then miss the removed tombstones.
     func confirmNoReassignment(_ leader: Replica) -> Bool {
         // A standalone server has no targets, because its partitions are never reassigned.
         guard let target = targets[leader.group] else { return true }
@@ -144,8 +145,10 @@ final class RaftGroupReconciler {
         states[group]?.changeTracker.requestChecks()
     }
 
-    /// Takes the next step toward the target of each replica that may have changed, and returns
-    /// these replicas.
+    /// Checks each replica whose state or target may have changed, and moves its Raft group one
+    /// step toward the wanted members and leader.
+    ///
+    /// - Returns: The checked replicas.
     func tick(into reports: inout [ReplicaReport]) -> [Replica] {
         var active: [Replica] = []
         var settled: [CompletedReassignment] = []
@@ -232,8 +235,8 @@ final class RaftGroupReconciler {
 
     /// Whether a majority of the given voters is in sync and not about to stop.
     ///
-    /// Without such a majority, a change to these voters would stall the Raft group. The stall is
-    /// permanent if a voter needs a leader for its rebuild.
+    /// Without such a majority, making them the Raft group's voters would stall the group. The
+    /// stall is permanent if a voter needs a leader for its rebuild.
     private func canCommit(_ voters: [ReplicaID], _ leader: Replica) -> Bool {
         let inSync = (leader.raft.followers.filter(\.isInSync).map(\.id) + [leader.id])
             .filter { !permits.isHeld(by: $0, from: leader) }

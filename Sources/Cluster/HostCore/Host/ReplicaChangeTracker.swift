@@ -12,8 +12,8 @@ struct ReplicaChangeTracker {
 
     /// The number of times that a replica is checked after each change.
     ///
-    /// Two checks are needed, because the shard's thread compares the results of consecutive
-    /// checks.
+    /// Two checks are needed to find the followers that keep up with their leader. At each check,
+    /// the shard's thread compares their progress with the commit index of the previous check.
     private static let checksMax = 2
 
     /// Whether the replica needs another check even if nothing changes.

@@ -11,8 +11,8 @@ package import Replication
 package enum ReplicaCommand: Sendable {
     /// Open replicas; if a replica cannot be opened, calls to its partition fail.
     ///
-    /// - Parameter areNew: Whether the replicas have just been assigned, so that their folders are
-    ///   made together, with one sync.
+    /// - Parameter areNew: Whether the replicas have just been assigned to this server. If so,
+    ///   their folders are created together, with one sync.
     case open([ReplicaSpec], areNew: Bool)
     /// Close replicas permanently and forget their Raft votes; their files are not touched
     /// afterwards.
@@ -100,8 +100,8 @@ package enum HostRequest: Sendable {
     case permitStops([RaftGroupID], on: UInt32)
     /// Upload the committed entries of the logs that this server leads, for a restore point.
     ///
-    /// The controller repeats the request until the response has the restore point's row for each
-    /// log. `round` identifies the controller's attempt to create the restore point.
+    /// The controller repeats the request until each log is in ``HostResponse/restorePointRows``.
+    /// `round` identifies the controller's attempt to create the restore point.
     case archive([RaftGroupID], round: UInt64)
     /// Return, for each of these replicas, which records are on its disk and which are in the
     /// bucket.

@@ -48,7 +48,7 @@ package final class ReplicaHost {
     /// It is `nil` on a standalone server, which treats its whole metadata log as committed at each
     /// startup.
     private var barrier: DeletionBarrier?
-    /// The replica folders whose removal was not permitted yet, and must be retried.
+    /// The replica folders whose removal was not permitted, and must be tried again.
     private var withheldFolders: [ReplicaFolder] = []
     /// Whether the metadata log's voters must still be reported to the control plane, once that log
     /// is rebuilt.
@@ -112,14 +112,13 @@ package final class ReplicaHost {
         return withheldFolders
     }
 
-    /// Whether a sync is running that must end before the replicas of these Raft groups are
-    /// removed.
+    /// Whether the removal of these Raft groups' replicas must wait for a running sync.
     package func isSyncing(any groups: [RaftGroupID]) -> Bool {
         node.isSyncing || groups.contains { node.replica(of: $0)?.isSyncing == true }
     }
 
-    /// Whether a removed replica may be reopened: the write-ahead log holds none of its records any
-    /// more.
+    /// Whether a removed replica may be reopened, which requires that the write-ahead log no longer
+    /// holds any of the replica's records.
     package func mayReopen(_ spec: ReplicaSpec, in directory: DataDirectory) -> Bool {
         node.writeAheadLog?.holdsRecords(ofLogIn: spec.path(in: directory)) != true
     }
@@ -268,7 +267,7 @@ package final class ReplicaHost {
     /// Returns the requests that ask coordinators about long-running transactions; called once a
     /// second.
     ///
-    /// The caller need not pass the replies back.
+    /// The caller may ignore the replies.
     package func takeInquiries() -> [TransactionCall] {
         guard node.now.milliseconds >= inquiries.nextTime else { return [] }
         let open = node.sortedReplicas.filter(\.isReady).flatMap { replica in
@@ -410,7 +409,7 @@ extension ServerReport.Leadership {
 }
 
 extension ReplicaNode.Settings {
-    /// The cluster id that messages between replicas have for a standalone server.
+    /// The cluster id that a standalone server uses in replication messages.
     private static let standaloneCluster: UInt64 = 0
 
     /// Whether the server is a member of a cluster, rather than standalone.

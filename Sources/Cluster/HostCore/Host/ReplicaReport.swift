@@ -20,16 +20,17 @@ package enum ReplicaReport: Sendable {
     /// This server leads the metadata log, with this term and high watermark; `nil` when it stops
     /// leading.
     case metadataLeadership((term: Term, end: Offset)?)
-    /// The reassignments of these Raft groups are complete; the report is repeated until their
-    /// targets change.
+    /// The reassignments of these Raft groups are complete.
+    ///
+    /// The report is repeated until the control plane changes the groups' targets.
     case reassignmentsCompleted([CompletedReassignment])
     /// Leaders on this server ask the control plane whether the wanted members of their Raft groups
     /// are current.
     ///
     /// A leader needs this confirmation before it changes the members.
     case targetsUnconfirmed([UnconfirmedTarget])
-    /// Records have exceeded their retention, and are deleted once the settings are confirmed as
-    /// current.
+    /// Records have exceeded their retention. They are deleted once the control plane has confirmed
+    /// that the topic's settings are current.
     case expired([ExpiredRecords])
     /// A compaction pass is planned, and runs once the topic's settings are confirmed as current.
     case compactionPlanned(PlannedCompaction)

@@ -96,8 +96,8 @@ package struct TransactionalBatchGate<Batch: QueuedBatch> {
         }
         let header = unsafe BatchHeader(reading: batch.buffer.bytes)
         guard !replica.log.reusesSequence(header) else { return false }
-        // Update the term only if no batch is parked. Otherwise batches of an earlier Raft term may
-        // remain, and the new batch fails together with them.
+        // Update the term only if no batch is parked, because parked batches from an earlier Raft
+        // term must still be recognized as stale. The new batch then fails with them.
         if gate.isEmpty { term = replica.raft.term }
         let claim = Claim(
             id: id, producer: header.producer, participant: replica.group.participant, adds: adds)
@@ -111,7 +111,7 @@ package struct TransactionalBatchGate<Batch: QueuedBatch> {
 
     /// Removes and returns the requests to send to transaction coordinators.
     ///
-    /// The caller must pass back a reply to each request.
+    /// For each request, the caller must pass a reply to ``handle(_:to:)``.
     package mutating func takeCoordinatorRequests() -> [TransactionCall] { gate.takeQuestions() }
 
     /// Handles a transaction coordinator's reply, and returns the parked batches that the

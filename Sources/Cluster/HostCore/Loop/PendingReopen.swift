@@ -5,9 +5,9 @@ internal import Faults
 
 /// A partition whose log is closed, and the schedule for reopening it.
 ///
-/// A log may run out of disk space during a sync, or out of file descriptors or memory. The log
-/// then cannot tell which of its last writes are durable, so it closes as it would after an I/O
-/// error. But such a shortage is temporary, and reopening the log recovers all durable records.
+/// A log may run out of file descriptors or memory, or a sync may find the disk full. The log then
+/// cannot tell which of its last writes are durable, so it closes as it would after an I/O error.
+/// But such a shortage is temporary, and reopening the log recovers all durable records.
 struct PendingReopen<Handle> {
     /// When the next attempt to reopen the log may begin.
     enum Schedule {

@@ -19,7 +19,8 @@ package enum ShardCommand<Handle> {
     case configure([RaftGroupID], TopicSettings)
     /// A command for the ``ReplicaHost``; if it is urgent, it skips the queue.
     case host(HostCommand)
-    /// Make all records durable; ``ShardLoop/isFinished`` tells when that is done.
+    /// Refuse new records, and make all accepted records durable; ``ShardLoop/isFinished`` tells
+    /// when that is done.
     case stop
 }
 

@@ -18,8 +18,8 @@ package enum ShardJob: Sendable {
     case clean(CleaningStep)
     /// Upload part of a log; runs on the upload threads, since it may wait for the bucket.
     case upload(UploadStep)
-    /// Verify a log's objects in the bucket; runs on separate threads, so that it does not queue
-    /// behind uploads.
+    /// Verify a log's objects in the bucket; does not run on the upload threads, so that it does
+    /// not queue behind uploads.
     case checkArchive(ArchiveCheck)
     /// Download part of an evicted segment; runs on the upload threads, and only writes to a file
     /// that is already open.

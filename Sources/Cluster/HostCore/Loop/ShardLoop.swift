@@ -8,8 +8,8 @@ package import Faults
 internal import RaftCore
 package import Replication
 
-/// The state machine of one log shard, which sequences commands, the removal and reopening of
-/// replicas, and shutdown.
+/// The state machine of one log shard, which decides when commands run, when replicas are removed
+/// or reopened, and how the shard shuts down.
 ///
 /// ```
 /// running ─stop─▶ stopping ─endTurn─▶ syncingLogs ─synced─▶ syncingJournal ─synced, close─▶ closed
@@ -197,8 +197,8 @@ package final class ShardLoop<Open: ShardReplica> {
     /// Runs the queued commands, repairs and background work that the latest inputs have made
     /// possible.
     ///
-    /// Call this method before ``endTurn()``. Ending the iteration may start a new sync, and a
-    /// replica cannot be closed or rebuilt during a sync.
+    /// Call this method before ``endTurn()``, because that call may start a new sync, and a replica
+    /// cannot be closed or rebuilt during a sync.
     package func runPendingWork() {
         runBacklog()
         performRepairs()
@@ -224,7 +224,7 @@ package final class ShardLoop<Open: ShardReplica> {
 
     /// Ends an iteration of the event loop, and returns the node's outputs.
     ///
-    /// The caller performs the loop's own outputs first, and then the returned outputs.
+    /// The caller first performs the outputs from ``nextOutput()``, and then the returned outputs.
     ///
     /// The loop handles expired records and the removal of segments itself.
     package func endTurn() -> [ReplicaNode.Output] {
@@ -331,7 +331,8 @@ package final class ShardLoop<Open: ShardReplica> {
             let permit = permits.popFirst()
             for group in groups { release(group, because: fault, by: permit) }
         case .command(.remove(let folders)):
-            // After the shard has closed, leave the folders for the server's next start to remove.
+            // After the shard has closed, keep the folders: the server removes them at its next
+            // startup.
             guard !isClosed else { return }
             for folder in host.filterRemovable(folders, by: permits.removeFirst()) {
                 add(.removeFolder(folder))

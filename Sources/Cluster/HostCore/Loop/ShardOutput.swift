@@ -16,7 +16,7 @@ package enum ShardOutput<Open: ShardReplica> {
     case refuseQueued(Open, Fault)
     /// Fail only the batches that wait for their transaction coordinators.
     case refuseUnadmitted(Open, Fault)
-    /// Refuse all calls until a new copy of the log has caught up.
+    /// Refuse all calls to the partition until its rebuilt log has caught up.
     case rebuilding(Open.Handle)
     /// Fail the callers of a replica, since Raft terms and votes cannot be saved.
     case journalFailed(Open, FileError)

@@ -9,8 +9,8 @@ package struct SourceBatch: Sendable {
     package var offsets: Range<Offset>
     /// The batch's leader epoch in the source cluster.
     package var epoch: Int32
-    /// The batch's bytes; `nil` if the batch is not copied, so that its offsets become a gap in the
-    /// log.
+    /// The batch's bytes; `nil` if the batch is not copied, so that its offsets have no records in
+    /// the log.
     package var buffer: BatchBuffer?
 
     package init(offsets: Range<Offset>, epoch: Int32, buffer: BatchBuffer?) {
@@ -29,10 +29,11 @@ package struct MirrorStep: Sendable {
         /// either differs.
         package var term: Term
         package var end: Offset
-        /// The lowest offset at which the log may continue, because the source has deleted the
-        /// records before it.
+        /// The offset before which the source has deleted its records, so that they cannot be
+        /// copied.
         ///
-        /// A shorter log is padded up to this offset with gap entries, which contain no records.
+        /// If the log ends earlier, it is padded up to this offset with gap entries, which cover
+        /// offsets but contain no records.
         package var padEnd = Offset.zero
         /// The batches in offset order, starting at or after both `end` and `padEnd`.
         package var batches: [SourceBatch] = []

@@ -9,19 +9,23 @@ internal import Replication
 /// Appends the records of a source cluster to the mirrored partitions that a shard leads, and ends
 /// the mirroring when a topic is promoted.
 ///
-/// Besides batches, a mirrored log has two kinds of entries. A gap covers offsets without records.
-/// A state entry, a `MirrorMark`, records the progress of the mirror.
+/// Besides batches, a mirrored log has two kinds of entries. A gap entry covers a range of offsets
+/// but has no records, so that later records keep their offsets from the source. A state entry, a
+/// `MirrorMark`, records the progress of the mirror.
 ///
 /// To copy records, the leader appends:
 ///
 /// 1. A state entry, if the log has none or the source has deleted records that were not copied.
-/// 2. Gaps for the deleted records.
-/// 3. A state entry that clears the producer state, if a transaction that began before these gaps
-///    is still open. The leader delays this entry until the log start offset has passed the gaps.
-/// 4. The batches and the gaps between them, with a state entry for each new source leader epoch.
+/// 2. Gap entries for the offsets of the deleted records. This is called padding.
+/// 3. A state entry that clears the producer state, if a transaction that began before the padding
+///    is still open. The leader delays this entry until the log start offset has passed the
+///    padding.
+/// 4. The batches, with gap entries for the offsets between them, and a state entry for each new
+///    leader epoch of the source.
 ///
-/// To seal a log, which ends the mirroring, the leader appends a state entry, gaps up to the first
-/// offset for producers, abort markers for the open transactions, and a final state entry.
+/// To seal a log, which ends the mirroring, the leader appends a state entry, gap entries up to the
+/// offset at which producers will start, abort markers for the open transactions, and a final state
+/// entry.
 ///
 /// This type stores no progress. Each step follows from the log's last state entry, so any leader
 /// can continue.
@@ -34,7 +38,8 @@ final class ReplicaMirrors {
     private static let writeSize = 1 << 20
     /// The most gap entries that one request appends.
     ///
-    /// The limit is needed because every second gap entry starts a new segment.
+    /// The limit is needed because a long run of gap entries creates many files: one segment for
+    /// every two entries.
     private static let gapsMax = 16
 
     /// Whether the disk has free space, and the shard is not stopping.
@@ -51,8 +56,10 @@ final class ReplicaMirrors {
         self.settings[group] = settings
     }
 
-    /// Continues to fill the mirrored logs with gaps, and to end the mirroring of promoted topics;
-    /// called once a second.
+    /// Continues the unfinished work on each mirrored log; called once a second.
+    ///
+    /// The leader appends the remaining gap entries for offsets that the source has deleted. If the
+    /// topic was promoted, the leader continues to end the mirroring instead.
     func tick() {
         for replica in node.sortedReplicas where replica.log.isMirroring {
             _ = continuePaddingOrSealing(of: replica)
@@ -208,8 +215,8 @@ final class ReplicaMirrors {
         return write(mark, to: replica, forgetting: true)
     }
 
-    /// Ends the mirroring: skips to the first offset for producers, aborts the open transactions,
-    /// and opens the log to producers.
+    /// Ends the mirroring: skips to the offset at which producers will start, aborts the open
+    /// transactions, and opens the log to producers.
     private func seal(_ replica: Replica) {
         let log = replica.log
         var mark = log.mirrorMark ?? MirrorMark(caughtUp: .none)

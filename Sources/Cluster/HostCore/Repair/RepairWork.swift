@@ -21,7 +21,7 @@ package enum RepairWork: Sendable {
     case event(RaftGroupID, RepairEvent)
 }
 
-/// A scan of a segment in which a read has failed.
+/// A scan of a segment for damage, after a read of the segment has failed.
 package struct DamageCheck: Sendable {
     let group: RaftGroupID
     let path: String

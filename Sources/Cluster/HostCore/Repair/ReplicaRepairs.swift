@@ -57,10 +57,11 @@ package final class ReplicaRepairs {
 
     /// Milliseconds before a segment with known damage is checked again.
     private static let recheckPause: Int64 = 10_000
-    /// Milliseconds for which a replica tries to fetch copies of damaged entries that retention may
-    /// have deleted on the other replicas.
+    /// Milliseconds for which a replica tries to fetch intact copies of damaged entries that are
+    /// past their retention.
     ///
-    /// After this time, the replica asks for a rebuild instead.
+    /// The other replicas may have deleted these entries, so after this time the replica asks for a
+    /// rebuild instead.
     private static let expiredEntriesTimeout: Int64 = 5000
 
     private let node: ReplicaNode
@@ -129,9 +130,9 @@ package final class ReplicaRepairs {
                 because: "entry \(index) is damaged, and another replica's copy does not fit")
         case .observed(.lostEntries) where replica.raft.hasLostEntries:
             states[replica.group, default: RepairState()].isRebuilding = true
-            // Do not mark the replica as incomplete if it has lost entries that were synced but not
-            // known to be committed. The journal already reveals that loss, and `debug repair` can
-            // replace these entries.
+            // Do not mark the replica as incomplete if it has lost pinned entries, which were
+            // synced but not known to be committed. The journal already reveals that loss, and
+            // `debug repair` can replace these entries.
             if !replica.raft.lacksPinnedEntries { work.append(.markIncomplete(replica.group)) }
         case .roleChanged(let report) where report.leader != nil && replica.needsRebuild:
             // The replica had lost the entries that name the other voters. Now that it knows a
@@ -139,8 +140,8 @@ package final class ReplicaRepairs {
             guard hasPeers, report.role == .follower else { return }
             scheduleRebuild(replica.group, because: lossDescription(of: replica))
         case .failed(.unusable(let path, let reason)) where replica.raft.lacksPinnedEntries:
-            // The segment file is known to be damaged, so the conflict with the leader may come
-            // from an outdated copy of that file.
+            // Rebuild despite the conflict with the leader's log. The replica is known to have lost
+            // synced entries, so an outdated copy of a segment file may have caused the conflict.
             scheduleRebuild(replica.group, because: "\(path) \(reason)")
         case .failed(.unusable(let path, let reason)):
             guard hasPeers, states[replica.group]?.rebuildReason == nil else { return }
@@ -158,8 +159,8 @@ package final class ReplicaRepairs {
         replica.log.recovery.damages.first?.description ?? "entries are lost"
     }
 
-    /// Schedules the rebuild of a replica, which starts once the leader of its Raft group permits
-    /// it.
+    /// Schedules the rebuild of a replica. The rebuild starts once the leader of the Raft group
+    /// permits it.
     func scheduleRebuild(_ group: RaftGroupID, because reason: String) {
         guard states[group]?.rebuildReason == nil else { return }
         states[group, default: RepairState()].rebuildReason = reason
@@ -170,7 +171,7 @@ package final class ReplicaRepairs {
 
     // MARK: Checks
 
-    /// Schedules a scan for damage of a segment file in which a read has failed.
+    /// Schedules a scan of a segment file for damage, because a read of the file has failed.
     ///
     /// If `path` is `nil`, all segment files of the log are scanned.
     package func reportDamage(in group: RaftGroupID, store path: String?) {

@@ -19,11 +19,12 @@ package struct StopPermit: Sendable, Equatable {
 
 /// Decides which damaged replicas may stop for a rebuild, in the Raft groups that this shard leads.
 ///
-/// Invariant: a leader gives a voter permission to stop only if an in-sync majority without such
-/// permissions remains. Once a leader has given a replica permission, the leader counts that
-/// replica as absent for the rest of the term. This holds even if the permission was never
-/// delivered. A later leader counts only replicas that have responded in the new term, and whose
-/// old permissions are therefore invalid. Safety does not depend on any clock.
+/// Invariant: a leader gives a voter permission to stop only if the remaining in-sync voters that
+/// have no such permission form a majority. Once a leader has given a replica permission, the
+/// leader counts that replica as absent for the rest of the term. This holds even if the permission
+/// was never delivered. A later leader counts only the replicas that have responded in the new
+/// term. These replicas know the new term, so their old permissions are invalid. Safety does not
+/// depend on any clock.
 ///
 /// A permission that is never used would keep the other voters from stopping. To revoke such a
 /// permission, the leader ends its term by transferring the leadership.
@@ -115,8 +116,9 @@ final class StopPermits {
     /// transfer.
     private func revoke(from holder: FollowerReport, by leader: Replica) {
         let group = leader.group
-        // Revoke a learner's permission without a leadership transfer. No majority depends on a
-        // learner, and a sole voter would have no successor.
+        // Revoke a learner's permission without a leadership transfer. This is safe because no
+        // majority depends on a learner. A transfer might also be impossible, since the leader may
+        // be the only voter.
         guard holder.isVoter else {
             permitsByGroup[group]?.deadlines[holder.id.server] = nil
             return

@@ -113,9 +113,9 @@ extension Fault {
         }
     }
 
-    /// The hint in error messages that are caused by the bucket.
+    /// The hint that is added to errors which the bucket has caused.
     ///
-    /// Bucket errors have no error code of their own.
+    /// These errors have no error code of their own, so the hint points the user to the bucket.
     package static let bucketHint =
         "cordwood remote check, on the machine of a server, tests the bucket."
 

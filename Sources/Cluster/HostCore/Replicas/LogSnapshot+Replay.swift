@@ -14,7 +14,8 @@ extension LogSnapshot {
     ///   - name: The log's name, for error messages.
     ///   - damagedIndex: Called with the base offset of each segment whose index needs a rebuild.
     ///   - fault: Replaces the default conversion of a read error into a fault.
-    /// - Returns: The offset after the last record, even if a repair has discarded that record.
+    /// - Returns: The offset at which the replay has ended. The offsets of records that a repair
+    ///   has discarded count as replayed.
     @discardableResult
     package func replay(
         from start: Offset, of name: String, damagedIndex: (Offset) -> Void,

@@ -61,8 +61,8 @@ package struct ReplicaSpec: Sendable, Equatable {
     package var relaxesReplication = false
     /// Whether the cluster's metadata assigns replicas of this log to other servers.
     ///
-    /// The replica's own log is no reliable source for this: damage may have destroyed its Raft
-    /// configuration entries.
+    /// The replica's own log cannot tell this reliably, because damage may have destroyed the log's
+    /// Raft configuration entries.
     package var hasCopies = false
     /// Whether the cluster's metadata shows that a replica on another server is a voter.
     package var hasOtherVoters = false
@@ -70,7 +70,7 @@ package struct ReplicaSpec: Sendable, Equatable {
     ///
     /// It is `nil` if no rebuild has begun since the server started.
     package var formerMembers: [ReplicaID]?
-    /// The most terms and membership changes that the replica keeps in its history when it opens.
+    /// The limits on how many past terms and membership changes the opened replica remembers.
     package var limits = HistoryLimits()
 
     package init(
@@ -88,7 +88,8 @@ package struct ReplicaSpec: Sendable, Equatable {
 
     /// Describes the server's replica of the metadata log.
     ///
-    /// - Parameter segmentSize: In bytes; events before a snapshot are deleted in whole segments.
+    /// - Parameter segmentSize: The segment size in bytes. Events before a snapshot are deleted
+    ///   only in whole segments.
     package static func metadata(
         of identity: NodeIdentity, segmentSize: Int, hasPeers: Bool
     ) -> ReplicaSpec {
@@ -231,9 +232,9 @@ package struct ReplicaSpec: Sendable, Equatable {
                 seed: seed
             )
         }
-        // The metadata log's rebuild was interrupted, but the server needs this log to start.
-        // Either the rebuilt log or the old log must have all entries that the journal records as
-        // durable. Try the rebuilt log first.
+        // The metadata log's rebuild was interrupted, but the server needs this log to start. It
+        // can start from a log that has all the entries which the journal records as durable. Try
+        // the rebuilt log first, and then the old log.
         settings.mayHaveLostEntries = true
         do throws(Fault) {
             return try recover(
@@ -310,7 +311,7 @@ package struct ReplicaSpec: Sendable, Equatable {
 
     /// Returns whether the replica is being rebuilt; if so, creates the folder for the new log.
     ///
-    /// Throws if a replica that is not being rebuilt has voted, and its files are missing.
+    /// Throws if the replica has voted but its files are missing, unless it is being rebuilt.
     private func prepareFolder(in directory: DataDirectory, hasVoted: Bool) throws(Fault) -> Bool {
         let damaged = damagedLogFolder(in: directory)
         let path = path(in: directory)
@@ -357,7 +358,7 @@ package struct ReplicaSpec: Sendable, Equatable {
             log: log)
         // Sync every write if the partition has several replicas: a replica counts toward an
         // acknowledgement only after its sync. Only the initial members are known here. If members
-        // were added later, the host tightens the sync policy.
+        // were added later, the host switches the log to syncing every write.
         settings.syncing =
             membership == InitialMembership(only: membership.id) || relaxesReplication
             ? unreplicatedSyncPolicy : .always

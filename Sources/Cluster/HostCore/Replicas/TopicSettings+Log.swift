@@ -45,7 +45,7 @@ extension TopicSettings {
     private var archiveSettings: ArchiveSettings {
         var settings = ArchiveSettings()
         // Archive nothing while the topic has a setting that this release does not know. The
-        // unknown setting may protect the topic's records.
+        // unknown setting may protect the topic's records. `suspendsCompaction` marks such a topic.
         guard !suspendsCompaction else { return settings }
         guard remote.isEnabled else {
             if remote.deletesOnDisable { settings.mode = .deleting }

@@ -34,7 +34,7 @@ package struct UnopenedLog: Sendable, Hashable {
         return "partitions/\(folder.name)"
     }
 
-    /// Whether the directory has files, or cannot be read; blocks.
+    /// Whether this log's directory has files, or cannot be read; blocks.
     package func mayHaveFiles(in directory: DataDirectory) -> Bool {
         do throws(FileError) {
             return try !directory.fileSystem.list("\(directory.path)/\(name)").isEmpty

@@ -6,11 +6,12 @@ package import Replication
 /// Raft group.
 ///
 /// A message also serves as its sender's heartbeat for all shards. A shard might otherwise never
-/// hear from the sender, which divides the Raft groups among its own shards differently.
+/// hear from the sender, because the sender may divide the Raft groups among its own shards
+/// differently.
 package struct MessageSplitter: Sendable {
     /// The minimum milliseconds between two heartbeats that are made from one sender's messages.
     ///
-    /// Such a heartbeat goes to each shard for which a message has no content.
+    /// Such a heartbeat goes to each shard that gets no other part of the message.
     private static let heartbeatInterval: Int64 = 50
 
     private let router: ShardRouter

@@ -30,8 +30,8 @@ package struct BucketIdentityFile: Sendable, Equatable {
     /// The token that identifies the cluster's data in the bucket; `nil` once the cluster has
     /// abandoned its bucket.
     package var token: UInt64?
-    /// Whether another cluster has written a restore point to this cluster's prefix in the bucket,
-    /// or has claimed the prefix.
+    /// Whether another cluster has claimed this cluster's key prefix in the bucket, or has written
+    /// a restore point there.
     package var isDisputed: Bool
     /// The token that this server last found in a bucket, and where it found the token.
     package var lastFound: TokenLocation?

@@ -87,8 +87,8 @@ struct DamagedLogFolder {
 
     func remove() throws(FileError) {
         guard try exists else { return }
-        // Remove the old log first, which takes long. If a crash interrupts that removal, the
-        // marker directory `fresh` must still exist.
+        // Remove the old log first, because that takes long. If a crash interrupts the removal, the
+        // marker directory `fresh` still shows that the rebuilt log is intact.
         try files.removeTree(oldLogPath)
         try files.removeTree(path)
         try files.syncDirectory(parent)

@@ -7,7 +7,7 @@ internal import Replication
 
 /// Replaces a cluster member's data if its Raft votes or its metadata log are damaged.
 ///
-/// A store is the content of a data directory. The replacement store is empty and has a new id.
+/// The data directory is emptied, and gets a new store id.
 ///
 /// After the cluster has admitted the new store id, the steps are:
 ///
@@ -15,9 +15,9 @@ internal import Replication
 /// 2. Replace `store.id`.
 /// 3. Replace `cluster.id`.
 ///
-/// The cluster admits the new store only if other servers have all the data. Until the last step,
-/// the directory has a `cluster.id` but no votes. After a crash, the server therefore finds the
-/// directory damaged again, and continues the replacement.
+/// The cluster admits the new store id only if other servers have all the data. Until the last
+/// step, the directory has a `cluster.id` but no votes. After a crash, the server therefore finds
+/// the directory damaged again, and continues the replacement.
 package struct DamagedStore {
     private let directory: DataDirectory
 
@@ -25,10 +25,10 @@ package struct DamagedStore {
 
     private var files: any FileSystem { directory.fileSystem }
 
-    /// The folder into which the damaged store's files are moved.
+    /// The folder into which the data directory's old files are moved.
     package var damagedFilesPath: String { directory.path + "/damaged-" + directory.storeID.text }
 
-    /// The data directory under the id of the replacement store.
+    /// The same data directory under its new store id.
     package var successor: DataDirectory { DataDirectory(replacing: directory) }
 
     /// Whether the server failed to start because its Raft votes or its metadata log are damaged.
@@ -45,8 +45,7 @@ package struct DamagedStore {
         }
     }
 
-    /// Moves the votes and logs to ``damagedFilesPath``, and writes the id of the replacement store
-    /// to `store.id`.
+    /// Moves the votes and logs to ``damagedFilesPath``, and writes the new store id to `store.id`.
     package func replace() throws(Fault) {
         do throws(FileError) {
             let level = try? directory.readFeatureLevel()
@@ -75,7 +74,8 @@ package struct DamagedStore {
         for name in names {
             let source = directory.path + "/" + name
             let target = damagedFilesPath + "/" + name
-            // Skip what was already moved: a restart after a crash recreates the source folders empty.
+            // Skip a name whose target exists, because it was moved before a crash. Its source may
+            // exist too, since a restarting server creates empty folders again.
             guard try files.status(of: source) != nil, try files.status(of: target) == nil else {
                 continue
             }

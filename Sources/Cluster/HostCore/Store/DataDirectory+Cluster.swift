@@ -8,8 +8,9 @@ package import Faults
 extension DataDirectory {
     /// The file that records the server's membership in its cluster.
     static let membershipName = "cluster.id"
-    /// The file that records which cluster this server has agreed to join, by the id of its
-    /// founding server.
+    /// The file that records which cluster this server has agreed to join.
+    ///
+    /// The cluster is identified by the store id of its founding server.
     static let promiseName = "cluster.promise"
     /// The file that lists the servers that were declared permanently lost.
     static let lostServersName = "cluster.lost"
@@ -20,8 +21,9 @@ extension DataDirectory {
 
     /// Whether another directory is now at this path, as after a remount.
     ///
-    /// The directory counts as replaced if `store.id` is missing or has a foreign id. During the
-    /// replacement of a damaged store, the damaged store's id is accepted too.
+    /// The directory counts as replaced if `store.id` is missing or has a foreign id. The
+    /// directory's previous id is accepted too, because `store.id` still has that id while
+    /// ``DamagedStore`` replaces the directory's content.
     private var isReplaced: Bool {
         // An unreadable `store.id` is no evidence that the directory was replaced.
         do throws(Fault) {
@@ -32,7 +34,7 @@ extension DataDirectory {
         }
     }
 
-    /// Replaces a file, unless another directory now has this directory's path.
+    /// Replaces a file; throws if a different directory is now at this path.
     func write(_ lines: [String], to name: String) throws(Fault) {
         guard !isReplaced else {
             throw Fault(.storageFailed, "\(path) is no longer this server's data directory")

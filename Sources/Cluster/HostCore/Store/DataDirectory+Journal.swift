@@ -20,7 +20,8 @@ extension DataDirectory {
 
     /// Throws if a standalone server's directory has a missing, damaged or outdated file.
     ///
-    /// Call it before founding a cluster, which would hide the loss.
+    /// Call this method before the server founds a cluster, because a cluster member's startup
+    /// checks would no longer find the problem.
     package func checkBeforeFounding() throws(Fault) {
         try StoreCheck(path, on: fileSystem).requireStandaloneStore()
     }

@@ -21,8 +21,8 @@ extension WALFolder {
     ///
     /// - Parameter runAll: Runs the replays, in parallel if it can.
     /// - Returns: The number of records, and the folders of the logs with parked records.
-    /// - Throws: ``Faults/ErrorCode/dataLoss`` if records may be lost and their logs cannot be
-    ///   identified. In that case no file is changed.
+    /// - Throws: ``Faults/ErrorCode/dataLoss`` if records may be lost, and it is unknown to which
+    ///   logs they belong. In that case no file is changed.
     @discardableResult
     package func recover(
         expectedBy journal: HardStateJournal,

@@ -4,7 +4,7 @@ package import ClusterCore
 package import Disk
 package import Faults
 
-/// A node's data directory.
+/// A server's data directory.
 ///
 /// ```
 /// lock                       held by the server that uses the folder
@@ -18,10 +18,13 @@ package import Faults
 /// arrivals                   the times at which records arrived
 /// groups/                    the log of consumer groups, created with its first record
 /// partitions/ID-NUMBER/      one log each, named by topic id and partition, never by topic name;
-///                            a replica that was added later has its assignment as a suffix
-/// restoring/                 a replica while it is built from the bucket
-/// meta.damaged/              the earlier files of a log while it is rebuilt; also in partitions/
-/// damaged-STORE/             the files of an earlier store, whose votes or metadata log were damaged
+///                            a replica that a reassignment has added has a further suffix,
+///                            the sequence number of that assignment
+/// restoring/                 a replica's files while they are restored from the bucket
+/// meta.damaged/              the metadata log's old files, kept while that log is rebuilt
+/// partitions/NAME.damaged/   a partition's old files, kept while its replica is rebuilt
+/// damaged-ID/                the directory's former content, moved here because the votes or the
+///                            metadata log were damaged; ID is the former id from store.id
 /// ```
 package struct DataDirectory: Sendable {
     package let path: String
@@ -38,7 +41,7 @@ package struct DataDirectory: Sendable {
 
     package func path(of folder: ReplicaFolder) -> String { path + "/partitions/\(folder.name)" }
 
-    /// The path of the file that reserves disk space, which the server frees when the disk is full.
+    /// The path of the file that reserves disk space; the server deletes it when the disk is full.
     package static func reservePath(in directory: String) -> String { directory + "/reserve" }
 
     /// Locks a data directory against other servers, and creates the directory if needed.
@@ -115,7 +118,8 @@ package struct DataDirectory: Sendable {
         return idFile
     }
 
-    /// Describes the same directory under the id of the store that replaces its damaged store.
+    /// Describes the same directory under the new id that it gets when its damaged content is
+    /// replaced.
     ///
     /// No file is changed.
     init(replacing directory: DataDirectory) {

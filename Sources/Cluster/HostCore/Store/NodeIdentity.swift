@@ -24,8 +24,8 @@ package struct NodeIdentity: Sendable {
         incarnation = membership.start.incarnation
     }
 
-    /// The id of this server's replica in each Raft group that the server has belonged to from the
-    /// start.
+    /// The id that this server's replica has in a Raft group, unless a reassignment has added the
+    /// replica.
     package var replica: ReplicaID { ReplicaID(server, of: store, assignment: 1) }
 
     /// Whether the metadata log was written by another server or by another cluster.

@@ -22,7 +22,7 @@ struct StoreIDFile {
     /// The feature level that version 1 of the file implies, since that version has no line for the
     /// level.
     ///
-    /// Only higher levels are written in version 2.
+    /// The file is written in version 2 only if the feature level is higher than this level.
     static let firstFormatLevel = ClusterState.accessLevel
     private static let firstHeader = "cordwood-store-1"
     private static let secondHeader = "cordwood-store-2"

@@ -61,8 +61,8 @@ extension StoreMembership {
                 lineage.starts.count == starts.count
             else { return nil }
             self.lineage = lineage
-            // The file has no checksum, so use the highest startup counter in it. If damage lowered
-            // the counter, this data directory would look like an outdated copy.
+            // The file has no checksum, so use the highest startup counter in it. If damage had
+            // lowered the current counter, this data directory would look like an outdated copy.
             self.start.incarnation = lineage.starts.map(\.incarnation).reduce(
                 start.incarnation, max)
         case Self.earlierHeader[...] where lines.count == 5:

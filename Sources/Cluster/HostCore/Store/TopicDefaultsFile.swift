@@ -12,7 +12,7 @@ package import Faults
 /// CHECKSUM                     the CRC32C of the preceding lines without newlines, in decimal
 /// ```
 ///
-/// Earlier releases ignore the file, so it does not prevent a rollback.
+/// Earlier releases ignore the file, so it does not prevent a downgrade.
 package struct TopicDefaultsFile {
     /// The last applied defaults; `nil` if the directory is new, was written by an earlier release,
     /// or has lost the file.

@@ -8,7 +8,7 @@ package import Faults
 ///
 /// The file also has an upper bound on the Raft terms of these topics.
 ///
-/// Earlier releases ignore the file, so a deletion does not prevent a rollback.
+/// Earlier releases ignore the file, so deleting a topic does not prevent a downgrade.
 package struct TopicDeletionCount {
     package var count: UInt64 = 0
     /// A Raft term above the terms of all deleted topics.

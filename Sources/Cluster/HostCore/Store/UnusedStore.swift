@@ -34,7 +34,11 @@ package struct UnusedStore {
     /// startup.
     ///
     /// Changes nothing. With any damaged, unknown or unreadable file, the directory counts as used.
-    /// `bookTopic` is the topic that the server creates by itself for the `log.v1` service.
+    ///
+    /// - Parameters:
+    ///   - store: The directory's own id. Metadata events about any other server count as use.
+    ///   - bookTopic: The name of the topic that the server creates by itself for the
+    ///     `log.v1` service. That topic does not count as use while it is empty.
     package func isUnused(by store: StoreID, bookTopic: String) -> Bool {
         do {
             guard try files.status(of: directory.path + "/" + DataDirectory.groupsName) == nil,

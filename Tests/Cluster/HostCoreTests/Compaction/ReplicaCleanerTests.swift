@@ -59,7 +59,8 @@ struct ReplicaCleanerTests {
     func removedMember(isGoalOutdated: Bool) throws {
         let alone = Configuration(voters: [HostCluster.id(1)], learners: [])
         if isGoalOutdated {
-            // As if an earlier leader had followed a reassignment that this server has not seen.
+            // Remove the other voters, as if an earlier leader had carried out a reassignment that
+            // this server has not seen.
             cluster.confirmsTargets = false
             cluster.perform(.setTarget(RaftGroupTarget(), of: HostCluster.group))
             cluster[1].node.perform(
@@ -88,7 +89,7 @@ struct ReplicaCleanerTests {
         #expect(cleanOffset == .zero)
     }
 
-    @Test("a compaction plan expires if the topic's settings are not confirmed as current in time")
+    @Test("a planned compaction does not run if the topic's settings are confirmed too late")
     func lateConfirmation() throws {
         let planned = clean(seconds: 9)
         try #require(planned.count == 2)

@@ -16,7 +16,7 @@ final class HostCluster {
     static let group = RaftGroupID(topic: TopicID(high: 1, low: 1), partition: 0)
 
     private var hosts: [ReplicaHost] = []
-    /// The directory and the replica of each server.
+    /// The data directory and the replica spec of each server.
     private(set) var stores: [(directory: DataDirectory, spec: ReplicaSpec)] = []
     private var now: Int64 = 0
     private var messages: [NodeMessage] = []
@@ -34,7 +34,7 @@ final class HostCluster {
 
     /// Runs the hosts until the first voter leads.
     ///
-    /// - Parameter voters: The first members; the other replicas wait to be added.
+    /// - Parameter voters: The initial voters; the other replicas wait to be added.
     init(
         voters: [UInt32] = [1, 2, 3], group: RaftGroupID = group,
         settings: TopicSettings = TopicSettings(), leaderPause: Int64 = 0, cluster: UInt64? = nil

@@ -30,7 +30,7 @@ struct ReplicaHostTests {
 
     // MARK: Targets
 
-    @Test("a leader keeps reporting a reassignment as done once the target voters are in place")
+    @Test("a leader reports a completed reassignment repeatedly, until the target is cleared")
     func reachesMembers() throws {
         let cluster = try HostCluster(voters: [1])
         let wanted = members([1, 2, 3])
@@ -226,7 +226,7 @@ struct ReplicaHostTests {
         #expect(cluster.replica(1).raft.term == term)
     }
 
-    @Test("a recovery refuses a surviving replica whose log does not end at the expected index")
+    @Test("a surviving replica becomes the only voter only if its log ends at the expected index")
     func restores() throws {
         let cluster = try HostCluster()
         cluster[2].perform(.refuseServers([1, 3]))

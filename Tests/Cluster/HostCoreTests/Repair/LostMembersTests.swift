@@ -16,7 +16,8 @@ struct LostMembersTests {
     private let host: ReplicaHost
     private let replica: Replica
 
-    /// Reopens the only voter of a group, whose journal has more entries than its log.
+    /// Reopens the only voter of a Raft group, with a journal record that claims more durable
+    /// entries than the log has.
     init() throws {
         let cluster = try HostCluster(voters: [1])
         var (directory, spec) = cluster.stores[0]

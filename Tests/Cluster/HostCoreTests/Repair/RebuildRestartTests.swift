@@ -12,7 +12,10 @@ import Testing
 
 @Suite("A replica that restarts during its rebuild")
 struct RebuildRestartTests {
-    /// Reopens a follower that has caught up, with a changed journal record.
+    /// Restarts a follower whose rebuilt log has caught up, and returns whether it may vote.
+    ///
+    /// Before the restart, `change` edits the follower's journal record, and `event` acts on its
+    /// files.
     private func votes(
         after event: (ReplicaSpec, DataDirectory) throws -> Void = { _, _ in },
         journal change: (inout HardStateRecord) -> Void

@@ -13,7 +13,7 @@ import Testing
 struct StopPermitsTests {
     private let group = HostCluster.group
 
-    /// Server 1 leads, and some replicas have to be rebuilt.
+    /// Creates a cluster in which server 1 leads, and the given servers' replicas need a rebuild.
     private func cluster(unsound: [UInt32] = [2, 3]) throws -> HostCluster {
         let cluster = try HostCluster(leaderPause: 3_600_000)
         for server in unsound {
@@ -107,7 +107,7 @@ struct StopPermitsTests {
         #expect(stopped(in: cluster) == [3])
     }
 
-    @Test("a leader reports a follower as out of sync once the follower may stop for repair")
+    @Test("a leader reports a follower as out of sync after permitting it to stop for repair")
     func report() throws {
         let cluster = try cluster()
         _ = try ask(1, for: 2, in: cluster)
@@ -143,7 +143,8 @@ struct StopPermitsTests {
         #expect(leadership.followers.map(\.isInSync) == [true, true], "unused permits end")
     }
 
-    @Test("a damaged leader that can still commit ignores the command to stop as stalled")
+    @Test(
+        "the command to stop stalled leaders does not stop a damaged leader that can still commit")
     func noLongerStalled() throws {
         let cluster = try cluster(unsound: [1])
         cluster[1].perform(.stopStalled([group]))

@@ -103,7 +103,8 @@ struct DataDirectoryTests {
         #expect(DamagedStore(other).isCause(of: fault))
     }
 
-    @Test("a damaged data directory is still refused after a crash interrupts its replacement")
+    @Test(
+        "a server still detects damage after a crash while its damaged files are being moved aside")
     func replacement() throws {
         for calls in 1... {
             let disk = SimulatedFileSystem(seed: UInt64(calls))
@@ -211,7 +212,7 @@ struct DataDirectoryTests {
         #expect(try disk.list("/own") == names)
     }
 
-    @Test("a corrupted startup counter in cluster.id is raised to that of the last listed startup")
+    @Test("reading cluster.id corrects a startup counter that is lower than a listed startup's")
     func lowerIncarnation() throws {
         let directory = try open()
         var membership = StoreMembership(cluster: StoreID(rawValue: 1), server: 2)
