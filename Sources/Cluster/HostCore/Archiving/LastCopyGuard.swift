@@ -66,7 +66,9 @@ final class LastCopyGuard {
     /// Whether replicas may be removed from a Raft group now; if not, the leader retries later.
     func permitsRemoval(of members: [ReplicaID], by leader: Replica) -> Bool {
         let responding = leader.raft.followers.filter(\.isActive).map(\.id) + [leader.id]
-        return members.filter(responding.contains).allSatisfy { permitsDrop(at: $0, by: leader) }
+        return members.filter(responding.contains).allSatisfy {
+            permitsErasingSegments(at: $0, by: leader)
+        }
     }
 
     /// Drops each outgoing Raft snapshot that could erase a follower's last copy of some records.
@@ -87,7 +89,7 @@ final class LastCopyGuard {
     /// Whether a Raft snapshot may be sent now, although it erases the follower's local segments.
     private func permitsSnapshot(_ snapshot: PeerMessage) -> Bool {
         guard let leader = node.replica(of: snapshot.group),
-            !permitsDrop(at: snapshot.message.to, by: leader)
+            !permitsErasingSegments(at: snapshot.message.to, by: leader)
         else { return true }
         let others = leader.raft.followers.filter {
             $0.isVoter && $0.isActive && $0.id != snapshot.message.to
@@ -117,7 +119,7 @@ final class LastCopyGuard {
 
     /// Whether a replica may lose its local segments; queues a check of the bucket if one is
     /// needed.
-    private func permitsDrop(at member: ReplicaID, by leader: Replica) -> Bool {
+    private func permitsErasingSegments(at member: ReplicaID, by leader: Replica) -> Bool {
         let group = leader.group
         let now = node.now.milliseconds
         guard isActive, leader.log.hasArchivedRecords, leader.log.retainedArchive != nil else {

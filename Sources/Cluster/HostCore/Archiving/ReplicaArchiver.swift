@@ -33,13 +33,13 @@ package final class ReplicaArchiver {
     /// The most concurrent uploads on a server; its thread pool enforces the limit across shards.
     package static let uploadsMax = 4
     /// The delay between two uploads of lost records by a follower, as a multiple of
-    /// ``retryPause``.
-    private static let retryPausesPerFollowerRepair: Int64 = 12
+    /// ``retryDelay``.
+    private static let retryDelaysPerFollowerRepair: Int64 = 12
     /// The most upload failures that the server's report lists.
     private static let failuresMax = 3
 
     /// Milliseconds before a failed upload is retried.
-    package var retryPause: Int64 = 5000 { didSet { evictor.retryPause = retryPause } }
+    package var retryDelay: Int64 = 5000 { didSet { evictor.retryDelay = retryDelay } }
     /// The number of segment objects that one page of an archive manifest lists.
     package var rowsPerPage = Upload.rowsPerPage
     package let evictor: ReplicaEvictor
@@ -187,7 +187,7 @@ package final class ReplicaArchiver {
         guard !replica.isReady, let keeper = losses.byGroup[replica.group]?.keeper,
             keeper.server == replica.id.server,
             followerRepairTimes[replica.group].map({
-                node.now.milliseconds - $0 >= Self.retryPausesPerFollowerRepair * retryPause
+                node.now.milliseconds - $0 >= Self.retryDelaysPerFollowerRepair * retryDelay
             }) ?? true
         else { return nil }
         return Offset(keeper.offsets.lowerBound)..<Offset(keeper.offsets.upperBound)
@@ -223,7 +223,7 @@ package final class ReplicaArchiver {
     /// An upload that replaces lost objects is the most urgent.
     private func uploadNeed(of replica: Replica) -> UploadNeed? {
         guard running[replica.group] == nil,
-            failures[replica.group].map({ node.now.milliseconds - $0.time >= retryPause }) ?? true
+            failures[replica.group].map({ node.now.milliseconds - $0.time >= retryDelay }) ?? true
         else { return nil }
         guard replica.isReady else {
             return lostOffsetsToUpload(of: replica).map { _ in .immediate }
@@ -341,7 +341,7 @@ package final class ReplicaArchiver {
         case .local(let error):
             text = error.description
             if case .damaged(let damage) = error {
-                repairs.reportDamage(in: group, store: damage.path)
+                repairs.reportDamage(in: group, segmentPath: damage.path)
             }
         }
         if failures[group]?.text != text { events.append((group, .failed(text))) }

@@ -56,7 +56,7 @@ package final class ReplicaEvictor {
     /// evict.
     var bucket: (any Bucket)?
     /// Milliseconds before a failed check is retried.
-    var retryPause: Int64 = 5000
+    var retryDelay: Int64 = 5000
     /// The objects in the bucket that are known to be missing or damaged.
     var losses = KnownArchiveLosses()
 
@@ -67,7 +67,7 @@ package final class ReplicaEvictor {
     private var running: [RaftGroupID: RunningCheck] = [:]
     private var failures: [RaftGroupID: Failure] = [:]
     /// For each log, the path of the newest damaged segment file that waits for eviction.
-    private var damagedStores: [RaftGroupID: String] = [:]
+    private var damagedSegments: [RaftGroupID: String] = [:]
 
     init(_ node: ReplicaNode, repairs: ReplicaRepairs) {
         self.node = node
@@ -79,7 +79,7 @@ package final class ReplicaEvictor {
 
     func remove(_ group: RaftGroupID) {
         failures[group] = nil
-        damagedStores[group] = nil
+        damagedSegments[group] = nil
     }
 
     /// Schedules the eviction of a damaged segment, so that its records are read from the bucket
@@ -87,12 +87,12 @@ package final class ReplicaEvictor {
     ///
     /// - Returns: Whether the eviction was scheduled. That requires all of the segment's entries to
     ///   be safely archived.
-    package func evict(store path: String, of group: RaftGroupID) -> Bool {
+    package func scheduleEviction(ofDamagedSegment path: String, in group: RaftGroupID) -> Bool {
         guard bucket != nil, failures[group]?.error.isLoss != true,
             let replica = node.replica(of: group),
             evictionEnd(for: .damage(path), in: replica) != nil
         else { return false }
-        damagedStores[group] = max(path, damagedStores[group] ?? path)
+        damagedSegments[group] = max(path, damagedSegments[group] ?? path)
         due.append((group, .damage(path)))
         return true
     }
@@ -103,10 +103,11 @@ package final class ReplicaEvictor {
         due = replicas.compactMap { replica in
             let group = replica.group
             let causes: [Cause?] = [
-                damagedStores[group].map(Cause.damage), oldest[group].map(Cause.space), .retention,
+                damagedSegments[group].map(Cause.damage), oldest[group].map(Cause.space),
+                .retention,
             ]
             let cause = causes.compactMap(\.self).first { evictionEnd(for: $0, in: replica) != nil }
-            if case .damage = cause {} else { damagedStores[group] = nil }
+            if case .damage = cause {} else { damagedSegments[group] = nil }
             if cause == nil, mayCheck(replica) { failures[group] = nil }
             return cause.map { (group, $0) }
         }
@@ -145,7 +146,7 @@ package final class ReplicaEvictor {
         guard let failure = failures[replica.group] else { return true }
         let mayBeRepaired =
             failure.error.isLoss && replica.log.archive?.manifest != failure.manifest
-        return mayBeRepaired || node.now.milliseconds - failure.time >= retryPause
+        return mayBeRepaired || node.now.milliseconds - failure.time >= retryDelay
     }
 
     /// Returns the checks of archived objects to run now, each of which precedes an eviction.
@@ -179,8 +180,8 @@ package final class ReplicaEvictor {
             Failure(error: $0, time: node.now.milliseconds, manifest: ended.manifest)
         }
         if let error {
-            if error.isLoss, let path = damagedStores.removeValue(forKey: group) {
-                repairs.reportDamage(in: group, store: path)
+            if error.isLoss, let path = damagedSegments.removeValue(forKey: group) {
+                repairs.reportDamage(in: group, segmentPath: path)
             }
             return
         }

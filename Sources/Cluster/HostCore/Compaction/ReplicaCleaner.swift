@@ -292,6 +292,8 @@ package final class ReplicaCleaner {
         failures[group] = (error, now)
         due.removeAll { $0 == group }
         events.append((group, .failed(error)))
-        if case .damaged(let damage) = error { repairs.reportDamage(in: group, store: damage.path) }
+        if case .damaged(let damage) = error {
+            repairs.reportDamage(in: group, segmentPath: damage.path)
+        }
     }
 }

@@ -112,7 +112,7 @@ package final class ReplicaDownloader {
     /// recently.
     private func beginDownload(of group: RaftGroupID) {
         guard let replica = node.replica(of: group), needsDownload(replica),
-            failures[group].map({ node.now.milliseconds - $0.time >= archiver.retryPause }) ?? true
+            failures[group].map({ node.now.milliseconds - $0.time >= archiver.retryDelay }) ?? true
         else { return }
         guard !archiver.permit.isAbandoned else {
             return recordFailure(

@@ -48,7 +48,7 @@ final class RaftGroupReconciler {
     /// The most leadership transfers per second while this server must give up all its leaderships.
     private static let handoversMax = 100
     /// Milliseconds between two attempts to transfer a leadership that this server must give up.
-    private static let handoverPause: Int64 = 5000
+    private static let handoverDelay: Int64 = 5000
 
     private let node: ReplicaNode
     /// The permissions to stop for a rebuild that the leaders on this shard have given.
@@ -57,7 +57,7 @@ final class RaftGroupReconciler {
     /// The minimum milliseconds that a leader waits before it transfers the leadership.
     ///
     /// The wait begins at its election, and again at each attempted transfer.
-    private let leaderPause: Int64
+    private let leadershipTransferDelay: Int64
     private var states: [RaftGroupID: ReplicaState] = [:]
     /// The wanted members and leader of each Raft group.
     ///
@@ -80,12 +80,13 @@ final class RaftGroupReconciler {
     }
 
     init(
-        _ node: ReplicaNode, permits: StopPermits, lastCopyGuard: LastCopyGuard, leaderPause: Int64
+        _ node: ReplicaNode, permits: StopPermits, lastCopyGuard: LastCopyGuard,
+        leadershipTransferDelay: Int64
     ) {
         self.node = node
         self.permits = permits
         self.lastCopyGuard = lastCopyGuard
-        self.leaderPause = leaderPause
+        self.leadershipTransferDelay = leadershipTransferDelay
     }
 
     func add(_ replica: Replica, unreplicatedSyncPolicy: SyncPolicy, relaxesReplication: Bool) {
@@ -286,10 +287,12 @@ final class RaftGroupReconciler {
         for replica in replicas where transfersLeft > 0 && replica.isReady {
             guard let state = states[replica.group] else { continue }
             let mustHandOver = isIneligibleToLead || state.awaitsRebuild
-            let pause = mustHandOver ? min(Self.handoverPause, leaderPause) : leaderPause
+            let delay =
+                mustHandOver
+                ? min(Self.handoverDelay, leadershipTransferDelay) : leadershipTransferDelay
             let preferred = targets[replica.group]?.leader
             guard mustHandOver || (!policy.isMoving && preferred != localServer),
-                state.lastTransfer.map({ now - $0 >= pause }) ?? true
+                state.lastTransfer.map({ now - $0 >= delay }) ?? true
             else { continue }
             let raft = replica.raft
             let candidates = raft.followers.filter { follower in

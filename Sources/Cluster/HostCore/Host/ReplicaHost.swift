@@ -56,16 +56,16 @@ package final class ReplicaHost {
 
     /// Creates a host without replicas.
     ///
-    /// - Parameter leaderPause: Milliseconds for which a Raft group keeps its leader before the
-    ///   preferred leader takes over.
-    package init(_ node: ReplicaNode, leaderPause: Int64) {
+    /// - Parameter leadershipTransferDelay: Milliseconds for which a Raft group keeps its leader
+    ///   before the preferred leader takes over.
+    package init(_ node: ReplicaNode, leadershipTransferDelay: Int64) {
         self.node = node
         repairs = ReplicaRepairs(node)
         stopPermits = StopPermits(node)
         archiver = ReplicaArchiver(node, repairs: repairs)
         reconciler = RaftGroupReconciler(
             node, permits: stopPermits, lastCopyGuard: archiver.lastCopyGuard,
-            leaderPause: leaderPause)
+            leadershipTransferDelay: leadershipTransferDelay)
         cleaner = ReplicaCleaner(node, repairs: repairs, reconciler: reconciler)
         downloader = ReplicaDownloader(node, archiver: archiver, repairs: repairs)
         mirrors = ReplicaMirrors(node)
@@ -149,10 +149,10 @@ package final class ReplicaHost {
     ///
     /// An archived segment is evicted. Any other segment is checked, and repaired from other
     /// replicas.
-    package func reportDamage(in group: RaftGroupID, store path: String) {
+    package func reportDamage(in group: RaftGroupID, segmentPath path: String) {
         // Prefer eviction: the other replicas may have evicted these entries already.
-        if !archiver.evictor.evict(store: path, of: group) {
-            repairs.reportDamage(in: group, store: path)
+        if !archiver.evictor.scheduleEviction(ofDamagedSegment: path, in: group) {
+            repairs.reportDamage(in: group, segmentPath: path)
         }
     }
 
@@ -172,7 +172,7 @@ package final class ReplicaHost {
         case .stopForRebuild(let permits): repairs.stop(by: permits)
         case .stopStalled(let groups): repairs.stopStalled(groups)
         case .rebuild(let groups): repairs.rebuild(groups)
-        case .checkFiles(let group): repairs.reportDamage(in: group, store: nil)
+        case .checkFiles(let group): repairs.reportDamage(in: group, segmentPath: nil)
         case .permitArchiving(let permit): archiver.permit = permit
         case .setArchiveLosses(let losses): archiver.losses = losses
         }

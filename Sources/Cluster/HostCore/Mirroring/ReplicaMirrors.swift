@@ -40,15 +40,15 @@ final class ReplicaMirrors {
     ///
     /// The limit is needed because a long run of gap entries creates many files: one segment for
     /// every two entries.
-    private static let gapsMax = 16
+    private static let gapEntriesMax = 16
 
     /// Whether the disk has free space, and the shard is not stopping.
     var mayWrite = true
 
     private let node: ReplicaNode
     private var settings: [RaftGroupID: TopicMirrorSettings] = [:]
-    /// The number of gap entries that the current request may still append; see ``gapsMax``.
-    private var gapsLeft = 0
+    /// The number of gap entries that the current request may still append; see ``gapEntriesMax``.
+    private var gapEntriesLeft = 0
 
     init(_ node: ReplicaNode) { self.node = node }
 
@@ -114,7 +114,8 @@ final class ReplicaMirrors {
     private func copy(_ append: MirrorStep.Append, to replica: Replica) -> Int {
         let log = replica.log
         log.sourceStart = append.sourceStart
-        guard appendStateBeforeGaps(of: append, in: replica), continuePaddingOrSealing(of: replica),
+        guard appendStateBeforePadding(of: append, in: replica),
+            continuePaddingOrSealing(of: replica),
             !log.hasTooManyTransactions
         else { return 0 }
         var rest = append.batches[...]
@@ -132,7 +133,8 @@ final class ReplicaMirrors {
     /// source has deleted.
     ///
     /// - Returns: `false` if the entry was needed but could not be appended.
-    private func appendStateBeforeGaps(of append: MirrorStep.Append, in replica: Replica) -> Bool {
+    private func appendStateBeforePadding(of append: MirrorStep.Append, in replica: Replica) -> Bool
+    {
         let last = replica.log.mirrorMark
         let end = replica.log.nextOffset
         var mark = last ?? MirrorMark(caughtUp: append.caughtUp)
@@ -165,7 +167,7 @@ final class ReplicaMirrors {
             mark.caughtUp = caughtUp
             guard write(mark, to: replica) else { return false }
         }
-        return appendGaps(
+        return appendGapEntries(
             in: replica,
             upTo: batch.buffer == nil ? batch.offsets.upperBound : batch.offsets.lowerBound)
     }
@@ -197,7 +199,7 @@ final class ReplicaMirrors {
     /// - Returns: Whether the log accepts further records from the source.
     private func continuePaddingOrSealing(of replica: Replica) -> Bool {
         let log = replica.log
-        gapsLeft = Self.gapsMax
+        gapEntriesLeft = Self.gapEntriesMax
         guard replica.isReady else { return false }
         // If a mirrored log has no mirror settings, its topic was already promoted. In that case, a
         // restore or a recovery has lost the log entry that ended the mirroring.
@@ -207,7 +209,7 @@ final class ReplicaMirrors {
             return false
         }
         guard let mark = log.mirrorMark else { return true }
-        guard appendGaps(in: replica, upTo: mark.padEnd) else { return false }
+        guard appendGapEntries(in: replica, upTo: mark.padEnd) else { return false }
         guard let open = log.firstOpenOffset, open < mark.padEnd else { return true }
         // The commit or abort markers of open transactions may be among the skipped records. Forget
         // these transactions only once readers cannot reach their records.
@@ -230,7 +232,7 @@ final class ReplicaMirrors {
             mark.phase = .sealing
             guard write(mark, to: replica) else { return }
         }
-        guard appendGaps(in: replica, upTo: mark.padEnd) else { return }
+        guard appendGapEntries(in: replica, upTo: mark.padEnd) else { return }
         let markers = log.abortMarkers(at: node.now.wall)
         guard markers.isEmpty || write(markers, to: replica) else { return }
         mark.phase = .sealed
@@ -241,11 +243,11 @@ final class ReplicaMirrors {
 
     /// Appends gap entries one by one, so that the segment can roll; returns whether the log has
     /// reached `end`.
-    private func appendGaps(in replica: Replica, upTo end: Offset) -> Bool {
+    private func appendGapEntries(in replica: Replica, upTo end: Offset) -> Bool {
         while replica.log.nextOffset < end {
             let gap = replica.log.gap(before: end)
-            if gap.endOffset < end { gapsLeft -= 1 }
-            guard gapsLeft >= 0, write([gap], to: replica) else { return false }
+            if gap.endOffset < end { gapEntriesLeft -= 1 }
+            guard gapEntriesLeft >= 0, write([gap], to: replica) else { return false }
         }
         return true
     }

@@ -40,7 +40,7 @@ package final class ReplicaRepairs {
         /// Whether the event ``RepairEvent/keepsFailing`` was already emitted.
         var isFailingReported = false
         /// The paths of the segment files that wait to be scanned for damage.
-        var storesToCheck: [String] = []
+        var segmentsToCheck: [String] = []
         /// The time at which each segment file was last scanned for damage.
         var checkTimes: [String: Int64] = [:]
         /// Whether a segment file is being scanned for damage.
@@ -56,7 +56,7 @@ package final class ReplicaRepairs {
     }
 
     /// Milliseconds before a segment with known damage is checked again.
-    private static let recheckPause: Int64 = 10_000
+    private static let recheckDelay: Int64 = 10_000
     /// Milliseconds for which a replica tries to fetch intact copies of damaged entries that are
     /// past their retention.
     ///
@@ -122,7 +122,7 @@ package final class ReplicaRepairs {
     func handle(_ event: ReplicaEvent, of replica: Replica) {
         switch event {
         case .unreadable(let index):
-            reportDamage(in: replica.group, store: replica.log.storePath(of: index))
+            reportDamage(in: replica.group, segmentPath: replica.log.storePath(of: index))
         case .repaired: reportIfRepaired(replica)
         case .unrepairable(let index):
             scheduleRebuild(
@@ -174,7 +174,7 @@ package final class ReplicaRepairs {
     /// Schedules a scan of a segment file for damage, because a read of the file has failed.
     ///
     /// If `path` is `nil`, all segment files of the log are scanned.
-    package func reportDamage(in group: RaftGroupID, store path: String?) {
+    package func reportDamage(in group: RaftGroupID, segmentPath path: String?) {
         guard let replica = node.replica(of: group), replica.hasCopies,
             states[group]?.rebuildReason == nil
         else { return }
@@ -182,8 +182,10 @@ package final class ReplicaRepairs {
         for path in path.map({ [$0] }) ?? replica.log.storePaths {
             let isKnown =
                 replica.log.hasDamagedEntries
-                && repair.checkTimes[path].map { now - $0 < Self.recheckPause } == true
-            if !isKnown, !repair.storesToCheck.contains(path) { repair.storesToCheck.append(path) }
+                && repair.checkTimes[path].map { now - $0 < Self.recheckDelay } == true
+            if !isKnown, !repair.segmentsToCheck.contains(path) {
+                repair.segmentsToCheck.append(path)
+            }
         }
         states[group] = repair
         beginCheck(of: replica)
@@ -192,9 +194,9 @@ package final class ReplicaRepairs {
     /// Starts to scan the replica's next suspect segment file for damage, unless a scan is running.
     private func beginCheck(of replica: Replica) {
         let group = replica.group
-        while states[group]?.isChecking == false, let path = states[group]?.storesToCheck.first {
+        while states[group]?.isChecking == false, let path = states[group]?.segmentsToCheck.first {
             guard let segment = replica.log.check(ofStore: path) else {
-                states[group]?.storesToCheck.removeFirst()
+                states[group]?.segmentsToCheck.removeFirst()
                 continue
             }
             states[group]?.isChecking = true
@@ -224,7 +226,7 @@ package final class ReplicaRepairs {
             reportIfRepaired(replica)
         }
         states[group]?.checkTimes[check.path] = now
-        states[group]?.storesToCheck.removeAll { $0 == check.path }
+        states[group]?.segmentsToCheck.removeAll { $0 == check.path }
         beginCheck(of: replica)
     }
 
@@ -346,7 +348,7 @@ package final class ReplicaRepairs {
             states[group]?.isRebuilding = false
             work += [.removeDamagedLog(group), .event(group, .rebuilt)]
         }
-        if repair.damagedSince == nil, repair.storesToCheck.isEmpty { states[group] = nil }
+        if repair.damagedSince == nil, repair.segmentsToCheck.isEmpty { states[group] = nil }
     }
 
     /// The Raft groups whose replicas need a rebuild, ascending.

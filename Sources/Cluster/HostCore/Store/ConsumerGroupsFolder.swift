@@ -16,7 +16,7 @@ package struct ConsumerGroupsFolder: Sendable {
     private var files: any FileSystem { directory.fileSystem }
     private var path: String { directory.path + "/" + DataDirectory.groupsName }
     /// The folder's path while it is being removed.
-    private var emptiedPath: String { path + ".moved" }
+    private var pathDuringRemoval: String { path + ".moved" }
 
     /// Describes the only replica of the consumer groups' log.
     package static func spec(of identity: NodeIdentity) -> ReplicaSpec {
@@ -48,7 +48,7 @@ package struct ConsumerGroupsFolder: Sendable {
     /// the log.
     package func remove() throws(Fault) {
         if try exists() {
-            try onDisk { () throws(FileError) in try files.rename(path, to: emptiedPath) }
+            try onDisk { () throws(FileError) in try files.rename(path, to: pathDuringRemoval) }
         }
         try finishRemoval()
     }
@@ -56,11 +56,13 @@ package struct ConsumerGroupsFolder: Sendable {
     /// Completes an interrupted ``remove()``.
     package func finishRemoval() throws(Fault) {
         try onDisk { () throws(FileError) in
-            guard try files.status(of: emptiedPath) != nil else { return }
+            guard try files.status(of: pathDuringRemoval) != nil else { return }
             // The rename must be durable before any file is deleted.
             try files.syncDirectory(directory.path)
-            for name in try files.list(emptiedPath) { try files.remove(emptiedPath + "/" + name) }
-            try files.removeDirectory(emptiedPath)
+            for name in try files.list(pathDuringRemoval) {
+                try files.remove(pathDuringRemoval + "/" + name)
+            }
+            try files.removeDirectory(pathDuringRemoval)
             try files.syncDirectory(directory.path)
         }
     }

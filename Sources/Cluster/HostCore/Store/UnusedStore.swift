@@ -36,10 +36,10 @@ package struct UnusedStore {
     /// Changes nothing. With any damaged, unknown or unreadable file, the directory counts as used.
     ///
     /// - Parameters:
-    ///   - store: The directory's own id. Metadata events about any other server count as use.
-    ///   - bookTopic: The name of the topic that the server creates by itself for the
+    ///   - storeID: The directory's own id. Metadata events about any other server count as use.
+    ///   - autoCreatedTopic: The name of the topic that the server creates by itself for the
     ///     `log.v1` service. That topic does not count as use while it is empty.
-    package func isUnused(by store: StoreID, bookTopic: String) -> Bool {
+    package func isUnused(storeID: StoreID, autoCreatedTopic: String) -> Bool {
         do {
             guard try files.status(of: directory.path + "/" + DataDirectory.groupsName) == nil,
                 let metadata = try intactLogSize(in: directory.metadata, on: files),
@@ -48,7 +48,7 @@ package struct UnusedStore {
             let check = try StoreCheck(directory.path, on: files)
             let events = check.metadata.events
             guard events.count == metadata.recordCount, check.losses.isEmpty else { return false }
-            var use = StoreUse(of: store, bookTopic: bookTopic)
+            var use = StoreUse(of: storeID, bookTopic: autoCreatedTopic)
             for event in events { use.add(event) }
             let (folders, strays) = try directory.partitions()
             guard !use.isUsed, strays.isEmpty else { return false }

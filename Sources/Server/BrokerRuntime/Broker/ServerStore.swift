@@ -77,7 +77,7 @@ public final class ServerStore: Sendable {
     /// - Parameter bookTopic: The topic that the server creates by itself.
     public func isUnused(bookTopic: String) -> Bool {
         guard promise == nil, membership.map({ $0.cluster == id }) ?? true else { return false }
-        return UnusedStore(directory).isUnused(by: id, bookTopic: bookTopic)
+        return UnusedStore(directory).isUnused(storeID: id, autoCreatedTopic: bookTopic)
     }
 
     /// Makes a new store of one that ``isUnused(bookTopic:)``; it keeps its id.

@@ -102,9 +102,13 @@ struct ScrubJob: BackgroundJob {
                 let read = logs.first(where: { $0.partition === partition })?.snapshot,
                 log.log.hasStore(path, of: read)
             else { continue }
-            if thread.host.archiver.evictor.evict(store: path, of: partition.group) { continue }
+            if thread.host.archiver.evictor.scheduleEviction(
+                ofDamagedSegment: path, in: partition.group)
+            {
+                continue
+            }
             if log.replica.hasCopies {
-                thread.host.repairs.reportDamage(in: partition.group, store: path)
+                thread.host.repairs.reportDamage(in: partition.group, segmentPath: path)
             } else if case .damaged(let damage) = error {
                 if partition.note(damage) {
                     thread.disk.observe(.scrubFoundDamage(partition, damage))

@@ -93,7 +93,7 @@ package final class ReplicaManager: Sendable {
         cleaner.limits.freeMin = settings.diskCriticalBytes
         for (number, shard) in shards.enumerated() {
             let node = ReplicaNode(nodeSettings, shard: number, of: commons, now: disk.clock.time)
-            let host = ReplicaHost(node, leaderPause: settings.leaderPauseMilliseconds)
+            let host = ReplicaHost(node, leadershipTransferDelay: settings.leaderPauseMilliseconds)
             host.cleaner.configure(cleaner, seed: .random(in: .min ... .max))
             if let bucket = disk.remote?.access.patient {
                 host.archiver.configure(bucket, seed: .random(in: .min ... .max))

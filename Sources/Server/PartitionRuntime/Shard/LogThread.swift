@@ -162,7 +162,9 @@ struct LogThread {
         case .rebuildIndex(let partition, let segment):
             rebuildIndex(of: partition, segment: segment)
         case .check(let partition, let path):
-            if log(of: partition) != nil { host.reportDamage(in: partition.group, store: path) }
+            if log(of: partition) != nil {
+                host.reportDamage(in: partition.group, segmentPath: path)
+            }
         case .checkArchive(let archive): host.archiver.reportLoss(archive)
         case .adopt(let handover): loop.adopt(handover.log)
         case .issuePermit(let applicant): loop.issuePermit { applicant.submit(.permit($0)) }

@@ -47,13 +47,13 @@ final class ShardThread {
         self.process = process
         probe = ShardProbe(process: process)
         (waker, timer) = (Alarm(process), Alarm(process))
-        let host = ReplicaHost(node, leaderPause: process.world.plan.leaderPause)
+        let host = ReplicaHost(node, leadershipTransferDelay: process.world.plan.leaderPause)
         if let plan = process.world.plan.compaction {
             host.cleaner.configure(plan.cleaner, seed: process.random.next())
         }
         if let plan = process.world.plan.remote, let bucket = process.bucket {
             host.archiver.configure(bucket, seed: process.random.next())
-            (host.archiver.rowsPerPage, host.archiver.retryPause) = (plan.pageCount, 300)
+            (host.archiver.rowsPerPage, host.archiver.retryDelay) = (plan.pageCount, 300)
         }
         host.inquiries.interval = TransactionPort.inquiryInterval
         loop = Loop(host, in: process.directory)
@@ -428,7 +428,9 @@ final class ShardThread {
 
     private func scrub(_ host: ReplicaHost) {
         for replica in host.node.sortedReplicas where !replica.raft.hasFailed {
-            for path in replica.damagedStores { host.reportDamage(in: replica.group, store: path) }
+            for path in replica.damagedStores {
+                host.reportDamage(in: replica.group, segmentPath: path)
+            }
         }
     }
 

@@ -37,7 +37,8 @@ final class HostCluster {
     /// - Parameter voters: The initial voters; the other replicas wait to be added.
     init(
         voters: [UInt32] = [1, 2, 3], group: RaftGroupID = group,
-        settings: TopicSettings = TopicSettings(), leaderPause: Int64 = 0, cluster: UInt64? = nil
+        settings: TopicSettings = TopicSettings(), leadershipTransferDelay: Int64 = 0,
+        cluster: UInt64? = nil
     ) throws {
         for server in UInt32(1)...3 {
             let disk = SimulatedFileSystem(modelsPowerCuts: false)
@@ -51,7 +52,7 @@ final class HostCluster {
                 ReplicaNode(
                     ReplicaNode.Settings(identity, hasPeers: true),
                     journal: try directory.openJournal(), now: time),
-                leaderPause: leaderPause)
+                leadershipTransferDelay: leadershipTransferDelay)
             let spec = ReplicaSpec(
                 group: group, topic: "logs",
                 content: .partition(ReplicaFolder(topic: group.topic, partition: 0), settings),

@@ -10,13 +10,13 @@ struct ReplicaChangeTrackerTests {
         "an idle replica is checked against its assignment twice after a change, and then skipped")
     func changes() {
         var changeTracker = ReplicaChangeTracker()
-        func looks(_ inputCount: UInt64, _ version: UInt64) -> [Bool] {
+        func checks(_ inputCount: UInt64, _ version: UInt64) -> [Bool] {
             (0..<3).map { _ in changeTracker.isDue(inputCount: inputCount, version: version) }
         }
-        #expect(looks(0, 0) == [true, true, false])
-        #expect(looks(1, 0) == [true, true, false])
-        #expect(looks(1, 1) == [true, true, false])
-        #expect(looks(1, 1) == [false, false, false])
+        #expect(checks(0, 0) == [true, true, false])
+        #expect(checks(1, 0) == [true, true, false])
+        #expect(checks(1, 1) == [true, true, false])
+        #expect(checks(1, 1) == [false, false, false])
     }
 
     @Test("an unchanged replica is still checked against its assignment while it has pending work")
@@ -27,7 +27,7 @@ struct ReplicaChangeTrackerTests {
             #expect(isDue)
             changeTracker.requestChecks()
         }
-        let looks = (0..<3).map { _ in changeTracker.isDue(inputCount: 1, version: 1) }
-        #expect(looks == [true, true, false])
+        let checks = (0..<3).map { _ in changeTracker.isDue(inputCount: 1, version: 1) }
+        #expect(checks == [true, true, false])
     }
 }

@@ -17,7 +17,7 @@ struct ReplicaHostTests {
         Configuration(voters: voters.map(HostCluster.id), learners: [])
     }
 
-    private func settled(_ cluster: HostCluster, at server: UInt32) -> Set<UInt32> {
+    private func completedAssignments(_ cluster: HostCluster, at server: UInt32) -> Set<UInt32> {
         Set(
             cluster.take(from: server) {
                 if case .reassignmentsCompleted(let groups) = $0 {
@@ -36,18 +36,18 @@ struct ReplicaHostTests {
         let wanted = members([1, 2, 3])
         cluster.perform(.setTarget(RaftGroupTarget(members: wanted, assignment: 2), of: group))
         cluster.run(seconds: 1)
-        #expect(settled(cluster, at: 1) == [])
+        #expect(completedAssignments(cluster, at: 1) == [])
         cluster.run(seconds: 20)
         for server in UInt32(1)...3 {
             #expect(cluster.replica(server).raft.configuration == wanted)
         }
-        #expect(settled(cluster, at: 1) == [2])
-        #expect(settled(cluster, at: 2) == [])
+        #expect(completedAssignments(cluster, at: 1) == [2])
+        #expect(completedAssignments(cluster, at: 2) == [])
         cluster.run(seconds: 2)
-        #expect(settled(cluster, at: 1) == [2])
+        #expect(completedAssignments(cluster, at: 1) == [2])
         cluster.perform(.setTarget(RaftGroupTarget(), of: group))
         cluster.run(seconds: 2)
-        #expect(settled(cluster, at: 1) == [])
+        #expect(completedAssignments(cluster, at: 1) == [])
     }
 
     @Test("a reassignment waits until a majority of the target voters is in sync")
@@ -158,7 +158,7 @@ struct ReplicaHostTests {
 
     @Test("a new leader waits for the configured delay before it yields to the preferred leader")
     func leaderPause() throws {
-        let cluster = try HostCluster(leaderPause: 20_000)
+        let cluster = try HostCluster(leadershipTransferDelay: 20_000)
         cluster.perform(.setTarget(RaftGroupTarget(leader: 2), of: group))
         cluster.perform(.setLeaderPolicy(LeaderPolicy(eligible: [1, 2, 3], isMoving: false)))
         cluster.run(seconds: 15)
@@ -169,7 +169,7 @@ struct ReplicaHostTests {
 
     @Test("a server that may no longer lead hands over its leaderships, even during a reassignment")
     func leaves() throws {
-        let cluster = try HostCluster(leaderPause: 60_000)
+        let cluster = try HostCluster(leadershipTransferDelay: 60_000)
         cluster.perform(.setTarget(RaftGroupTarget(leader: 1), of: group))
         cluster.perform(.setLeaderPolicy(LeaderPolicy(eligible: [2], isMoving: true)))
         cluster.run(seconds: 8)
@@ -179,9 +179,9 @@ struct ReplicaHostTests {
     @Test("a requested leadership transfer succeeds only from the leader to a voter")
     func transfers() throws {
         let cluster = try HostCluster(voters: [1, 2])
-        func code(at server: UInt32, to heir: UInt32) -> ErrorCode? {
+        func code(at server: UInt32, to successor: UInt32) -> ErrorCode? {
             do throws(Fault) {
-                _ = try cluster[server].respond(to: .transfer(group, to: heir))
+                _ = try cluster[server].respond(to: .transfer(group, to: successor))
                 return nil
             } catch {
                 return error.code

@@ -20,7 +20,7 @@ struct TransactionalBatchGateTests {
         id: TransactionalID("p") ?? .unknown, producer: ProducerIdentity(id: 7, epoch: 0),
         ticket: TransactionTicket(1))
     private let cluster: HostCluster
-    private var admissions = TransactionalBatchGate<Queued>()
+    private var gate = TransactionalBatchGate<Queued>()
     private var leader: Replica { cluster.replica(1) }
 
     init() throws { cluster = try HostCluster() }
@@ -45,19 +45,19 @@ struct TransactionalBatchGateTests {
     /// Appends batches as the shard's thread does, and returns the requests to the coordinator.
     @discardableResult
     private mutating func step(_ queue: Queued...) throws -> [TransactionCall] {
-        let batches = admissions.takeGranted(at: leader) + queue
-        guard !batches.isEmpty else { return admissions.takeCoordinatorRequests() }
-        let result = try admissions.append(batches, bytes: 100, to: leader, of: cluster[1].node)
+        let batches = gate.takeGranted(at: leader) + queue
+        guard !batches.isEmpty else { return gate.takeCoordinatorRequests() }
+        let result = try gate.append(batches, bytes: 100, to: leader, of: cluster[1].node)
         for case (let batch, .refused(let error)) in zip(batches, result.outcomes) {
-            let isParked = admissions.park(batch, after: error, at: leader)
+            let isParked = gate.park(batch, after: error, at: leader)
             #expect(isParked)
         }
-        return admissions.takeCoordinatorRequests()
+        return gate.takeCoordinatorRequests()
     }
 
-    private mutating func grant(_ questions: [TransactionCall]) throws {
-        try #require(questions.count == 1)
-        #expect(admissions.handle(.granted(transaction.ticket), to: questions[0]).isEmpty)
+    private mutating func grant(_ requests: [TransactionCall]) throws {
+        try #require(requests.count == 1)
+        #expect(gate.handle(.granted(transaction.ticket), to: requests[0]).isEmpty)
     }
 
     @Test("a transaction's first batches are appended only after the coordinator approves them")
@@ -81,36 +81,36 @@ struct TransactionalBatchGateTests {
         }
         let retry = try header(0)
         let next = try header(1)
-        let isParked = admissions.park(retry, after: .notAdmitted, at: leader)
+        let isParked = gate.park(retry, after: .notAdmitted, at: leader)
         #expect(!isParked)
         try grant(step(records(0), retry))
-        let batches = admissions.takeGranted(at: leader) + [next]
-        let result = try admissions.append(batches, bytes: 100, to: leader, of: cluster[1].node)
+        let batches = gate.takeGranted(at: leader) + [next]
+        let result = try gate.append(batches, bytes: 100, to: leader, of: cluster[1].node)
         #expect(result.outcomes == [.appended(.zero), .duplicate(.zero), .refused(.notAdmitted)])
         #expect(leader.log.nextOffset == Offset(1))
     }
 
     @Test("the coordinator's approval of a batch is ignored if its transaction has already ended")
     mutating func overtaken() throws {
-        let questions = try step(records(0))
+        let requests = try step(records(0))
         try step(marker)
-        try grant(questions)
+        try grant(requests)
         let again = try #require(try step().first)
-        #expect(admissions.handle(.refused(.fenced), to: again).count == 1)
+        #expect(gate.handle(.refused(.fenced), to: again).count == 1)
         #expect(leader.log.nextOffset == .zero && leader.log.openTransactions.isEmpty)
     }
 
     @Test("a batch still unapproved when its transaction ends cannot join the next transaction")
     mutating func besideMarker() throws {
-        let question = try #require(try step(records(0), marker).first)
-        #expect(admissions.handle(.granted(TransactionTicket(2)), to: question).count == 1)
-        #expect(!admissions.hasGrants)
+        let request = try #require(try step(records(0), marker).first)
+        #expect(gate.handle(.granted(TransactionTicket(2)), to: request).count == 1)
+        #expect(!gate.hasGrants)
     }
 
     @Test("the coordinator's approval of a transactional batch is ignored after a leader change")
     mutating func laterTerm() throws {
         try grant(step(records(0)))
-        #expect(admissions.takeStale(at: leader).isEmpty)
+        #expect(gate.takeStale(at: leader).isEmpty)
         for (from, to) in [(1, 2), (2, 1)] as [(UInt32, UInt32)] {
             cluster[from].node.perform(.transfer(to: HostCluster.id(to)), of: HostCluster.group)
             cluster.run(seconds: 1)
@@ -118,7 +118,7 @@ struct TransactionalBatchGateTests {
         }
         try step()
         #expect(leader.log.nextOffset == .zero)
-        #expect(admissions.takeStale(at: leader).count == 1)
+        #expect(gate.takeStale(at: leader).count == 1)
     }
 
     @Test(

@@ -29,7 +29,7 @@ struct LostMembersTests {
         let node = ReplicaNode(
             ReplicaNode.Settings(node: 1, cluster: 7, incarnation: 2),
             journal: cluster[1].node.journal, now: cluster[1].node.now)
-        host = ReplicaHost(node, leaderPause: 0)
+        host = ReplicaHost(node, leadershipTransferDelay: 0)
         host.add(replica, spec)
         try #require(
             replica.isAlone && replica.needsRebuild && host.repairs.groupsAwaitingRebuild.isEmpty)

@@ -26,7 +26,7 @@ struct LostPinnedEntriesTests {
         let node = ReplicaNode(
             ReplicaNode.Settings(node: 1, cluster: 7, incarnation: 2),
             journal: cluster[1].node.journal, now: cluster[1].node.now)
-        let host = ReplicaHost(node, leaderPause: 0)
+        let host = ReplicaHost(node, leadershipTransferDelay: 0)
         host.add(replica, spec)
 
         let append = Append(

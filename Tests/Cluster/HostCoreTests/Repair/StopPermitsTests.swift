@@ -14,9 +14,9 @@ struct StopPermitsTests {
     private let group = HostCluster.group
 
     /// Creates a cluster in which server 1 leads, and the given servers' replicas need a rebuild.
-    private func cluster(unsound: [UInt32] = [2, 3]) throws -> HostCluster {
-        let cluster = try HostCluster(leaderPause: 3_600_000)
-        for server in unsound {
+    private func cluster(damaged: [UInt32] = [2, 3]) throws -> HostCluster {
+        let cluster = try HostCluster(leadershipTransferDelay: 3_600_000)
+        for server in damaged {
             let replica = cluster.replica(server)
             cluster[server].repairs.handle(.unrepairable(replica.raft.commit), of: replica)
         }
@@ -38,7 +38,7 @@ struct StopPermitsTests {
         arguments: [[1, 2, 3], [2, 3, 1], [3, 1, 2]])
     func one(order: [Int]) throws {
         let servers = order.map { UInt32($0) }
-        let cluster = try cluster(unsound: servers)
+        let cluster = try cluster(damaged: servers)
         let permits = try servers.map { try ask(1, for: $0, in: cluster) }
         for (server, permit) in zip(servers, permits) {
             cluster[server].perform(.stopForRebuild(permit))
@@ -55,7 +55,7 @@ struct StopPermitsTests {
         "a damaged replica may stop for repair even if its partition went idle after an election"
     )
     func quiet() throws {
-        let cluster = try cluster(unsound: [])
+        let cluster = try cluster(damaged: [])
         cluster.replica(2).raft.settings.quietTicks = 1
         _ = try cluster[1].respond(to: .transfer(group, to: 2))
         cluster.run(seconds: 2)
@@ -118,7 +118,7 @@ struct StopPermitsTests {
 
     @Test("a reassignment keeps the partition available even if a voter then stops for repair")
     func move() throws {
-        let cluster = try cluster(unsound: [2])
+        let cluster = try cluster(damaged: [2])
         let late = try ask(1, for: 2, in: cluster)
         let members = Configuration(voters: [HostCluster.id(1), HostCluster.id(2)])
         cluster.perform(.setTarget(RaftGroupTarget(members: members, assignment: 2), of: group))
@@ -146,7 +146,7 @@ struct StopPermitsTests {
     @Test(
         "the command to stop stalled leaders does not stop a damaged leader that can still commit")
     func noLongerStalled() throws {
-        let cluster = try cluster(unsound: [1])
+        let cluster = try cluster(damaged: [1])
         cluster[1].perform(.stopStalled([group]))
         #expect(stopped(in: cluster) == [])
     }

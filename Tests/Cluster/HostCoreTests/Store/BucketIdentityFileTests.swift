@@ -12,13 +12,13 @@ struct BucketIdentityFileTests {
         var state = ClusterState()
         state.apply(ClusterEvent(.found(token: 0xab)))
         state.apply(ClusterEvent(.dispute))
-        let mark = BucketIdentityFile(
+        let file = BucketIdentityFile(
             of: StoreID(rawValue: 7), state.remote, lastFound: .init(token: 1, location: "b/p"))
         let lines = [
             "cordwood-bucket-mark-1", "00000000000000000000000000000007", "00000000000000ab",
             "disputed", "0000000000000001", "b/p",
         ]
-        #expect(mark.lines == lines && BucketIdentityFile(lines: lines.map { $0[...] }) == mark)
+        #expect(file.lines == lines && BucketIdentityFile(lines: lines.map { $0[...] }) == file)
         #expect(BucketIdentityFile(lines: lines.dropLast().map { $0[...] })?.lastFound == nil)
         #expect(BucketIdentityFile(lines: lines.dropFirst().map { $0[...] }) == nil)
     }

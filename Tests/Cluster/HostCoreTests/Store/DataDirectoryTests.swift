@@ -25,7 +25,7 @@ struct DataDirectoryTests {
         try disk.open("/data/" + name, .create).write(Array(text.utf8), at: 0)
     }
 
-    private var mark: String? {
+    private var storeIDText: String? {
         disk.contents("/data/store.id").map { String(decoding: $0, as: UTF8.self) }
     }
 
@@ -33,10 +33,10 @@ struct DataDirectoryTests {
     func firstForm() throws {
         let first = "cordwood-store-1\n00000000000000000000000000000007\n"
         let directory = try open()
-        #expect(mark == first)
+        #expect(storeIDText == first)
         try directory.write(featureLevel: 3)
         disk.crash()
-        #expect(mark == first)
+        #expect(storeIDText == first)
         #expect(try open(newID: 8).storeID == StoreID(rawValue: 7))
         #expect(try open().readFeatureLevel() == 3)
     }
@@ -138,7 +138,7 @@ struct DataDirectoryTests {
         try write("cordwood-store-1\n\(Self.id)\n", to: "store.id")
         try open().write(featureLevel: 4)
         disk.crash()
-        #expect(mark == "cordwood-store-2\n\(Self.id)\n4\n")
+        #expect(storeIDText == "cordwood-store-2\n\(Self.id)\n4\n")
         #expect(try open().storeID.text == Self.id)
         #expect(try open().readFeatureLevel() == 4)
     }
@@ -167,7 +167,7 @@ struct DataDirectoryTests {
         try write(text, to: "store.id")
         let fault = #expect(throws: Fault.self) { try open() }
         #expect(fault?.code == .dataDirectoryUnusable)
-        #expect(mark == text)
+        #expect(storeIDText == text)
     }
 
     @Test("the files cluster.lost and cluster.promise survive a crash")
