@@ -8,13 +8,13 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// Schedules the checks for objects that are missing from the bucket.
-/// The audit also tells the local replicas about the lost objects that the metadata log records.
+/// Schedules the checks that find lost objects: objects that are missing from the bucket or
+/// damaged. The audit also tells the local replicas which losses the metadata log has recorded.
 ///
-/// The controller checks all logs periodically, at the same interval as the deletion of
-/// unreferenced objects. It also checks all logs after any sign that the bucket has lost many
-/// objects. It rechecks a log with a recorded loss until the loss is repaired. Every server also
-/// checks the logs in which its replicas have found a lost object.
+/// The controller checks all logs periodically, as often as it deletes unreferenced objects. The
+/// controller also checks all logs after any sign that the bucket has lost many objects. It
+/// rechecks a log with a recorded loss until the loss is repaired. Every server also checks the
+/// logs in which its replicas have found a lost object.
 final class ArchiveAudit {
     /// The parts of the cluster state that trigger a check of all logs when they change.
     private struct AuditTriggers {
@@ -61,10 +61,11 @@ final class ArchiveAudit {
     /// A copy of the cluster state's list of lost objects, by which `handleStateChange()` detects
     /// changes.
     private var recordedLosses: [ArchiveLoss] = []
-    /// The description of each loss that was found but cannot be committed, because the cluster's
-    /// feature level is too low.
+    /// For each log, the description of a loss that the metadata log cannot record, because the
+    /// cluster's feature level is too low.
     private var unrecorded: [LogID: String] = [:]
-    /// The logs to check by listing their objects; the next log is the last element.
+    /// The logs that wait for a check, which lists their objects but does not read them. The last
+    /// element is checked next.
     private var queue: [LogID] = []
     /// The logs that had no leader, or whose check has failed; they are checked again at
     /// `nextRecheck`.
@@ -193,8 +194,8 @@ final class ArchiveAudit {
         }
     }
 
-    /// Handles the results of a check, and postpones the logs that could not be checked or
-    /// recorded.
+    /// Handles the results of a check, and postpones each log that has no leader or whose loss
+    /// cannot be recorded yet.
     private func handleVerdicts(_ verdicts: [ArchiveChecks.Verdict]) {
         for verdict in verdicts {
             switch verdict.finding {

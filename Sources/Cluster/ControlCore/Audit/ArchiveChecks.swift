@@ -56,8 +56,8 @@ final class ArchiveChecks {
         self.gate = gate
     }
 
-    /// Registers the handler that tells other servers what this server's replicas have on disk and
-    /// in the bucket.
+    /// Registers the handler that reports which offsets this server's replicas have on disk and in
+    /// the bucket.
     func register(in handlers: inout PeerHandlers) {
         handlers.add(ArchiveStatesCall.self) { [context] call, _, completion in
             context.askReplicas(.listArchives(call.logs.map(\.group))) {
@@ -75,7 +75,7 @@ final class ArchiveChecks {
             (0..<UInt32(topic.partitionCount)).map { LogID(topic: topic.id, partition: $0) }
         }
         // A standalone server keeps its consumer groups in a separate log. Include that log even if
-        // its directory cannot be read; the check then reports that it has no leader.
+        // its directory cannot be read; the check then reports the log as leaderless.
         let hasGroupLog =
             !context.settings.layout.hasPeers
             && (try? ConsumerGroupsFolder(in: context.directory).exists()) != false
@@ -197,8 +197,8 @@ final class ArchiveChecks {
     /// Returns the event that records the results of a check; `nil` if the cluster state already
     /// agrees with them.
     ///
-    /// A concurrent check may have recorded damage that this check did not look for. The event
-    /// keeps that damage on record.
+    /// A concurrent check may have recorded damaged objects that this check did not read. The event
+    /// keeps those objects on record.
     private static func event(
         for verdicts: [Verdict], since before: RemoteState, in state: ClusterState
     ) -> ClusterEvent? {

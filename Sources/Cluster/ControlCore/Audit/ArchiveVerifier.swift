@@ -37,8 +37,8 @@ package final class ArchiveVerifier {
         package var next: Cursor?
     }
 
-    /// The number of bytes after which a verification request stops, once it has finished its
-    /// current object.
+    /// The limit on the bytes that one verification request reads. A request that reaches the limit
+    /// still finishes its current object.
     private static let readSizeMax: UInt64 = 256 << 20
 
     private let context: ControlContext
@@ -113,8 +113,8 @@ package final class ArchiveVerifier {
 
     /// Reads retained restore points, and adds those that are missing or damaged to the report.
     ///
-    /// A deep verification reads all of them. Otherwise it reads only the newest, and any that the
-    /// bucket's listing lacks.
+    /// A deep verification reads all retained restore points. Any other verification reads only the
+    /// newest one, and those that are absent from the bucket's listing.
     private func checkRestorePoints(
         isDeep: Bool, for earlier: Report, then completion: @escaping Completion<Report>
     ) {

@@ -28,7 +28,8 @@ struct LogReplicas {
 
     /// Describes the lost objects that an inspection found; `nil` if the archive is intact.
     ///
-    /// The description names a replica that still has lost records on its disk, if there is one.
+    /// If a replica's disk still has some records of the lost objects, the description names that
+    /// replica.
     func loss(in inventory: ArchiveInventory) -> ArchiveLoss? {
         guard let flaw = inventory.firstProblem, let leader else { return nil }
         var loss = ArchiveLoss(log: inventory.log, reason: String(flaw.prefix(400)))

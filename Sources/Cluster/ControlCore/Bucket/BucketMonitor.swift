@@ -47,8 +47,8 @@ final class BucketMonitor {
     private let gate: FeatureGate
     private let disputeDetector: FolderDisputeDetector
     private let maintenance: BucketFolderMaintenance
-    /// The bucket's token (random id) at the last check that found no other cluster in this
-    /// cluster's folder.
+    /// The token (random id) of the bucket in which this server last found that no other cluster
+    /// uses this cluster's folder.
     private var checkedToken: UInt64?
     /// The folder's status at the last call of `updateUploadPermit()`, for detecting changes.
     private var lastStatus: FolderStatus?
@@ -85,7 +85,8 @@ final class BucketMonitor {
     /// Whether the last check reached the bucket and found the cluster's identity object.
     var isInUse: Bool { isVerified && failures[.identity] == nil }
 
-    /// Whether this server has found that no other cluster uses its folder in the current bucket.
+    /// Whether this server has checked the current bucket, and found that no other cluster uses
+    /// this cluster's folder.
     private var isFolderChecked: Bool { checkedToken != nil && checkedToken == remote.token }
 
     /// Throws unless the configured bucket has the cluster's identity object.
@@ -192,9 +193,9 @@ final class BucketMonitor {
 
     /// Checks whether another cluster uses this cluster's bucket folder, if that check is due.
     ///
-    /// Normally the controller checks before each restore point. This method covers two other
-    /// cases. Every server checks before its first upload. And the controller checks while a
-    /// restore or a conflict with another cluster suspends restore points.
+    /// Normally the controller makes that check before each restore point. The check is also due on
+    /// every server before its first upload. And it is due on the controller while no restore
+    /// points are made, because a restore is running or the folder is disputed.
     private func checkForDisputeIfDue(then completion: @escaping Completion<Void>) {
         recordOutcome(nil, of: .identity)
         let arePointsSuspended = remote.isDisputed || remote.restoration != nil

@@ -11,9 +11,9 @@ internal import Replication
 
 /// Collects the bucket's garbage: each run, called a sweep, deletes unreferenced objects.
 ///
-/// A sweep first chooses what to delete; no restore point is made during that time. It then deletes
-/// log by log. A deposed controller may continue deleting, since an unreferenced object never
-/// becomes referenced again.
+/// A sweep first chooses what to delete; no restore point is made during that time. The sweep then
+/// deletes objects, one log at a time. A deposed controller may continue deleting, since an
+/// unreferenced object never becomes referenced again.
 final class BucketSweeper {
     enum Phase {
         case idle
@@ -27,8 +27,8 @@ final class BucketSweeper {
     private enum Listing {
         /// These clusters use objects in the folder, so nothing may be deleted.
         case usedByOthers([StoreID])
-        /// The logs that have objects in the folder, and the sweep, which has read the retained
-        /// restore points.
+        /// These logs have objects in the folder. The `BucketSweep` has read the retained restore
+        /// points, so it is ready to delete.
         case logs([LogID], BucketSweep)
     }
 
@@ -40,7 +40,7 @@ final class BucketSweeper {
     ///
     /// A blocked sweep is retried after the next restore point.
     private(set) var isBlockedByOtherClusters = false
-    /// For each log, the archive state of the oldest retained restore point at the log's last
+    /// For each log, its oldest archive state in the retained restore points, as of the log's last
     /// sweep.
     ///
     /// A log is skipped while that state is unchanged, so an idle log causes no bucket requests.
@@ -50,8 +50,9 @@ final class BucketSweeper {
     /// The logs that had objects in the bucket during the last sweep, but belonged to no known
     /// topic.
     ///
-    /// Their objects are deleted one sweep later. A running clone of this cluster may have uploaded
-    /// the objects. During the delay, the clone writes a restore point, which stops all deletions.
+    /// Their objects are not deleted until the next sweep, because a running clone of this cluster
+    /// may have uploaded them. Such a clone writes a restore point in the meantime. This cluster
+    /// then notices the clone, and stops all deletions.
     private var orphans: Set<LogID> = []
     /// For each log that has recently lost objects, the number of the last restore point that may
     /// still refer to the lost objects.
@@ -63,10 +64,10 @@ final class BucketSweeper {
         self.monitor = monitor
     }
 
-    /// Begins a sweep, which deletes unreferenced objects, unless the previous sweep is still
-    /// running.
+    /// Begins a sweep, unless the previous sweep is still running.
     ///
-    /// - Parameter decided: Called once the controller may begin the next restore point.
+    /// - Parameter decided: Called once the sweep has chosen what to delete, or has been skipped or
+    ///   has failed. The controller may then begin the next restore point.
     func beginSweep(decided: @escaping () -> Void) {
         guard phase == .idle else { return decided() }
         let remote = context.state.remote
@@ -113,11 +114,11 @@ final class BucketSweeper {
         return .logs(try sweep.logs(in: bucket), sweep)
     }
 
-    /// Passes the bucket listing to `completion` if the sweep may go on.
+    /// Checks that the sweep may go on, and passes the bucket listing to `completion`.
     ///
-    /// Fails if another cluster needs the objects, unless the operator has declared that cluster
-    /// gone. Also fails if a restore point, a restore or a dispute over the folder has begun since
-    /// the sweep began.
+    /// If other clusters need the objects, the sweep deletes nothing. That counts as a failure
+    /// unless the operator has declared those clusters gone. The check also fails if the folder is
+    /// now disputed, or if a new restore point or a restore has begun during the sweep.
     private func checkMayDelete(
         _ listing: Listing, madeIn remote: RemoteState,
         then completion: @escaping Completion<Listing>
@@ -159,7 +160,7 @@ final class BucketSweeper {
                 + "; run cordwood remote release for each that is gone")
     }
 
-    /// Deletes the unreferenced objects of each log that needs it, and then ends the sweep.
+    /// Deletes the unreferenced objects of the logs that may have any, and then ends the sweep.
     private func sweepLogs(_ logs: [LogID], by sweep: BucketSweep) {
         phase = .deleting
         var topics = sweep.topics.union(context.state.topics.map(\.id))
@@ -196,7 +197,7 @@ final class BucketSweeper {
         }
     }
 
-    /// Deletes the unreferenced objects of a log, and passes their number to `completion`.
+    /// Deletes the unreferenced objects of a log, and passes their count to `completion`.
     ///
     /// - Parameter isOrphan: Whether the log's topic no longer exists, so that all its objects are
     ///   deleted.

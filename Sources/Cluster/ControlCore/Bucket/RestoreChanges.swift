@@ -88,7 +88,8 @@ package final class RestoreChanges {
         }
     }
 
-    /// Tells other clusters that this cluster no longer needs their objects for an aborted restore.
+    /// After an aborted restore, tells other clusters that this cluster no longer needs their
+    /// objects.
     ///
     /// A restore writes a marker object into each bucket folder that it reads from. While the
     /// marker exists, the cluster that owns the folder deletes no objects. This method removes the
@@ -186,8 +187,8 @@ package final class RestoreChanges {
         }
     }
 
-    /// Protects the objects of a restore point from deletion, because the cluster `heir` restores
-    /// it.
+    /// Protects a restore point's objects from deletion, so that the cluster `heir` can be
+    /// restored from them.
     ///
     /// This method writes a marker into every bucket folder with such objects, and then checks that
     /// the restore point still exists. Garbage collection (a sweep) works in the opposite order: it
@@ -237,8 +238,8 @@ package final class RestoreChanges {
                 let known = max(
                     Term(topic.initialTerm), context.view.leader(of: log.group)?.term ?? .zero)
                 // An earlier restore attempt may have chosen an assignment number for the
-                // partition. Aborting that attempt makes its number current, so choose a higher
-                // one.
+                // partition. The partition gets that number when the attempt is aborted, so the new
+                // number must be higher.
                 let last = max(placement.assignment, earlier[log] ?? 0)
                 seeds.append(
                     source.seed(

@@ -9,13 +9,13 @@ internal import Records
 
 /// The preview of a restore that an operator sees before confirming it.
 package struct RestorePlan: Sendable, Equatable {
-    /// How far a restore brings back the records of a topic.
+    /// Up to which time a restore brings back the records of a topic.
     package enum Coverage: Sendable, Equatable {
         /// The topic was not tiered, so it may be restored empty.
         case notTiered
         /// The topic was tiered, but a partition had not finished its first upload.
         case awaitingFirstUpload
-        /// All records up to this time are restored; it is in milliseconds since 1970.
+        /// All records up to this time (in milliseconds since 1970) are restored.
         case complete(upTo: Int64)
     }
 

@@ -35,7 +35,7 @@ final class RestorePointCreator {
         case awaitingSweep
     }
 
-    /// The delays between two polls of the leaders for what they have uploaded, in milliseconds.
+    /// The growing delay between two polls of the leaders, in milliseconds.
     private static let pollBackoff = Backoff<Int64>(first: 20, limit: 1000)
     /// Milliseconds for which one poll waits for the leaders' responses.
     private static let responseTimeout: Int64 = 1000
@@ -47,8 +47,8 @@ final class RestorePointCreator {
     /// The number of restore points that a server makes after startup without deleting any
     /// unreferenced objects.
     ///
-    /// The delay matters if this cluster is a clone and the original still runs. The clone then
-    /// notices a restore point of the original before it deletes anything.
+    /// This cluster may be a clone of a cluster that still runs. The delay lets the clone notice
+    /// one of the original's restore points before the clone deletes anything.
     private static let pointsBeforeSweep = 3
 
     private static let groupsMoving = Fault(.unreachable, "the consumer groups are being moved")
@@ -215,7 +215,7 @@ final class RestorePointCreator {
                 return try RestorePoint(name, of: cluster, in: bucket)
             } catch  where error.isLoss {
                 // Go on without the previous restore point, so that its loss does not block new
-                // ones. The sweeper reports the loss.
+                // restore points. The sweeper reports the loss.
                 return nil
             }
         }
@@ -314,7 +314,7 @@ final class RestorePointCreator {
         }
     }
 
-    /// Polls the leaders until each has reported what its logs have in the bucket, or the deadline
+    /// Polls the leaders until they have reported the archive state of every log, or the deadline
     /// has passed.
     private func pollLeaders(
         _ pass: Pass, for logs: [IncludedLog], after earlier: [RestorePointRow],
@@ -329,9 +329,9 @@ final class RestorePointCreator {
             missing.contains(where: \.isTiered)
             ? pass.deadline : pass.began + Self.untieredLogTimeout
         guard !missing.isEmpty, now < deadline || !pass.hasPolled else {
-            // Fail if the consumer groups have moved to the groups topic since the previous restore
-            // point. If a leader of that topic has not responded, the previous restore point has no
-            // state to use instead.
+            // If a leader has not responded, its log's state is copied from the previous restore
+            // point. But that restore point has no state for the groups topic if the consumer
+            // groups moved to that topic later. Fail in that case.
             let hasMoved = earlier.contains { $0.log.group == .consumerGroups }
             guard !hasMoved || !missing.contains(where: { $0.log.topic == GroupsTopic.id }) else {
                 return completion(.failure(Self.groupsMoving))
@@ -430,8 +430,8 @@ final class RestorePointCreator {
 
     /// Reserves the next restore point number in the metadata log.
     ///
-    /// `completion` receives the restore point with that number and the current cluster state
-    /// added.
+    /// `completion` receives the finished restore point: the draft, plus that number and the
+    /// current cluster state.
     private func reserveNumber(
         _ draft: Draft, in term: Term,
         then completion: @escaping Completion<RestorePoint>

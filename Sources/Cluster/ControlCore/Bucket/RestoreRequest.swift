@@ -8,8 +8,8 @@ package struct RestoreRequest: Sendable {
     package var cluster: StoreID
     /// The number of the restore point to restore.
     ///
-    /// If it is `nil`, a running restore keeps its restore point, and a new restore uses the
-    /// newest.
+    /// If it is `nil`, the request uses the restore point of the running restore, or else the
+    /// newest restore point.
     package var point: UInt64?
     /// Whether to begin the restore; otherwise the request returns only a preview.
     package var isConfirmed: Bool

@@ -9,12 +9,13 @@ internal import HostCore
 internal import RaftCore
 internal import Records
 
-/// The restore point that a restore or a recovery reads from, with its log states indexed by log.
+/// The restore point that a restore or a recovery reads from, prepared for looking up the state of
+/// each log.
 struct RestoreSource: Sendable {
     /// The amount that is added to a partition's assignment number for its restored replica.
     ///
-    /// With this gap, the restored replica has the highest number even if the partition is
-    /// reassigned during the restore.
+    /// A reassignment during the restore also raises the number. The margin ensures that the
+    /// restored replica still has the highest number.
     private static let assignmentGap: UInt32 = 32
 
     let point: RestorePoint
@@ -53,7 +54,8 @@ struct RestoreSource: Sendable {
         return ArchiveInspection(of: row.log, state, in: clusters, now: now)
     }
 
-    /// Returns the retained records that an inspection found missing; `nil` if none are missing.
+    /// Describes the records that an inspection found missing, ignoring those before the log start
+    /// offset; `nil` if none are missing.
     func loss(in inventory: ArchiveInventory) -> RestorePlan.Loss? {
         let gaps = inventory.gaps.filter {
             $0.offsets.upperBound > max($0.offsets.lowerBound, inventory.state.start)
@@ -81,8 +83,8 @@ struct RestoreSource: Sendable {
         guard var inspection = inspection(of: row, now: now), let state = row.state else {
             return nil
         }
-        // Verify the tail objects (the entries after the last uploaded segment) now. Once their
-        // replay has begun, a damaged object can no longer be skipped.
+        // Verify the tail objects (the entries after the last uploaded segment) now, because a
+        // damaged object cannot be skipped once the restore has begun to copy the tail.
         if skipsMissing { inspection.verification = .init(from: state.end.offset) }
         let inventory = try convertingBucketError { () throws(BucketError) in
             try inspection.run(bucket)
@@ -94,8 +96,9 @@ struct RestoreSource: Sendable {
     /// Whether objects in a replica's latest manifest may already have been deleted from the
     /// bucket.
     ///
-    /// Garbage collection keeps the objects of the oldest manifest that a retained restore point
-    /// has for the log. It also keeps the objects of all later manifests.
+    /// That is possible only if the manifest is older than all of the log's manifests in the
+    /// retained restore points. Garbage collection keeps the objects of the oldest retained
+    /// manifest and of all later manifests.
     func mayHaveDeletedObjects(of replica: SurvivingReplica) -> Bool {
         let log = LogID(replica.group)
         guard let upload = replica.latestUpload, let newest = rows[log]?.state?.manifest.serial

@@ -15,8 +15,8 @@ internal import TransactionCore
 /// The records that a restore copies into one partition of the internal groups topic.
 ///
 /// The records hold committed offsets, the start offsets of share groups, and transactions that are
-/// being committed or aborted. Group members, pending offsets and other transactional ids are left
-/// out, because they belong to clients of the lost cluster.
+/// being committed or aborted. Group members, the offsets of open transactions, and all other
+/// transaction states are left out, because they belong to clients of the lost cluster.
 struct RestoredGroupRecords {
     private typealias KeyValue = (key: [UInt8], value: [UInt8]?)
 
@@ -112,8 +112,9 @@ struct RestoredGroupRecords {
                 [0, topic.id.number].contains(committed.topicID)
             else { return nil }
             let end = endOffset(of: topic.id, partition.partition)
-            // Lower `importRound`, so that later offset imports can overwrite this offset. The
-            // value derives from the controller's term, and terms restart in the new cluster.
+            // If a mirror has imported this offset, reset its `importRound` to 1, so that later
+            // imports can overwrite the offset. Round numbers derive from the controller's term,
+            // and terms start over in the new cluster.
             committed.importRound = committed.importRound.map { min($0, 1) }
             if committed.offset > end, !topic.isMirror {
                 committed.offset = end

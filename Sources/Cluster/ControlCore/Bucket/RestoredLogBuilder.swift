@@ -22,14 +22,15 @@ internal import Replication
 /// ```
 ///
 /// Entries keep their indexes, so the new log can use the restore point's manifest, and nothing is
-/// uploaded again. If objects are lost, the builder writes a new manifest, which has a gap at the
-/// lost offsets.
+/// uploaded again. If objects are lost, the builder writes a new manifest that omits them.
 struct RestoredLogBuilder: Sendable {
-    /// The partition to build, with the assignment number and the term of its first replica.
+    /// Names the partition to build, and gives the assignment number and the Raft term of the
+    /// partition's first replica.
     let seed: Restoration.Seed
     /// The restore point from which the log is built.
     let source: RestoreSource
-    /// Whether the groups topic gets only the records that are valid in a new cluster.
+    /// Whether the records of the groups topic are filtered, to keep only those that are valid in a
+    /// new cluster.
     let filtersGroups: Bool
     /// Whether the records of missing and damaged objects are left out.
     let skipsMissing: Bool
@@ -97,8 +98,8 @@ struct RestoredLogBuilder: Sendable {
         return settings
     }
 
-    /// Copies the archived entries after the last uploaded segment into the new log, and then
-    /// begins a new term.
+    /// Copies the tail (the archived entries that follow the last uploaded segment) into the new
+    /// log, and then begins a new term.
     private func copyTail(_ inventory: ArchiveInventory, from bucket: any Bucket, into log: Log)
         throws(Fault)
     {
@@ -107,8 +108,8 @@ struct RestoredLogBuilder: Sendable {
         let state = inventory.state
         let end = inventory.state.end
         if end.index > LogIndex(1) {
-            // The term before the first entry is arbitrary, because no replica compares it with the
-            // lost cluster's log.
+            // The term of the entry before the tail need not be the original one, because no
+            // replica compares this log with the lost cluster's log.
             try convertingLogError { () throws(LogError) in
                 try log.reset(
                     after: end.index.previous, term: entries.first?.term ?? Term(seed.term - 1),
@@ -167,9 +168,9 @@ struct RestoredLogBuilder: Sendable {
 
     /// Writes a manifest of the objects that still exist, and returns the new archive state.
     ///
-    /// Tail objects hold the entries after the last uploaded segment. If one tail object is lost,
-    /// the manifest lists no tail objects, and the replica's first upload writes those entries
-    /// again.
+    /// Tail objects hold the entries after the last uploaded segment. If any tail object is lost,
+    /// the manifest lists none of them. The replica's first upload then writes the surviving
+    /// entries again.
     private func writeManifestWithoutLostObjects(
         _ inventory: ArchiveInventory, in bucket: any Bucket
     ) throws(Fault)

@@ -11,8 +11,8 @@ internal import Replication
 
 /// Runs the restore that the committed cluster state describes.
 ///
-/// Each server builds the initial logs (seeds) of the restored partitions that are assigned to it.
-/// The controller then commits one event that turns all these logs into replicas.
+/// Each restored partition is assigned to one server, which builds the partition's initial log (its
+/// seed). The controller then commits one event that turns all these logs into replicas.
 ///
 /// A restarted server resumes from the committed progress, and keeps the replica directories that
 /// it has built. A missing or damaged object halts the restore on all servers, until an operator

@@ -35,10 +35,8 @@ package final class AccessChanges {
 
     /// Records in `store.id` the feature level that an access change needs.
     ///
-    /// Throws if the cluster's level is too low.
-    ///
-    /// Without this check, servers on older releases would refuse the change while newer servers
-    /// apply it.
+    /// Throws if the cluster's level is too low, because servers on older releases would refuse the
+    /// change while newer servers apply it.
     private func recordFeatureLevel(_ change: AccessChange) throws(Fault) {
         if case .addRules(let rules) = change, rules.contains(where: \.isForGroup) {
             try gate.require(

@@ -15,8 +15,9 @@ internal import HostCore
 /// The defaults file, in the data directory, stores the defaults that were last in effect.
 ///
 /// Invariant: if existing topics must keep an old default, the old default stays in effect until
-/// the defaults file has the new value. After a crash at any step, the restarted server therefore
-/// repeats the steps. No topic that was created under the new default gets the old value.
+/// the defaults file has the new value. A server that crashes before then repeats the steps after
+/// its restart. Repeating them is safe, because no topic has been created under the new default
+/// yet.
 final class ConfiguredDefaults {
     private let context: ControlContext
     private let proposals: Proposals
@@ -78,8 +79,8 @@ final class ConfiguredDefaults {
             ["topics": TopicName.list(shortened)])
     }
 
-    /// Retries writing the defaults file and committing the overrides, which can fail on a full
-    /// disk.
+    /// Retries the two steps that can fail on a full disk: writing the defaults file, and
+    /// committing the overrides.
     func tick() {
         writeFileIfOutdated()
         if metadata.isActiveController { beginCommittingOverrides() }

@@ -12,12 +12,13 @@ internal import Records
 /// and starts from its latest state.
 ///
 /// No other event is committed between computing the change and committing it. A topic therefore
-/// either exists before the change, or is created after it. An existing topic keeps the old values
-/// that ``ClusterCore/SettingsVerdict`` requires.
+/// either exists before the change, or is created after it. If a new default must not apply to an
+/// existing topic, the topic keeps the old value as an override; ``ClusterCore/SettingsVerdict``
+/// decides this.
 package final class DefaultsChanges {
-    /// The maximum number of topics per proposal that get an override to keep an old default.
+    /// The maximum number of topics for which one proposal stores old defaults as overrides.
     ///
-    /// The events of a proposal must fit into one batch.
+    /// The number is limited because the events of a proposal must fit into one batch.
     static let overridesPerProposalMax = 500
 
     private let context: ControlContext
@@ -80,8 +81,8 @@ package final class DefaultsChanges {
         let call = TopicDefaultsCall(set: changes, reset: Set(reset).sorted())
         try TopicChecks(context).checkMessageSizeLimit(of: changes)
         try TopicChecks(context).checkBucket(for: changes)
-        // Computing the new defaults validates the names and values, which also bounds the call's
-        // size.
+        // Compute the new defaults only to validate the names and values. The validation also
+        // bounds the call's size.
         _ = try resultingDefaults(after: call)
         return call
     }

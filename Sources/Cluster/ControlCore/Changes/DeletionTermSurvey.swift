@@ -58,9 +58,8 @@ struct DeletionTermSurvey {
 
     /// Returns the Raft term to record in the event that deletes the topics.
     ///
-    /// Returns `nil` if the feature level is too low for the event to have a term.
-    ///
-    /// In that case, a standalone server records the terms in a file of its data directory.
+    /// Returns `nil` if the feature level is too low for the event to have a term. In that case, a
+    /// standalone server records the terms in a file of its data directory.
     ///
     /// - Parameter reportedTerms: The terms that replicas have reported to
     ///   ``collectTerms(of:then:)``.
@@ -79,7 +78,7 @@ struct DeletionTermSurvey {
         }
         try gate.recordLevel(ClusterState.epochLevel)
         let bounds = topics.map { max($0.initialTerm, highestTerm(of: $0, reportedTerms).rawValue) }
-        // `cluster recover` may raise a term before the event is committed.
+        // Add a margin, because `cluster recover` may raise a term before the event is committed.
         return (bounds + terms.map(\.rawValue)).reduce(0, max) + Survivors.termGap
     }
 
@@ -87,9 +86,9 @@ struct DeletionTermSurvey {
     ///
     /// The bound need not cover the terms of known leaders, which the caller adds.
     ///
-    /// A majority of the voters knows each leader's term. If fewer voters have reported, this
-    /// server may not know of a recovery that has raised the term. The bound is then high enough to
-    /// cover one such recovery.
+    /// Reports from a majority of the voters always include the last leader's term. With fewer
+    /// reports, this server may have missed a recovery that raised the term. The bound is then set
+    /// high enough to cover one such recovery.
     private func highestTerm(of topic: ClusterState.Topic, _ reportedTerms: TermsByGroup) -> Term {
         topic.placements.enumerated().flatMap { number, placement -> [Term] in
             let group = RaftGroupID(topic: topic.id, partition: number)
@@ -106,8 +105,8 @@ struct DeletionTermSurvey {
 
     /// Whether a Raft group has a known leader whose server is connected.
     ///
-    /// The connection matters: a server without a replica remembers a group's last leader even
-    /// after that leader is lost.
+    /// The connection is checked because a server that has no replica of the group still remembers
+    /// the last leader after that leader is lost.
     private func hasConnectedLeader(_ group: RaftGroupID) -> Bool {
         context.view.leader(of: group)?.server.map(context.view.isConnected) == true
     }

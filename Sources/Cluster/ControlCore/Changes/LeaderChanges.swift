@@ -81,7 +81,8 @@ package final class LeaderChanges {
         context.wait(atMost: milliseconds) { [self] in
             groups.map { $0.count <= transferred.count && transferred.isSuperset(of: $0) } ?? false
         } then: { [context] _ in
-            // Raft groups that this server still leads hold elections once it has stopped.
+            // If this server still leads a Raft group, that group holds an election once the server
+            // has stopped.
             context.outputs.append(.notify(context.view.connectedServers, .stopping))
             completion(.success(()))
         }

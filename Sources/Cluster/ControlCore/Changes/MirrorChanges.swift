@@ -11,9 +11,11 @@ package import Faults
 ///
 /// ``TopicChanges`` creates mirrored topics and adds their partitions.
 package final class MirrorChanges {
-    /// The range for the number of producer ids that this cluster skips when a mirror is added.
+    /// When a mirror is added, this cluster skips a number of producer ids; the count lies in this
+    /// range.
     ///
-    /// The number is random, since the source cluster may have skipped ids too.
+    /// Skipping keeps this cluster's ids apart from those of the source cluster. The count is
+    /// random, because the source cluster may have skipped ids too.
     private static let producerIDGaps: ClosedRange<Int64> = (1 << 40)...(1 << 50)
 
     private let context: ControlContext
@@ -50,7 +52,8 @@ package final class MirrorChanges {
         }
     }
 
-    /// Removes a mirror and deletes the topics that it still copies, with one event.
+    /// Commits a single event that removes a mirror and deletes the topics that the mirror still
+    /// copies.
     ///
     /// - Parameter ids: The topics that may be deleted; the removal fails if the mirror copies any
     ///   other topic.

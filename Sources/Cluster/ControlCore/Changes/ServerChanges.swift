@@ -8,8 +8,8 @@ internal import HostCore
 /// Handles an operator's requests to drain or remove servers, to put them in maintenance, and to
 /// rebalance partitions.
 package final class ServerChanges {
-    /// Milliseconds for which a request waits until a stopped server has been drained of its
-    /// replicas.
+    /// How long a request waits for a stopped server to be drained of its replicas, in
+    /// milliseconds.
     private static let drainTimeout: Int64 = 20_000
 
     private let context: ControlContext
@@ -87,7 +87,7 @@ package final class ServerChanges {
 
     /// Drains a stopped server, and calls `completion` once the server can be removed.
     ///
-    /// Fails with ``Faults/ErrorCode/deadlineExceeded`` while its replicas are still being
+    /// Fails with ``Faults/ErrorCode/deadlineExceeded`` while the server's replicas are still being
     /// replaced.
     package func drainStopped(
         _ number: UInt32, then completion: @escaping Completion<Void>
@@ -173,8 +173,8 @@ package final class ServerChanges {
             throw Fault(
                 .invalidArgument, "the metadata log would lose its quorum without server \(number)")
         }
-        // During a reassignment, the partition's Raft group may have fewer members than the cluster
-        // state lists.
+        // The checks above are unreliable during a reassignment, because the partition's Raft group
+        // may then have fewer members than the cluster state lists.
         let isMoving = state.topics.lazy.flatMap(\.placements).contains { placement in
             !placement.isSettled && placement.replicas.contains { $0.server == number }
         }

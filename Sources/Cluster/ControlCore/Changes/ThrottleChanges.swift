@@ -40,8 +40,8 @@ package final class ThrottleChanges {
             let isVoid = changes.allSatisfy {
                 $0.bytesPerSecond == nil && state.throttle($0.kind, of: $0.server) == nil
             }
-            // Kafka's tools remove throttles that were never set. A cluster member proposes such a
-            // no-op anyway, since it may not have applied another server's change yet.
+            // Kafka's tools remove throttles that were never set. In a cluster, propose such a
+            // no-op anyway, because this server may not have applied another server's change yet.
             let mayLag = context.settings.layout.hasPeers && gate.level >= level
             guard !changes.isEmpty, !isVoid || mayLag else { return [] }
             try gate.require(level, for: "a throttle", else: .invalidSetting)

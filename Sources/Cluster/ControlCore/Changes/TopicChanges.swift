@@ -13,8 +13,8 @@ internal import Replication
 /// Each operation completes once this server has applied its event. To wait for the other servers
 /// as well, use ``Proposals/awaitEffect(then:)``.
 package final class TopicChanges {
-    /// The topic settings that a request to replace all settings leaves unchanged, because Kafka
-    /// does not have them.
+    /// The topic settings that Kafka does not have. A request to replace all settings leaves them
+    /// unchanged.
     private static let nonKafkaSettings = [ClusterState.Topic.replicasSetting, "durability"]
 
     private let context: ControlContext
@@ -147,7 +147,8 @@ package final class TopicChanges {
         }
     }
 
-    /// The servers of new partitions, which get as many replicas as the topic's first partition.
+    /// Returns the servers of each new partition. A new partition gets as many replicas as the
+    /// topic's first partition.
     private func placeNewPartitions(
         _ count: Int, after topic: ClusterState.Topic, assignment: [[UInt32]]?
     ) throws(Fault) -> [ReplicaSet] {
@@ -169,8 +170,8 @@ package final class TopicChanges {
 
     /// Sets and resets settings of a topic.
     ///
-    /// - Parameter replacesAll: Whether all other settings are reset as well, except the settings
-    ///   that Kafka's clients do not send back.
+    /// - Parameter replacesAll: Whether all other settings are reset as well, except those that
+    ///   Kafka does not have.
     package func configure(
         _ name: String, set changes: [TopicOverride], reset: [String], replacesAll: Bool = false,
         validateOnly: Bool = false, then completion: @escaping Completion<AppliedTopic>
@@ -190,7 +191,8 @@ package final class TopicChanges {
         }
     }
 
-    /// Previews a change of a topic's settings, or fails as the change would.
+    /// Previews a change of a topic's settings; an invalid change fails with the same error as in
+    /// `configure`.
     package func plan(
         _ name: String, set changes: [TopicOverride], reset: [String],
         then completion: @escaping Completion<SettingsPlan>
@@ -222,8 +224,8 @@ package final class TopicChanges {
         _ name: String, _ changes: [TopicOverride], _ reset: [String], replacesAll: Bool
     ) throws(Fault) -> (topic: ClusterState.Topic, reset: [String], plan: SettingsPlan) {
         let named = changes.map(\.name) + reset
-        // Allow throttle settings on internal topics: a reassignment throttles every topic that it
-        // moves.
+        // Allow throttle settings on internal topics, because Kafka's reassignment tool sets them
+        // on every topic that it moves.
         let isThrottle =
             !replacesAll && !named.isEmpty
             && named.allSatisfy { $0.hasSuffix(".replication.throttled.replicas") }

@@ -172,8 +172,8 @@ struct TopicChecks {
 extension ClusterState {
     /// Throws if a topic with this name exists.
     ///
-    /// This error must take precedence over all others, because tools that create a missing topic
-    /// rely on it.
+    /// This error must take precedence over all others, because tools implement "create if missing"
+    /// by trying to create the topic and ignoring this error.
     package func checkIsNew(_ name: String) throws(Fault) {
         guard topic(name)?.name.utf8.elementsEqual(name.utf8) == true else { return }
         throw Fault(.topicExists, "topic \(name) already exists")

@@ -24,7 +24,7 @@ struct BucketSweeperTests {
         server.bucket[orphan] = [1]
     }
 
-    @Test("a server deletes no expired restore point until it has made four since its startup")
+    @Test("after startup, the first sweep runs only once the server has made four restore points")
     func firstSweep() throws {
         try server.pass(untilPoint: 3)
         #expect(try server.storedPoints == [1, 2, 3])
@@ -40,7 +40,7 @@ struct BucketSweeperTests {
         #expect(server.bucket[orphan] == nil)
     }
 
-    @Test("nothing is deleted from the bucket while a cluster restored from this one depends on it")
+    @Test("a sweep deletes nothing while a restored cluster needs this cluster's objects")
     func heir() throws {
         let heir = StoreID(rawValue: 2)
         try server.folder.addMarker(ofDependent: heir)
