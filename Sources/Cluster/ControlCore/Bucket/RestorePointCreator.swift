@@ -231,15 +231,15 @@ final class RestorePointCreator {
         /// The random part of the restore point's name.
         let random: UInt64
         let time: Timestamp
-        var offsets: [RestorePointRow] = []
-        var transactions: [RestorePointRow] = []
+        var groupLogs: [RestorePointRow] = []
+        var laterGroupLogs: [RestorePointRow] = []
         var partitions: [RestorePointRow] = []
 
         func restorePoint(number: UInt64) -> RestorePoint {
             var point = RestorePoint(
                 of: cluster, name: PointName(number: number, random: random), time: time)
-            point.offsets = offsets
-            point.transactions = transactions
+            point.groupLogs = groupLogs
+            point.laterGroupLogs = laterGroupLogs
             point.partitions = partitions
             return point
         }
