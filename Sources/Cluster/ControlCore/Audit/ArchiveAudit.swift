@@ -33,7 +33,7 @@ final class ArchiveAudit {
 
         /// Whether the bucket has been replaced, restore points have vanished, or a restore has
         /// ended.
-        func requireAudit(since earlier: AuditTriggers) -> Bool {
+        func needsAudit(since earlier: AuditTriggers) -> Bool {
             earlier.token != nil && token != earlier.token || pointCount < earlier.pointCount
                 || earlier.isRestoring && !isRestoring
         }
@@ -57,7 +57,7 @@ final class ArchiveAudit {
     /// changes.
     private var lastTriggers: AuditTriggers?
     /// The lost objects that this server's replicas were last told about.
-    private var reportedLosses = KnownArchiveLosses()
+    private var lastSentLosses = KnownArchiveLosses()
     /// A copy of the cluster state's list of lost objects, by which `handleStateChange()` detects
     /// changes.
     private var recordedLosses: [ArchiveLoss] = []
@@ -103,13 +103,13 @@ final class ArchiveAudit {
         let remote = context.state.remote
         let now = context.now.milliseconds
         let present = AuditTriggers(remote)
-        if let lastTriggers, present.requireAudit(since: lastTriggers) { nextAudit = now }
+        if let lastTriggers, present.needsAudit(since: lastTriggers) { nextAudit = now }
         lastTriggers = present
-        guard remote.losses != recordedLosses || remote.ancestors != reportedLosses.ancestors else {
+        guard remote.losses != recordedLosses || remote.ancestors != lastSentLosses.ancestors else {
             return
         }
         for loss in remote.losses
-        where reportedLosses.byGroup[loss.log.group]?.reason != loss.reason {
+        where lastSentLosses.byGroup[loss.log.group]?.reason != loss.reason {
             let fields: KeyValuePairs = [
                 "log": context.state.name(of: loss.log) ?? loss.log.text, "reason": loss.reason,
             ]
@@ -218,7 +218,7 @@ final class ArchiveAudit {
         known.unrecorded = unrecorded.sorted { $0.key < $1.key }.map { log, reason in
             ServerReport.Failure(topic: log.topic, partition: log.partition, reason: reason)
         }
-        if exchange(&reportedLosses, with: known) != known {
+        if exchange(&lastSentLosses, with: known) != known {
             context.tellReplicas(.setArchiveLosses(known))
         }
     }

@@ -206,12 +206,12 @@ final class ArchiveChecks {
         var intact: [LogID] = []
         for verdict in verdicts {
             let recorded = state.remote.loss(of: verdict.log)
-            let isOvertaken = recorded != before.loss(of: verdict.log)
+            let hasChangedDuringCheck = recorded != before.loss(of: verdict.log)
             switch verdict.finding {
             case .noLeader: break
-            case .intact: if recorded != nil, !isOvertaken { intact.append(verdict.log) }
+            case .intact: if recorded != nil, !hasChangedDuringCheck { intact.append(verdict.log) }
             case .lost(var loss):
-                let others = isOvertaken ? recorded?.damaged ?? [] : []
+                let others = hasChangedDuringCheck ? recorded?.damaged ?? [] : []
                 loss.damaged += others.filter { !loss.damaged.contains($0) }
                 if loss != recorded { losses.append(loss) }
             }

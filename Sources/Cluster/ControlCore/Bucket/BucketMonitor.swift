@@ -129,8 +129,9 @@ final class BucketMonitor {
     /// as the loss of the controller.
     func recordOutcome<Value>(_ result: Result<Value, Fault>, of work: OperationKind) {
         guard case .failure(let fault) = result else { return recordOutcome(nil, of: work) }
-        let isOwn = [.storageFailed, .dataLoss, .diskFull, .unsupportedFormat].contains(fault.code)
-        if isOwn { recordOutcome(fault.message, of: work) }
+        let isBucketError = [.storageFailed, .dataLoss, .diskFull, .unsupportedFormat]
+            .contains(fault.code)
+        if isBucketError { recordOutcome(fault.message, of: work) }
     }
 
     /// Decides again whether this server's replicas may upload.
@@ -174,8 +175,9 @@ final class BucketMonitor {
         identity.saveLocalFile()
         let now = context.now.milliseconds
         guard let settings = context.settings.bucket, !isChecking, now >= nextCheck else { return }
-        let mayFound = metadata.isActiveController && gate.level >= ClusterState.objectStorageLevel
-        guard remote.token != nil || mayFound else { return }
+        let mayCreateIdentity =
+            metadata.isActiveController && gate.level >= ClusterState.objectStorageLevel
+        guard remote.token != nil || mayCreateIdentity else { return }
         isChecking = true
         // Ticks are not exactly a second apart, so schedule the check a little early.
         nextCheck = now + min(Self.checkInterval, settings.interval) * 9 / 10

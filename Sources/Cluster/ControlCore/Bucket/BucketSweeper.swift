@@ -81,7 +81,7 @@ final class BucketSweeper {
             try Self.expirePointsAndListLogs(for: sweep, in: bucket)
         }
         .then { [self] listing, next throws(Fault) in
-            try checkMayDelete(listing, madeIn: remote, then: next)
+            try checkMayDelete(listing, stateAtStart: remote, then: next)
         }
         .run { [self] result in
             if case .success(.logs(let logs, let sweep)) = result {
@@ -108,8 +108,8 @@ final class BucketSweeper {
         throws(BucketError) -> Listing
     {
         var sweep = sweep
-        let heirs = try sweep.expirePoints(in: bucket)
-        guard heirs.isEmpty else { return .usedByOthers(heirs) }
+        let dependents = try sweep.expirePoints(in: bucket)
+        guard dependents.isEmpty else { return .usedByOthers(dependents) }
         try sweep.readPoints(in: bucket)
         return .logs(try sweep.logs(in: bucket), sweep)
     }
@@ -120,12 +120,12 @@ final class BucketSweeper {
     /// unless the operator has declared those clusters gone. The check also fails if the folder is
     /// now disputed, or if a new restore point or a restore has begun during the sweep.
     private func checkMayDelete(
-        _ listing: Listing, madeIn remote: RemoteState,
+        _ listing: Listing, stateAtStart remote: RemoteState,
         then completion: @escaping Completion<Listing>
     ) throws(Fault) {
-        if case .usedByOthers(let heirs) = listing {
+        if case .usedByOthers(let dependents) = listing {
             isBlockedByOtherClusters = true
-            try requireReleased(heirs, in: remote)
+            try requireReleased(dependents, in: remote)
             return completion(.success(listing))
         }
         isBlockedByOtherClusters = false
@@ -144,14 +144,14 @@ final class BucketSweeper {
 
     /// Throws an error for the operator unless `cordwood remote release` was already run for each
     /// cluster that needs this cluster's objects.
-    private func requireReleased(_ heirs: [StoreID], in remote: RemoteState) throws(Fault) {
-        guard !heirs.contains(context.clusterID) else {
+    private func requireReleased(_ dependents: [StoreID], in remote: RemoteState) throws(Fault) {
+        guard !dependents.contains(context.clusterID) else {
             throw Fault(
                 .storageFailed,
                 "nothing is deleted in the bucket since a copy of this cluster has used it; "
                     + "stop the copy, then run cordwood remote adopt")
         }
-        let unreleased = heirs.filter { remote.ownership.release(of: $0) == nil }
+        let unreleased = dependents.filter { remote.ownership.release(of: $0) == nil }
         guard !unreleased.isEmpty else { return }
         throw Fault(
             .storageFailed,
@@ -208,7 +208,7 @@ final class BucketSweeper {
         guard sweep.mayContinue(in: context.state.remote) else {
             return completion(.failure(.disputed))
         }
-        guard isOrphan || !isSuspendedAfterLoss(log, from: sweep) else {
+        guard isOrphan || !isSuspendedAfterLoss(log, during: sweep) else {
             return completion(.success(0))
         }
         context.withBucket { bucket throws(BucketError) -> Int? in
@@ -227,7 +227,7 @@ final class BucketSweeper {
     /// Whether deletions are suspended for a log because it has recently lost objects.
     ///
     /// Deletions resume once a restore point refers to the objects that replace the lost ones.
-    private func isSuspendedAfterLoss(_ log: LogID, from sweep: BucketSweep) -> Bool {
+    private func isSuspendedAfterLoss(_ log: LogID, during sweep: BucketSweep) -> Bool {
         lastPointWithLoss[log].map { !sweep.knowsPoint(after: $0) } ?? false
     }
 

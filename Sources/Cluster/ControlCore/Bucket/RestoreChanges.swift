@@ -71,7 +71,8 @@ package final class RestoreChanges {
             ClusterState.lastCopyLevel, for: "aborting a restore", else: .invalidArgument)
         Steps(proposals.catchUp)
             .then { [self] _, next in commitAbort(then: next) }
-            .then { [self] wasRestoring, next in removeHeirMarkers { next($0.map { wasRestoring }) }
+            .then { [self] wasRestoring, next in
+                removeDependentMarkers { next($0.map { wasRestoring }) }
             }
             .run(then: completion)
     }
@@ -94,16 +95,16 @@ package final class RestoreChanges {
     /// A restore writes a marker object into each bucket folder that it reads from. While the
     /// marker exists, the cluster that owns the folder deletes no objects. This method removes the
     /// markers from all folders whose objects this cluster does not need.
-    private func removeHeirMarkers(then completion: @escaping Completion<Void>) {
+    private func removeDependentMarkers(then completion: @escaping Completion<Void>) {
         guard monitor.isVerified else { return completion(.success(())) }
-        let heir = context.clusterID
-        let needed = context.state.remote.ancestors + [heir]
+        let dependent = context.clusterID
+        let needed = context.state.remote.ancestors + [dependent]
         context.withBucket { bucket throws(BucketError) in
             for cluster in try ClusterFolder.clusters(in: bucket)
             where !needed.contains(cluster) {
                 let folder = ClusterFolder(of: cluster, in: bucket)
-                if try folder.dependentClusters().contains(heir) {
-                    try folder.removeMarker(ofDependent: heir)
+                if try folder.dependentClusters().contains(dependent) {
+                    try folder.removeMarker(ofDependent: dependent)
                 }
             }
         }
@@ -121,7 +122,7 @@ package final class RestoreChanges {
     ) {
         let state = context.state
         let now = context.now.wall
-        let heir = context.clusterID
+        let dependent = context.clusterID
         let pending = state.remote.restoration.flatMap {
             $0.source == request.cluster ? $0.point : nil
         }
@@ -135,7 +136,7 @@ package final class RestoreChanges {
             guard request.isConfirmed else { return (source, plan) }
             if !request.skipsMissing { try plan.requireNoLoss() }
             try convertingBucketError { () throws(BucketError) in
-                try Self.protectObjects(source, for: heir, in: bucket)
+                try Self.protectObjects(source, for: dependent, in: bucket)
             }
             return (source, plan)
         }
@@ -160,8 +161,8 @@ package final class RestoreChanges {
                 return completion(.failure(Fault(.invalidArgument, message)))
             }
             let silent = servers.first { responses[$0] == nil }
-            let isNeeded = state.topics.contains { !TopicName.isInternal($0.name) }
-            guard let silent, isNeeded else { return completion(.success(())) }
+            let hasUserTopics = state.topics.contains { !TopicName.isInternal($0.name) }
+            guard let silent, hasUserTopics else { return completion(.success(())) }
             completion(
                 .failure(
                     Fault(.unreachable, "server \(silent) does not answer, and may have records")))
@@ -187,7 +188,7 @@ package final class RestoreChanges {
         }
     }
 
-    /// Protects a restore point's objects from deletion, so that the cluster `heir` can be
+    /// Protects a restore point's objects from deletion, so that the cluster `dependent` can be
     /// restored from them.
     ///
     /// This method writes a marker into every bucket folder with such objects, and then checks that
@@ -195,12 +196,12 @@ package final class RestoreChanges {
     /// deletes expired restore points, and then looks for markers. So every sweep either sees the
     /// markers or keeps the restore point's objects.
     private static func protectObjects(
-        _ source: RestoreSource, for heir: StoreID, in bucket: any Bucket
+        _ source: RestoreSource, for dependent: StoreID, in bucket: any Bucket
     )
         throws(BucketError)
     {
         for cluster in source.clusters.reversed() {
-            try ClusterFolder(of: cluster, in: bucket).addMarker(ofDependent: heir)
+            try ClusterFolder(of: cluster, in: bucket).addMarker(ofDependent: dependent)
         }
         _ = try RestorePoint.header(source.point.name, of: source.point.cluster, in: bucket)
     }
@@ -252,9 +253,9 @@ package final class RestoreChanges {
             source: source.point.cluster, point: source.point.name, importsState: true, seeds: seeds
         )
         restoration.skipsMissing = request.skipsMissing
-        let endsEarlier =
+        let abortsEarlierAttempt =
             state.remote.restoration != nil && gate.level >= ClusterState.lastCopyLevel
-        return (endsEarlier ? [ClusterEvent(.abort(attempt: attempt - 1))] : [])
+        return (abortsEarlierAttempt ? [ClusterEvent(.abort(attempt: attempt - 1))] : [])
             + [ClusterEvent(.begin(attempt: attempt, restoration))]
     }
 }

@@ -176,21 +176,22 @@ final class RestorePointCreator {
         Steps(monitor.checkFolder)
             .then { [self] _, next in loadLastPoint(then: next) }
             .then { [self] _, next throws(Fault) in
-                let pass = beginPass(of: attempt, endingAfterQuarters: 1)
+                let pass = beginPass(of: attempt, deadlineInQuarters: 1)
                 pollLeaders(
-                    pass, for: try groupLogs(), after: lastPoint?.groupLogs ?? [], then: next)
+                    pass, for: try groupLogs(), fallback: lastPoint?.groupLogs ?? [], then: next)
             }
             .map { rows in draft.groupLogs = rows }
             .then { [self] _, next throws(Fault) in
-                let pass = beginPass(of: attempt, endingAfterQuarters: 2)
+                let pass = beginPass(of: attempt, deadlineInQuarters: 2)
                 pollLeaders(
-                    pass, for: try groupLogs(), after: lastPoint?.laterGroupLogs ?? [], then: next)
+                    pass, for: try groupLogs(), fallback: lastPoint?.laterGroupLogs ?? [],
+                    then: next)
             }
             .map { rows in draft.laterGroupLogs = rows }
             .then { [self] _, next in
-                let pass = beginPass(of: attempt, endingAfterQuarters: 4)
+                let pass = beginPass(of: attempt, deadlineInQuarters: 4)
                 pollLeaders(
-                    pass, for: userPartitions(), after: lastPoint?.partitions ?? [], then: next)
+                    pass, for: userPartitions(), fallback: lastPoint?.partitions ?? [], then: next)
             }
             .map { rows in draft.partitions = rows }
             .then { [proposals] _, next in proposals.catchUp(then: next) }
@@ -284,7 +285,7 @@ final class RestorePointCreator {
     /// Begins one pass of collecting log states for a restore point.
     ///
     /// The pass must end when the fraction `quarters`/4 of the restore point's timeout has elapsed.
-    private func beginPass(of attempt: Attempt, endingAfterQuarters quarters: Int64) -> Pass {
+    private func beginPass(of attempt: Attempt, deadlineInQuarters quarters: Int64) -> Pass {
         Pass(
             id: context.random.next(), attempt: attempt, began: context.now.milliseconds,
             deadline: attempt.began + attempt.timeout * quarters / 4)
@@ -317,7 +318,7 @@ final class RestorePointCreator {
     /// Polls the leaders until they have reported the archive state of every log, or the deadline
     /// has passed.
     private func pollLeaders(
-        _ pass: Pass, for logs: [IncludedLog], after earlier: [RestorePointRow],
+        _ pass: Pass, for logs: [IncludedLog], fallback earlier: [RestorePointRow],
         then completion: @escaping Completion<[RestorePointRow]>
     ) {
         guard metadata.leadership?.term == pass.attempt.term else {
@@ -336,11 +337,11 @@ final class RestorePointCreator {
             guard !hasMoved || !missing.contains(where: { $0.log.topic == GroupsTopic.id }) else {
                 return completion(.failure(Self.groupsMoving))
             }
-            return completion(.success(rows(of: logs, pass, after: earlier)))
+            return completion(.success(rows(of: logs, pass, fallback: earlier)))
         }
         requestRows(of: missing, for: pass, totalCount: logs.count) { [self] updated in
             let remaining = logs.filter { updated.rows[$0.log] != nil || !isDeleted($0.log) }
-            pollLeaders(updated, for: remaining, after: earlier, then: completion)
+            pollLeaders(updated, for: remaining, fallback: earlier, then: completion)
         }
     }
 
@@ -356,22 +357,22 @@ final class RestorePointCreator {
         let logsByLeader = Dictionary(grouping: missing.map(\.log)) {
             leader(of: $0) ?? context.localServer
         }
-        var openCount = logsByLeader.count
-        let uploaded = Set(missing.filter(\.isTiered).map(\.log))
+        var pendingCallCount = logsByLeader.count
+        let tieredLogs = Set(missing.filter(\.isTiered).map(\.log))
         for (server, logs) in logsByLeader.sorted(by: { $0.key < $1.key }) {
             context.call(server, RestorePointRowsCall(round: pass.id, logs: logs)) { result in
-                openCount -= 1
+                pendingCallCount -= 1
                 // Logs without a usable response are asked for again in the next poll. A tiered
                 // log's state is unusable if it says "not tiered": its leader has not applied the
                 // latest topic settings yet.
                 for row in result.value?.rows ?? []
-                where row.isTiered || !uploaded.contains(row.log) {
+                where row.isTiered || !tieredLogs.contains(row.log) {
                     pass.rows[row.log] = row
                 }
             }
         }
         context.wait(atMost: Self.responseTimeout) {
-            openCount == 0
+            pendingCallCount == 0
         } then: { [context] _ in
             context.wait(atMost: pass.backoff.next()) {
                 pass.rows.count == totalCount
@@ -392,7 +393,7 @@ final class RestorePointCreator {
     ///
     /// If a log's leader has not responded, the state and its time are copied from the previous
     /// restore point.
-    private func rows(of logs: [IncludedLog], _ pass: Pass, after earlier: [RestorePointRow])
+    private func rows(of logs: [IncludedLog], _ pass: Pass, fallback earlier: [RestorePointRow])
         -> [RestorePointRow]
     {
         let earlier = Dictionary(earlier.map { ($0.log, $0) }) { first, _ in first }

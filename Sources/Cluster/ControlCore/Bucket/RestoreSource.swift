@@ -16,7 +16,7 @@ struct RestoreSource: Sendable {
     ///
     /// A reassignment during the restore also raises the number. The margin ensures that the
     /// restored replica still has the highest number.
-    private static let assignmentGap: UInt32 = 32
+    private static let assignmentMargin: UInt32 = 32
 
     let point: RestorePoint
     /// The state of each log in the restore point.
@@ -42,8 +42,8 @@ struct RestoreSource: Sendable {
 
     /// The restore point's log states, without duplicates and without logs that have no archive.
     var archivedRows: [RestorePointRow] {
-        let offsets = point.groupLogs.filter { $0.state != rows[$0.log]?.state }
-        return (offsets + point.laterGroupLogs + point.partitions).filter { $0.state != nil }
+        let earlierRows = point.groupLogs.filter { $0.state != rows[$0.log]?.state }
+        return (earlierRows + point.laterGroupLogs + point.partitions).filter { $0.state != nil }
     }
 
     /// Returns the inspection that checks a log's objects in the bucket; `nil` if the log has no
@@ -128,7 +128,7 @@ struct RestoreSource: Sendable {
         let last = max(known, row?.term ?? .zero, row?.state?.manifest.serial.term ?? .zero)
         return Restoration.Seed(
             log: log, server: server,
-            assignment: (assignment.map { $0 &+ Self.assignmentGap } ?? 1) &+ attempt,
+            assignment: (assignment.map { $0 &+ Self.assignmentMargin } ?? 1) &+ attempt,
             term: min(last.rawValue + Survivors.termGap, Term.max.rawValue - 1))
     }
 }

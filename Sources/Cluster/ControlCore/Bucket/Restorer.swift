@@ -64,13 +64,15 @@ final class Restorer {
         let localSeeds = restoration.seeds.indices.filter {
             restoration.seeds[$0].server == context.localServer && !restoration.seeds[$0].isBuilt
         }
-        let finishes =
+        let shouldCommitCompletion =
             metadata.isActiveController && restoration.builtCount == restoration.seeds.count
-        guard isReady, monitor.isVerified, !localSeeds.isEmpty || finishes else { return }
+        guard isReady, monitor.isVerified, !localSeeds.isEmpty || shouldCommitCompletion else {
+            return
+        }
         phase = .working
         Steps { [self] next in loadSource(of: restoration, then: next) }
             .then { [self] source, next in
-                if finishes {
+                if shouldCommitCompletion {
                     commitCompletion(restoration, attempt, from: source, then: next)
                 } else {
                     let deadline = context.now.milliseconds + Self.progressInterval

@@ -192,7 +192,7 @@ package final class DefaultsChanges {
         _ decide: @escaping () throws(Fault) -> [TopicOverride]?,
         then completion: @escaping Completion<Offset>
     ) {
-        var isLast = true
+        var isLastProposal = true
         // Make only one attempt, in the term in which the defaults were computed, so that no other
         // controller can commit a change in between.
         proposals.submitOnce(isExclusive: true) { [self] _ throws(Fault) in
@@ -200,8 +200,8 @@ package final class DefaultsChanges {
             guard let entries = try decide() else { return [] }
             try checkLevel(of: entries)
             let keeping = try plan(for: entries).keepingEvents
-            isLast = keeping.count <= Self.overridesPerProposalMax
-            return isLast
+            isLastProposal = keeping.count <= Self.overridesPerProposalMax
+            return isLastProposal
                 ? keeping + [.topic(.setDefaults(entries))]
                 : Array(keeping.prefix(Self.overridesPerProposalMax))
         } then: { [self] result in
@@ -210,7 +210,7 @@ package final class DefaultsChanges {
             } catch {
                 return completion(.failure(error))
             }
-            guard isLast else { return commitDefaults(decide, then: completion) }
+            guard isLastProposal else { return commitDefaults(decide, then: completion) }
             completion(.success(metadata.nextOffset))
         }
     }

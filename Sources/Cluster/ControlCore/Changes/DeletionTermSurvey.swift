@@ -73,11 +73,13 @@ struct DeletionTermSurvey {
             }
         }
         guard context.state.featureLevel >= ClusterState.epochLevel else {
-            if !context.settings.layout.hasPeers { countDeletion(of: terms) }
+            if !context.settings.layout.hasPeers { recordDeletionLocally(terms: terms) }
             return nil
         }
         try gate.recordLevel(ClusterState.epochLevel)
-        let bounds = topics.map { max($0.initialTerm, highestTerm(of: $0, reportedTerms).rawValue) }
+        let bounds = topics.map {
+            max($0.initialTerm, termBound(of: $0, reportedTerms).rawValue)
+        }
         // Add a margin, because `cluster recover` may raise a term before the event is committed.
         return (bounds + terms.map(\.rawValue)).reduce(0, max) + Survivors.termGap
     }
@@ -89,7 +91,7 @@ struct DeletionTermSurvey {
     /// Reports from a majority of the voters always include the last leader's term. With fewer
     /// reports, this server may have missed a recovery that raised the term. The bound is then set
     /// high enough to cover one such recovery.
-    private func highestTerm(of topic: ClusterState.Topic, _ reportedTerms: TermsByGroup) -> Term {
+    private func termBound(of topic: ClusterState.Topic, _ reportedTerms: TermsByGroup) -> Term {
         topic.placements.enumerated().flatMap { number, placement -> [Term] in
             let group = RaftGroupID(topic: topic.id, partition: number)
             let reported = reportedTerms[group] ?? [:]
@@ -114,7 +116,7 @@ struct DeletionTermSurvey {
     /// Records a topic deletion and its terms in a standalone server's data directory.
     ///
     /// A failure does not stop the deletion, which may be needed to free disk space.
-    private func countDeletion(of terms: [Term]) {
+    private func recordDeletionLocally(terms: [Term]) {
         // After a storage failure the deletion is refused anyway, and the data directory's path may
         // now lead to a different directory.
         guard context.failure == nil else { return }

@@ -15,7 +15,7 @@ package final class LeaderChanges {
     private let shutdown: ShutdownGate
     /// The Raft groups whose leadership transfer has ended since ``handOver(within:then:)`` was
     /// last called.
-    private var transferred: Set<RaftGroupID> = []
+    private var endedTransfers: Set<RaftGroupID> = []
 
     init(_ context: ControlContext, _ shutdown: ShutdownGate) {
         self.context = context
@@ -47,7 +47,8 @@ package final class LeaderChanges {
         guard view.isConnected(preferred) else {
             throw Fault(.unreachable, "server \(preferred) is not connected")
         }
-        let late = Fault(.overloaded, "server \(preferred) cannot lead \(name)-\(number) yet")
+        let timeoutError = Fault(
+            .overloaded, "server \(preferred) cannot lead \(name)-\(number) yet")
         Steps { [context] next in
             context.call(
                 leader, TransferLeadershipCall(group: group, newLeader: preferred), then: next)
@@ -55,8 +56,8 @@ package final class LeaderChanges {
         .then { [context] _, next in
             context.wait(
                 atMost: Self.transferTimeout,
-                until: { context.view.leader(of: group)?.server == preferred }, orFail: late,
-                then: next)
+                until: { context.view.leader(of: group)?.server == preferred },
+                orFail: timeoutError, then: next)
         }
         .map { _ in true }
         .run(then: completion)
@@ -70,7 +71,7 @@ package final class LeaderChanges {
         // Other servers refuse transfers from a server that has failed.
         guard context.failure == nil else { return completion(.success(())) }
         var groups: [RaftGroupID]?
-        transferred = []
+        endedTransfers = []
         context.askReplicas(.handOver) { result in
             if case .success(let response) = result {
                 groups = response.transfers
@@ -79,7 +80,8 @@ package final class LeaderChanges {
             }
         }
         context.wait(atMost: milliseconds) { [self] in
-            groups.map { $0.count <= transferred.count && transferred.isSuperset(of: $0) } ?? false
+            groups.map { $0.count <= endedTransfers.count && endedTransfers.isSuperset(of: $0) }
+                ?? false
         } then: { [context] _ in
             // If this server still leads a Raft group, that group holds an election once the server
             // has stopped.
@@ -89,7 +91,7 @@ package final class LeaderChanges {
     }
 
     /// Records that the leadership transfer of a Raft group has succeeded or failed.
-    func recordTransferEnd(of group: RaftGroupID) { transferred.insert(group) }
+    func recordTransferEnd(of group: RaftGroupID) { endedTransfers.insert(group) }
 
     func register(in handlers: inout PeerHandlers) {
         handlers.add(TransferLeadershipCall.self) { [context] call, _, completion in

@@ -16,7 +16,7 @@ package final class MirrorChanges {
     ///
     /// Skipping keeps this cluster's ids apart from those of the source cluster. The count is
     /// random, because the source cluster may have skipped ids too.
-    private static let producerIDGaps: ClosedRange<Int64> = (1 << 40)...(1 << 50)
+    private static let producerIDSkipRange: ClosedRange<Int64> = (1 << 40)...(1 << 50)
 
     private let context: ControlContext
     private let proposals: Proposals
@@ -38,7 +38,7 @@ package final class MirrorChanges {
         try checkLevel()
         try context.state.check(adding: mirror)
         try gate.recordLevel(ClusterState.mirrorsLevel)
-        let gap = Int64.random(in: Self.producerIDGaps, using: &context.random)
+        let gap = Int64.random(in: Self.producerIDSkipRange, using: &context.random)
         try commit([.add(mirror, producerIDGap: gap)], then: completion)
     }
 

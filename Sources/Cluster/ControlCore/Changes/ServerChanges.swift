@@ -45,7 +45,8 @@ package final class ServerChanges {
     package func setMode(
         _ mode: ServerMode, of number: UInt32, then completion: @escaping Completion<Void>
     ) {
-        let finish = mode == .draining ? succeedingIfRemoved(of: number, completion) : completion
+        let finish =
+            mode == .draining ? succeedingIfRemoved(server: number, completion) : completion
         propose(then: finish) { [self] state throws(Fault) in
             // Propose even an apparent no-op: this server may not have applied another server's
             // change yet.
@@ -62,7 +63,8 @@ package final class ServerChanges {
 
     /// Permanently removes a drained server from the cluster.
     package func remove(_ number: UInt32, then completion: @escaping Completion<Void>) {
-        propose(then: succeedingIfRemoved(of: number, completion)) { [context] _ throws(Fault) in
+        propose(then: succeedingIfRemoved(server: number, completion)) {
+            [context] _ throws(Fault) in
             // Removing the only voter would make all further changes impossible.
             guard !context.view.controllers.contains(number) else {
                 throw Fault(
@@ -78,7 +80,7 @@ package final class ServerChanges {
     /// The controller removes replaced servers by itself, and may do so before an operator's
     /// request arrives.
     private func succeedingIfRemoved(
-        of number: UInt32, _ completion: @escaping Completion<Void>
+        server number: UInt32, _ completion: @escaping Completion<Void>
     ) -> Completion<Void> {
         { [context] result in
             completion(context.state.hasRemoved(number) ? .success(()) : result)
@@ -106,15 +108,15 @@ package final class ServerChanges {
                 .invalidArgument, "server \(number) is running",
                 hint: "Stop it first, or drain it with cordwood cluster drain.")
         }
-        let late = Fault(
+        let timeoutError = Fault(
             .deadlineExceeded,
             "server \(number) is draining, but still has replicas or is a metadata voter",
             hint: "Try again later; cordwood cluster status shows what is left.")
         Steps { [self] next in setMode(.draining, of: number, then: next) }
             .then { [self] _, next in
                 context.wait(
-                    atMost: Self.drainTimeout, until: { self.isRemovable(number) }, orFail: late,
-                    then: next)
+                    atMost: Self.drainTimeout, until: { self.isRemovable(number) },
+                    orFail: timeoutError, then: next)
             }
             .run(then: completion)
     }

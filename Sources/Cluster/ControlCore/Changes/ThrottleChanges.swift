@@ -37,13 +37,13 @@ package final class ThrottleChanges {
         let level = ClusterState.settingsLevel
         proposals.propose(then: completion) { [context, gate] state throws(Fault) in
             try state.check(changes)
-            let isVoid = changes.allSatisfy {
+            let isNoOp = changes.allSatisfy {
                 $0.bytesPerSecond == nil && state.throttle($0.kind, of: $0.server) == nil
             }
             // Kafka's tools remove throttles that were never set. In a cluster, propose such a
             // no-op anyway, because this server may not have applied another server's change yet.
             let mayLag = context.settings.layout.hasPeers && gate.level >= level
-            guard !changes.isEmpty, !isVoid || mayLag else { return [] }
+            guard !changes.isEmpty, !isNoOp || mayLag else { return [] }
             try gate.require(level, for: "a throttle", else: .invalidSetting)
             guard !validateOnly else { return [] }
             try gate.recordLevel(level)

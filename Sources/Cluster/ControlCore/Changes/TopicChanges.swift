@@ -186,8 +186,8 @@ package final class TopicChanges {
             let (topic, reset, _) = try validate(name, changes, reset, replacesAll: replacesAll)
             // Propose only the named settings, even if that looks like a no-op: this server may not
             // have applied a change that another server has acknowledged.
-            let isVoid = changes.isEmpty && reset.isEmpty
-            return (topic, isVoid ? nil : .configure(id: topic.id, set: changes, reset: reset))
+            let isNoOp = changes.isEmpty && reset.isEmpty
+            return (topic, isNoOp ? nil : .configure(id: topic.id, set: changes, reset: reset))
         }
     }
 
