@@ -20,7 +20,7 @@ struct AnyBytesTests {
         ]
         let now = Timestamp(milliseconds: 1)
         return queries.map { (.find, FindCall(group: group, query: $0).encoded) } + [
-            (.transfer, TransferLeadershipCall(group: group, heir: 2).encoded),
+            (.transfer, TransferLeadershipCall(group: group, newLeader: 2).encoded),
             (.backlog, BacklogCall(group: group, committed: 5, now: now).encoded),
             (.positions, PositionsCall(part: 0, leader: 1).encoded),
         ]

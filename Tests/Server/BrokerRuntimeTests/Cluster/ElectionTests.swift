@@ -40,7 +40,7 @@ struct ElectionTests {
             try await eventually("the other server takes over") {
                 if try cluster.broker(other).partition("a", 0).isLeading { return true }
                 _ = try await cluster.broker(preferred).peers.call(
-                    preferred, TransferLeadershipCall(group: partition.group, heir: other))
+                    preferred, TransferLeadershipCall(group: partition.group, newLeader: other))
                 return false
             }
             try await wait(for: other)
