@@ -14,8 +14,8 @@ internal import Replication
 /// The part of a majority recovery that restores partitions from the newest restore point.
 ///
 /// A partition is restored from the bucket if the restore point is ahead of every remaining
-/// replica. It is also restored if the newest replica refers to bucket objects that may have been
-/// deleted since.
+/// replica. It is also restored if the newest replica refers to bucket objects that may already
+/// have been deleted.
 struct BucketRecovery {
     /// Milliseconds to wait for the replicas to be built from the bucket.
     ///
@@ -105,7 +105,8 @@ struct BucketRecovery {
         guard let source, let row = source.rows[LogID(group)], let end = row.state?.tailEnd else {
             return nil
         }
-        // A replica may have the last copy of records that the bucket has lost.
+        // Do not restore from the bucket if a replica may have the last copy of records that the
+        // bucket has lost.
         if let lost = source.losses[row.log]?.offsets,
             replicas.contains(where: { $0.end.rawValue > lost.lowerBound })
         {
@@ -120,8 +121,9 @@ struct BucketRecovery {
             // replica may have downloaded them all, so recover from the replica.
             return !row.isTiered && row.start == row.end ? nil : row
         case .loss, .restoration:
-            // A replica is not behind if its last entry has a later term than the restore point.
-            // That replica has all entries of the restore point, or comes from a later recovery.
+            // A replica is not behind if its last entry has a later term than the restore point,
+            // because such a replica either has all entries of the restore point or comes from a
+            // later recovery.
             let areBehind = survivors.allSatisfy {
                 $0.lastTerm < row.lastTerm
                     || $0.lastTerm <= row.term && $0.lastIndex < end.index.previous

@@ -43,8 +43,8 @@ package final class ClusterJoiner {
             .then { [self] _, next in finishDefaultsChange(then: next) }
             .then { [self] _, next in initializeSingleServerCluster(then: next) }
             .then { [self] _, next in registerListeners(then: next) }
-            // Wait until the other servers know that this server has started. A client may ask any
-            // of those servers to put replicas on this one.
+            // Wait until the other servers know that this server has started, because a client may
+            // then ask any of them to put replicas on this server.
             .then { [proposals] _, next in proposals.awaitEffect(then: next) }
             .then { [self] _, next in createGroupLog(then: next) }
             .run(then: completion)
@@ -126,7 +126,8 @@ package final class ClusterJoiner {
                 joinedStart = start
                 context.publishViewChange(.joined)
                 completion(.success(()))
-            // Retry once: by now the server knows the cluster's feature level.
+            // The event may have been refused because this server did not know the cluster's
+            // feature level. The server knows the level by now, so retry once.
             case .failure(let fault) where fault.code == .unsupportedFormat && mayRetry:
                 commitStart(start, mayRetry: false, then: completion)
             case .failure(let fault): completion(.failure(fault))
@@ -209,8 +210,8 @@ package final class ClusterJoiner {
         }
         proposals.propose(then: completion) { [context] state throws(Fault) in
             guard state.topic(GroupsTopic.name) == nil else { return [] }
-            // Keep the log on this server until the former standalone server has copied its
-            // consumer groups into it.
+            // If this server used to be standalone, keep the log on this server until the existing
+            // consumer groups have been copied into the log.
             let partitions =
                 context.settings.postponesGroupLogMoves
                 ? Array(

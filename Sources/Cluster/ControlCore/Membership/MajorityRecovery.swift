@@ -39,7 +39,8 @@ package final class MajorityRecovery {
         /// The unopened logs that make a recovery fail before it has restored the metadata log.
         ///
         /// A partition's log is left out unless its server has confirmed that the files exist.
-        /// That server's metadata may be too old to include the partition.
+        /// Without that confirmation, the replica may be unopened only because the server's
+        /// metadata is too old to include the partition.
         var blockingLogs: [UnopenedLogSearch.FoundLog] {
             unopenedLogs.filter { $0.isConfirmed || $0.log.group == .metadata }
         }
@@ -96,7 +97,8 @@ package final class MajorityRecovery {
         without named: Set<UInt32>, then completion: @escaping Completion<ClusterLosses>
     ) throws(Fault) {
         try context.settings.layout.requireCluster()
-        // After a restart, the state may still list servers that an earlier recovery declared lost.
+        // Include the servers that an earlier recovery declared lost, because the cluster state may
+        // still list them after a restart.
         let lost = named.union(peers.lostServers.intersection(context.view.otherServers))
         Steps { [self] next in
             findSurvivingData(without: lost, fencesLostServers: false, then: next)
@@ -147,9 +149,9 @@ package final class MajorityRecovery {
             .then { [self] _, next in awaitConnections(without: lost, then: next) }
             .then { [self] _, next in awaitMetadata(on: remainingServers(without: lost), then: next)
             }
-            // List the replicas again. By now the empty replicas that replace lost replicas are
-            // open. This server also knows the servers that joined while its metadata was out of
-            // date.
+            // Search again, because the first result is out of date in two ways. Each partition
+            // that lost all its replicas now has a new, empty one. And this server may have learned
+            // of members that joined while its metadata was stale.
             .then { [self] _, next in
                 findSurvivingData(without: lost, fencesLostServers: true, then: next)
             }
@@ -298,8 +300,8 @@ package final class MajorityRecovery {
 
     /// The servers that are not lost.
     ///
-    /// They include metadata voters and connected servers that this server's cluster state does not
-    /// list yet.
+    /// A server that the local cluster state does not list yet is included if it is connected, or
+    /// is a voter of the metadata log.
     private func remainingServers(without lost: Set<UInt32>) -> [UInt32] {
         let view = context.view
         let newer = (view.controllers + view.connectedServers).filter {
@@ -524,9 +526,9 @@ package final class MajorityRecovery {
 extension ClusterLosses {
     /// Returns this report of losses, corrected by a report from a later step of the recovery.
     ///
-    /// A partition is marked as damaged if its newest replica failed between the two reports, so
-    /// that it was not restored. A partition is marked as empty if a reassignment removed its last
-    /// replica after the metadata log was restored.
+    /// A partition is marked as damaged if its newest replica failed between the two reports, and
+    /// the partition was therefore not restored. A partition is marked as empty if a reassignment
+    /// removed its last replica after the metadata log was restored.
     fileprivate func corrected(by later: ClusterLosses) -> ClusterLosses {
         var losses = self
         let empty = Set(later.partitions.filter { $0.end == 0 }.map { "\($0.topic)-\($0.number)" })

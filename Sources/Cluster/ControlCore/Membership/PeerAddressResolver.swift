@@ -5,13 +5,14 @@ package import ClusterCore
 /// Decides which servers to connect to, and at which addresses.
 ///
 /// A server connects to the members that its cluster state lists. It also connects to all servers
-/// that were admitted later. One of the newer servers may be the controller, which is the only
-/// source of a newer cluster state.
+/// that were admitted later, because one of them may be the controller. Only the controller can
+/// supply a newer cluster state.
 ///
 /// A server's address is the first known value in this list:
 ///
 /// 1. the address that it sent on a connection that is still open;
-/// 2. its address in gossip, if gossip shows it alive and the cluster state has no later startup;
+/// 2. its address in gossip, if gossip shows the server as alive, and the cluster state records no
+///    later startup than gossip does;
 /// 3. the address that the cluster state records for its latest startup;
 /// 4. any other address that gossip shows.
 package struct PeerAddressResolver: Sendable {

@@ -11,7 +11,8 @@ internal import Replication
 final class PeerTracker {
     /// Milliseconds for which a removed server stays connected, so that it learns of its removal.
     ///
-    /// The operator may have sent the removal request to that very server.
+    /// The operator may have sent the removal request to that very server, which can reply only
+    /// once it has applied the removal.
     static let removalGracePeriod: Int64 = 3000
 
     private let context: ControlContext
@@ -43,7 +44,8 @@ final class PeerTracker {
     func checkIdentity() throws(Fault) {
         let state = context.state
         let identity = context.settings.identity
-        // Skip the check if a cluster member's data directory is opened by a standalone server.
+        // Skip the check if a cluster member's data directory is opened by a standalone server,
+        // because that server does not know the member's number.
         if membership == nil, try context.directory.readMembership() != nil { return }
         guard identity.contradicts(state, asMemberOf: membership?.cluster) else { return }
         throw Fault(

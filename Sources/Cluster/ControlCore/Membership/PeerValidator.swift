@@ -24,8 +24,8 @@ package struct PeerValidator: Sendable {
         package var store: UInt128
         /// The id of the peer's current startup, which changes with each restart.
         package var start: StartID
-        /// The ids of the peer's recent startups; any of them may be the latest in the cluster
-        /// state.
+        /// The ids of the peer's recent startups. The cluster state may record any one of them as
+        /// the peer's latest startup.
         ///
         /// The list is empty if the peer runs an earlier release.
         package var lineage: [StartID] = []
@@ -73,8 +73,8 @@ package struct PeerValidator: Sendable {
     /// process counts as a copy.
     ///
     /// A shorter overlap may be a restart, since the connections of a dead server take time to
-    /// close. They take at most three times `PeerSettings.silenceMax`, and this limit is twice as
-    /// long.
+    /// close. Closing takes at most three times `PeerSettings.silenceMax`, and `overlapMax` is
+    /// twice that closing time.
     package static let overlapMax: Int64 = 30_000
     /// Milliseconds for which a refused copy of a data directory is reported.
     package static let copyReportTime: Int64 = 600_000
@@ -208,8 +208,9 @@ package struct PeerValidator: Sendable {
     /// Returns the reason why a peer can never connect with its data directory; `nil` if there is
     /// none.
     package func permanentRefusal(of peer: Peer) -> Refusal? {
-        // Never refuse a peer with another cluster name permanently. This server may itself run on
-        // the copied data directory, and then its cluster state says nothing about the peer.
+        // A peer with another cluster name is never refused permanently, because this server may be
+        // the one that runs on a copied data directory. The local cluster state then says nothing
+        // about the peer.
         guard let number = peer.server, !hasAnotherClusterName(peer) else { return nil }
         if lost.contains(number) {
             return Refusal(

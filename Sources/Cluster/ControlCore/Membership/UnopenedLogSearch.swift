@@ -8,18 +8,19 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// During a majority recovery, finds log files on the remaining servers that are not open.
+/// During a majority recovery, finds unopened log files on the remaining servers.
 ///
-/// The recovery chooses among the open replicas, but such files may have newer records.
+/// The recovery chooses among the open replicas, but the unopened files may have newer records.
 ///
 /// A server reports only open replicas. An unreported replica may have any records, unless its
 /// server confirms that the replica has no files.
 ///
-/// Rebuilding a damaged replica moves its old files aside and begins a new Raft term. A log with an
-/// entry of that term has all committed entries of the old files. Any other log may lack some of
-/// those entries.
+/// The search also covers the old files of a replica that is being rebuilt. A rebuild moves these
+/// files aside and begins a new Raft term. The old files are ignored if the newest open replica has
+/// an entry of that term, because that replica then has all their committed entries.
 final class UnopenedLogSearch {
-    /// An unopened log directory on a server, which prevents the restore of a Raft group.
+    /// A server's unopened log directory. Its Raft group is not restored while the directory may
+    /// have files.
     struct FoundLog: Equatable {
         var server: UInt32
         var log: UnopenedLog

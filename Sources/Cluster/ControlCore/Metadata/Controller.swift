@@ -62,7 +62,8 @@ final class Controller {
 
     /// Records in the metadata log that the reassignments of the given Raft groups are complete.
     ///
-    /// The leaders of the groups repeat their report until the event is committed.
+    /// A skipped or failed attempt is harmless, because the leaders of the groups repeat their
+    /// report until the event is committed.
     func completeReassignments(_ groups: [CompletedReassignment]) {
         guard !isCompletingReassignments else { return }
         isCompletingReassignments = true
@@ -109,7 +110,8 @@ final class Controller {
                 + (metadata.isActiveController ? controllerEvents(state) : [])
         } then: { [self] result in
             isProposingMaintenance = false
-            // The next tick retries, and a missing controller is logged elsewhere.
+            // Log a failure only at debug level, because the next tick retries, and a missing
+            // controller is logged elsewhere.
             guard case .failure(let fault) = result else { return compactMetadataLog() }
             context.log(.debug, "cluster housekeeping postponed", ["reason": "\(fault)"])
         }
@@ -138,7 +140,8 @@ final class Controller {
             controllerState.lastDefaultsCheck = now
             defaults.storeIfServersAgree()
         }
-        // Older releases cannot open a replica that is added to an existing Raft group.
+        // Move no replicas below this feature level, because older releases cannot open a replica
+        // that is added to an existing Raft group.
         guard state.featureLevel >= ClusterState.movingLevel else {
             return state.featureLevelUpgrade
         }
@@ -155,8 +158,8 @@ final class Controller {
     ///
     /// A server is removed once it has no replicas and no vote in the metadata quorum.
     ///
-    /// The cluster keeps accepting a replaced server's keys, because the new server usually has the
-    /// same certificate.
+    /// The cluster keeps accepting a replaced server's TLS keys, because the new server usually has
+    /// the same certificate.
     private func eventsForReplacedServers(in state: ClusterState) -> [ClusterEvent] {
         state.servers.compactMap { server -> ClusterEvent? in
             guard context.view.isReplaced(server, at: context.now.milliseconds) else { return nil }
@@ -218,8 +221,8 @@ extension ClusterView {
         let namesakes = state.servers.filter { $0.name == server.name }
         // A server that has replaced its damaged data directory never returns with the old one.
         if namesakes.contains(where: { $0.store == server.store.successor }) { return true }
-        // Otherwise the old server may have come back, and may be restarting under a new name. So
-        // it must also be draining, and must have been unreachable for some time.
+        // Any other old server may have come back, and may now be restarting under a new name. So
+        // it counts as replaced only if it is draining and has been unreachable for some time.
         return server.mode == .draining && namesakes.contains { $0.number > server.number }
             && silence >= ServerAdmission.nameTakeoverDelay && !isReachableIndirectly(server.number)
     }

@@ -57,8 +57,8 @@ final class MetadataLog {
 
     /// Whether this server appends changes itself, instead of forwarding them to another server.
     ///
-    /// The only voter of the metadata log need not wait for its election. Its replica queues the
-    /// appends until then, or fails them with an error.
+    /// If this server is the only voter of the metadata log, it appends even before it is elected.
+    /// Its replica queues the appends until the election, or fails them with an error.
     var appendsLocally: Bool {
         isActiveController || leadership == nil && context.view.controllers == [context.localServer]
     }

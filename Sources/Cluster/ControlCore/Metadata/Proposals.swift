@@ -51,8 +51,9 @@ package final class Proposals {
     /// commit.
     static let timeout: Int64 = 10_000
     /// Milliseconds by which a queued proposal may exceed its deadline before it is dropped.
-    /// After that time, the caller has timed out. A topic that the proposal names may also have
-    /// been deleted and recreated.
+    ///
+    /// The proposal is then dropped because its caller has timed out, and because a topic that
+    /// the proposal names may have been deleted and recreated meanwhile.
     private static let queueTimeout: Int64 = 20_000
     /// Milliseconds that a controller with a full disk needs to transfer its role to another
     /// server.
@@ -66,7 +67,8 @@ package final class Proposals {
     private static let retryBackoff = Backoff<Int64>(first: 25, limit: 400)
     /// The maximum size, in bytes, of a batch with several events of one proposal.
     ///
-    /// While the remaining events are larger in total, they are appended one at a time.
+    /// As long as a proposal's uncommitted events together exceed this size, they are appended one
+    /// at a time.
     private static let batchSizeMax = 1 << 20
     package static let noController: Fault = Fault(
         .notLeader, "the cluster currently has no controller")
@@ -308,8 +310,9 @@ package final class Proposals {
                     "the controller, server \(controller), cannot commit changes: \(fault.message)")
             }
         }
-        // Stop waiting for the response if the controller changes. A retry gets the change's
-        // outcome, even if the old controller has committed the change.
+        // Stop waiting for the response if the controller changes. A retry is safe because it has
+        // the same request id: if the old controller has already committed the change, the retry
+        // gets the original outcome.
         context.wait(atMost: Self.timeout) {
             response != nil || self.context.view.controller != controller
         } then: { [metadata] _ in
@@ -385,8 +388,8 @@ package final class Proposals {
     /// Calls `completion` once all changes so far have taken effect on the replicas of this server
     /// and of the other servers.
     ///
-    /// A client may create a topic on one server and immediately use it on another. The wait for
-    /// the other servers is limited to one second.
+    /// The other servers matter because a client may create a topic on one server and immediately
+    /// use it on another. The wait for the other servers is limited to one second.
     package func awaitEffect(then completion: @escaping Completion<Void>) {
         let call = AwaitMetadataCall(end: metadata.nextOffset)
         Steps { [context] next in context.askReplicas(.flush, then: next) }

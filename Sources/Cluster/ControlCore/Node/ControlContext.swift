@@ -231,8 +231,10 @@ final class ControlContext {
         outputs.append(.askReplicas(request, correlationID))
     }
 
-    /// Sends a command to the local replica of the metadata log, and passes the resulting offset to
-    /// `completion`.
+    /// Sends an `append` or `confirm` command to the local replica of the metadata log.
+    ///
+    /// - Parameter completion: Receives the offset after the appended batch, or the confirmed high
+    ///   watermark.
     func askMetadataReplica(
         _ command: (CorrelationID) -> MetadataCommand, then completion: @escaping Completion<Offset>
     ) {

@@ -58,6 +58,7 @@ package enum MetadataCommand {
     case confirm(CorrelationID)
     /// Raise the log start offset; a failure is ignored.
     case deleteRecords(before: Offset)
+    /// Rebuild the damaged index of the segment that has this base offset.
     case rebuildIndex(segment: Offset)
 }
 
@@ -74,7 +75,8 @@ package enum ControlInput: Sendable {
     case peerResponse(CorrelationID, Result<[UInt8], Fault>)
     /// The local replicas' response to a ``ControlOutput/askReplicas(_:_:)``.
     case replicaResponse(CorrelationID, Result<HostResponse, Fault>)
-    /// The offset that results from a command to the local replica of the metadata log.
+    /// The response to a ``MetadataCommand``: for `append`, the offset after the appended batch;
+    /// for `confirm`, the high watermark.
     case metadataResponse(CorrelationID, Result<Offset, Fault>)
     /// The result of a ``ControlOutput/bucket(_:_:)`` task.
     case bucketResponse(CorrelationID, Result<any Sendable, Fault>)

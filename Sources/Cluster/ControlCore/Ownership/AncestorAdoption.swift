@@ -23,8 +23,9 @@ struct AncestorAdoption {
 
     /// Takes over the bucket folders of the clusters that this cluster was restored from.
     ///
-    /// The takeover first waits until those clusters have stopped. It also waits for any other
-    /// cluster that uses their objects, unless the operator has already declared that cluster gone.
+    /// The takeover first waits until those clusters have stopped. If another cluster uses their
+    /// objects, that cluster must have stopped too, unless the operator has already declared it
+    /// gone.
     func run(then completion: @escaping Completion<BucketPlan>) {
         let ancestors = remote.ancestors
         let known = ancestors + [context.clusterID] + remote.ownership.releases.map(\.cluster)
@@ -73,7 +74,8 @@ struct AncestorAdoption {
     /// restore point were left behind.
     ///
     /// - Parameter ownEnds: The offsets up to which this cluster has uploaded its logs. These
-    ///   offsets are used if the restore point of a restore is unknown.
+    ///   offsets are the fallback if the restore point that this cluster was restored from is
+    ///   unknown or gone.
     private static func losses(
         of remote: RemoteState, _ ownEnds: [LogID: Offset], in bucket: any Bucket
     ) throws(BucketError) -> [BucketPlan.Loss] {

@@ -67,8 +67,8 @@ package final class BucketChanges {
             .run(then: completion)
     }
 
-    /// Fails if the new bucket already has objects of this cluster, which may hold the lost
-    /// records.
+    /// Fails if the new bucket already has objects of this cluster, because those objects may hold
+    /// the records that would be reported as lost.
     private func checkBucketIsEmpty(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         context.withBucket { bucket throws(BucketError) in

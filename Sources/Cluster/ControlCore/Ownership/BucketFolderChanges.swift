@@ -14,8 +14,8 @@ package import Faults
 ///   ─▶ write a claim into their folders ─▶ commit ─▶ wait for some restore points ─▶ delete
 /// ```
 ///
-/// If one of the other clusters restarts before the deletion, it finds the claim and objects. The
-/// deletion is then canceled, so that cluster loses nothing.
+/// If one of the other clusters restarts before the deletion, it finds the claim and contests it.
+/// The deletion is then canceled, and the restarted cluster loses nothing.
 package final class BucketFolderChanges {
     private let context: ControlContext
     private let monitor: BucketMonitor
@@ -33,8 +33,9 @@ package final class BucketFolderChanges {
 
     /// Carries out `cordwood remote adopt`, which makes this cluster the owner of bucket folders.
     ///
-    /// If another cluster has used this cluster's own folder, it takes that folder back. Otherwise
-    /// it takes over the folders of the clusters that this cluster was restored from.
+    /// If another cluster has used this cluster's own folder, the command takes that folder back.
+    /// Otherwise the command takes over the folders of the clusters that this cluster was restored
+    /// from.
     package func adopt(
         _ consent: OperatorConsent, then completion: @escaping Completion<BucketPlan>
     )
@@ -77,7 +78,8 @@ package final class BucketFolderChanges {
             .run(then: completion)
     }
 
-    /// Checks that the bucket and the feature level allow the request, and returns its context.
+    /// Checks that the bucket and the feature level allow the request, and returns the state that
+    /// the request's steps share.
     private func makeRequest(_ consent: OperatorConsent, for feature: String) throws(Fault)
         -> BucketFolderRequest
     {

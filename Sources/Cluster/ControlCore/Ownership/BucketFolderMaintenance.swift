@@ -88,9 +88,9 @@ final class BucketFolderMaintenance {
 
     /// Maintains the bucket folders of the clusters that this cluster was restored from.
     ///
-    /// Each folder needs a marker that says that this cluster uses its objects; a missing marker is
-    /// written again. If this cluster has taken over the folders and one of their clusters is still
-    /// running, this cluster gives the folders up.
+    /// Each folder needs a marker that says that this cluster uses the folder's objects; a missing
+    /// marker is written again. If this cluster has taken over the folders, but one of their former
+    /// owners turns out to be running, this cluster gives the folders up.
     private func maintainAncestorFolders(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         let ancestors = remote.ancestors

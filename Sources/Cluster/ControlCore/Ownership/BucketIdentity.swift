@@ -17,7 +17,8 @@ internal import HostCore
 /// The server then writes a new object with a new token. The new token makes all servers stop
 /// uploading and check their own buckets, so the cluster never uses two buckets.
 ///
-/// At any other location, the settings may be wrong, and an operator must decide.
+/// If this server has not seen the object at this location, the settings may be wrong, and an
+/// operator must decide.
 final class BucketIdentity {
     /// Whether the bucket had the identity object with a given token when it was checked.
     private enum CheckResult: Equatable {
@@ -114,8 +115,8 @@ final class BucketIdentity {
     /// The method then commits that the new token replaces the token `old`.
     func replaceToken(_ old: UInt64, then completion: @escaping Completion<Void>) {
         let new = context.random.next()
-        // Delay the deletion of unreferenced objects. A storage gateway may have hidden the old
-        // objects only temporarily, so they may reappear.
+        // Delay the deletion of unreferenced objects, because the old objects may reappear: a
+        // storage gateway may have hidden them only temporarily.
         let hold = UInt32(clamping: context.settings.bucket?.retainedCount ?? 0)
         Steps { [self] next in writeIdentityObject(new, then: next) }
             .then { [ownership] _, next in

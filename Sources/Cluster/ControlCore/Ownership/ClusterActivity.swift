@@ -40,8 +40,8 @@ struct ClusterActivity: Sendable, Equatable {
         for name in names.suffix(label == nil ? 4 : 1) {
             if let point = try folder.summary(of: name) { times.append(max(0, point.time)) }
         }
-        // Estimate the interval as the median time between restore points. The longest time may
-        // include an outage, and the shortest may end with an unscheduled restore point.
+        // Estimate the interval as the median time between restore points, because the longest time
+        // may include an outage, and the shortest may end with an unscheduled restore point.
         let gaps = zip(times.dropFirst(), times).map { $0 - $1 }
             .filter(ClusterLabel.intervals.contains).sorted()
         let interval = label?.interval ?? (gaps.isEmpty ? ownInterval : gaps[gaps.count / 2])
@@ -56,7 +56,7 @@ struct ClusterActivity: Sendable, Equatable {
     /// The cluster's id and name, for messages.
     var text: String { cluster.text + (name.map { " (\($0))" } ?? "") }
 
-    /// Whether the cluster counts as stopped without being watched.
+    /// Whether the cluster counts as stopped at once, without a wait for new restore points.
     ///
     /// A cluster counts as stopped if its bucket folder is gone. It also counts as stopped if its
     /// newest restore point is older than `inactivityTimeout` plus the largest clock skew.

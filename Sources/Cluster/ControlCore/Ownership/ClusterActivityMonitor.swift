@@ -11,8 +11,9 @@ internal import Replication
 /// Detects whether other clusters are still running, by watching their folders in the bucket for
 /// new restore points.
 ///
-/// This server measures the time, since another cluster's clock may be wrong. The wait can outlast
-/// one operator request. If the operator repeats the request at this server, the wait continues.
+/// The wait is timed by this server's clock, because another cluster's clock may be wrong. The wait
+/// can outlast one operator request. If the operator repeats the request at this server, the wait
+/// continues.
 final class ClusterActivityMonitor {
     /// The newest restore point of a watched cluster, and the time when this server first saw it.
     private struct NewestPoint {

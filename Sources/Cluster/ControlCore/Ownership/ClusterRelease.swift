@@ -15,7 +15,7 @@ internal import Records
 /// needs its bucket folder.
 ///
 /// An heir's folder is deleted if the heir has written no records of its own. In all other cases,
-/// the folder is deleted only if the operator accepts the loss.
+/// the released cluster's folder is deleted only if the operator accepts the loss.
 struct ClusterRelease {
     /// How the released cluster shares objects with other clusters.
     private struct Dependencies: Sendable {

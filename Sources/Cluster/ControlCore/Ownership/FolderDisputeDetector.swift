@@ -37,13 +37,13 @@ struct FolderDisputeDetector {
                 points: try folder.points(), claimant: try folder.claims().last?.owner)
         }
         .then { listing, next in
-            // Catch up with the metadata log after the listing, which may include a restore point
-            // that a newer controller has written.
+            // Catch up with the metadata log after the listing, because the listing may include a
+            // restore point that a newer controller has written.
             ownership.proposals.catchUp { next($0.map { listing }) }
         }
         .then { listing, next throws(Fault) in
             // The listing is stale if the dispute has ended meanwhile: `cordwood remote adopt` has
-            // removed the claims that it shows.
+            // removed the claims that the listing shows.
             if wasDisputed, !remote.isDisputed { throw .bucketChanged }
             detectDispute(listing, then: next)
         }
@@ -74,7 +74,7 @@ struct FolderDisputeDetector {
     }
 
     /// Writes a marker into every bucket folder whose objects this cluster needs, so that no other
-    /// cluster deletes them.
+    /// cluster deletes those objects.
     private func addHeirMarkers(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         let folders = [cluster] + remote.ancestors + (remote.restoration.map { [$0.source] } ?? [])

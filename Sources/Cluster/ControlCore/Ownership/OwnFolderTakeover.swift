@@ -112,8 +112,9 @@ struct OwnFolderTakeover {
     /// Removes other clusters' claims on the folder, and commits that this cluster owns the folder
     /// again.
     ///
-    /// During the dispute, a marker in the bucket folder forbids deletions. The committed change
-    /// delays deletions too, so the marker may be removed only after the commit.
+    /// During the dispute, a marker in the bucket folder forbids deletions. The marker is removed
+    /// only after the commit, because from then on the committed change delays deletions in its
+    /// place.
     private func commitTakeover(
         _ change: OwnershipChange, then completion: @escaping Completion<Void>
     ) {

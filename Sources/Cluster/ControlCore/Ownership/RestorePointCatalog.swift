@@ -21,7 +21,7 @@ package struct RestorePointListing: Sendable, Equatable {
     ///
     /// A cluster is left out if the local cluster has a pending `cordwood remote release` for it.
     package var heirs: [StoreID]
-    /// The cluster that has claimed this cluster's folder with `cordwood remote adopt` or
+    /// The cluster that has claimed the listed cluster's folder with `cordwood remote adopt` or
     /// `cordwood remote release`.
     package var claimant: StoreID?
 }

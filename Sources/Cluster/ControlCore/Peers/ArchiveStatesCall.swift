@@ -7,8 +7,8 @@ package import Completions
 package import HostCore
 internal import Records
 
-/// Asks a server which records some of its replicas have on disk, and which they know to be in the
-/// bucket.
+/// Asks a server about its replicas of the listed logs: which records they have on disk, and which
+/// records they know to be in the bucket.
 ///
 /// The request has a topic id and a partition (u32) for each log.
 package struct ArchiveStatesCall: PeerCall {

@@ -18,8 +18,9 @@ package struct ListReplicasCall: PeerCall {
     /// - the replica id: node and incarnation (u64 each)
     /// - the index and the term of the last log entry (u64 each)
     /// - the replica's current term (u64)
-    /// - the upload count of the log's archive (u32)
-    /// - flags (u32): 1 votes, 2 can lead, 4 is leaving, 8 the upload count is present
+    /// - the sequence number of the latest manifest upload (u32); 0 if that upload is from an
+    ///   earlier term than the last log entry
+    /// - flags (u32): 1 votes, 2 can lead, 4 is leaving, 8 a manifest was uploaded
     /// - the log end offset (i64)
     /// - the lists of voters, outgoing voters and learners
     package struct Response: ByteCodable {

@@ -5,18 +5,19 @@ package import Bytes
 internal import ClusterCore
 package import Completions
 
-/// Asks a server which records of the logs that it leads are in the bucket, for a new restore
-/// point.
+/// Asks the leader of some logs for their entries in a new restore point. An entry says which
+/// records of a log are in the bucket.
 ///
-/// The response has one restore point entry for each log that is ready.
+/// The response has one restore point entry for each log whose upload for the restore point has
+/// finished.
 ///
 /// The controller repeats the call until it has an entry for every log. The request has:
 ///
 /// - `round`, the id of the request (u64)
 /// - for each log, its topic id and partition (u32)
 package struct RestorePointRowsCall: PeerCall {
-    /// The new restore point's entries for the logs that are ready, encoded as in the restore point
-    /// itself.
+    /// The new restore point's entries for the logs whose uploads have finished, encoded as in the
+    /// restore point itself.
     package struct Response: ByteCodable {
         var rows: [RestorePointRow]
     }

@@ -5,7 +5,8 @@ internal import Faults
 internal import HostCore
 internal import Records
 
-/// Chooses initial Raft terms for new partitions that are above the terms of deleted topics.
+/// Chooses the initial Raft term of each new partition, so that this term is above the terms of
+/// deleted topics.
 ///
 /// This type covers the cases where the metadata log does not record the terms of a deleted topic.
 ///

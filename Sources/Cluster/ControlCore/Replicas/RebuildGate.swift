@@ -14,11 +14,13 @@ internal import Replication
 /// two stops that together break the majority.
 ///
 /// The replica's files are moved aside only once the leader reports the replica as out of sync, and
-/// a majority as in sync. Two replicas that fail together therefore do not rely on each other.
+/// a majority as in sync. Otherwise two replicas that fail together could both give up their files,
+/// each relying on the other's copy.
 ///
 /// A replica stops without permission if its storage fails, or if its server runs an earlier
 /// release. The leader needs time to notice such a stop. So if a Raft group has several damaged
-/// replicas, their servers ask for permission one after another, in the order of their numbers.
+/// replicas, their servers ask for permission one after another, in the order of their server
+/// numbers.
 ///
 /// If a leader cannot read a log entry, followers that lack the entry never get in sync. A damaged
 /// leader that cannot commit therefore stops once the healthy replicas form a majority. That
@@ -168,8 +170,8 @@ final class RebuildGate {
 
     /// Milliseconds that a damaged replica waits before it asks for permission to stop.
     ///
-    /// The delay allows for other damaged replicas of the Raft group, which may stop without
-    /// permission.
+    /// The delay gives the leader time to notice if another damaged replica of the Raft group stops
+    /// without permission.
     ///
     /// Each server reports its own failure before it asks for the reports of other servers. If two
     /// replicas are damaged together, at least one of their servers therefore sees both failures.

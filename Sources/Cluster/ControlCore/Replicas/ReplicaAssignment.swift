@@ -56,8 +56,8 @@ struct ReplicaAssignment {
     /// The value ensures that the first leader's term is above the terms of deleted topics.
     ///
     /// On a standalone server, ``DeletedTopicTerms`` gives a lower bound for this term. If the
-    /// server later founds a cluster, the bound also applies to new partitions of the topics that
-    /// it had before.
+    /// server later founds a cluster, the bound still applies to new partitions of the topics that
+    /// were created while the server was standalone.
     private func initialTerm(of folder: ReplicaFolder, _ topic: ClusterState.Topic) -> UInt64 {
         let mayPredateCluster =
             folder.assignment == 1 && topic.placements[0].first.servers == [ClusterState.founder]
@@ -79,8 +79,8 @@ struct ReplicaAssignment {
 
     /// The Raft id of a partition's initial replica on a server.
     private func initialReplicaID(_ server: UInt32) -> ReplicaID {
-        // A server that founds a cluster opens its partitions before the cluster state lists the
-        // server.
+        // Do not look this server up in the cluster state, because a server that founds a cluster
+        // opens its partitions before the state lists that server.
         if server == identity.server { return identity.replica }
         // A removed server still counts toward the initial quorum size, although it never responds.
         guard let store = state.server(server)?.store else {

@@ -16,7 +16,8 @@ internal import Replication
 ///
 /// Invariant: a replica's directory is removed in only three cases. Its topic is deleted; or an
 /// aborted restore built the directory; or the partition's replica assignment no longer includes
-/// the replica. That assignment must be at least as new as the one that created the directory.
+/// the replica. In the third case, the current assignment must be at least as new as the assignment
+/// that created the directory.
 final class ReplicaReconciler {
     /// A topic's state at the time when the local replicas were last updated to match it.
     private struct ReconciledTopic {
@@ -247,8 +248,8 @@ final class ReplicaReconciler {
             }
             guard entry.folders.indices.contains(folder.partition) else { return false }
             if entry.folders[folder.partition] == folder { return true }
-            // A standalone server keeps the directory. It may be running on the data directory of a
-            // cluster member, whose server number it does not know.
+            // A standalone server keeps the replica directory, because the server may be running on
+            // a cluster member's data directory without knowing that member's number.
             guard context.settings.layout.hasPeers,
                 folder.assignment <= entry.applied.topic.placements[folder.partition].assignment
             else { return false }

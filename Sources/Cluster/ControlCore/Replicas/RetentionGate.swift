@@ -8,7 +8,7 @@ internal import Replication
 /// the controller's metadata.
 ///
 /// A server that was down or cut off can lead a partition before it learns that the topic's
-/// retention was extended.
+/// retention was extended. Without this gate, the server would delete records too early.
 final class RetentionGate {
     /// The number of consecutive failures to catch up with the controller before a warning is
     /// logged.
@@ -68,6 +68,8 @@ final class RetentionGate {
             defer { catchUpAndRun() }
             switch result {
             case .success:
+                // Delete nothing before this server's clock has been compared with the clocks of
+                // other servers, because the machine may have booted with a wrong time.
                 guard context.now.verdict.isCompared else { return }
                 if !expired.isEmpty { context.tellReplicas(.applyRetention(expired)) }
                 for pass in planned { context.tellReplicas(.runCompaction(pass)) }

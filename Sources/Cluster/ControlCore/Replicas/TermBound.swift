@@ -8,8 +8,8 @@ internal import Records
 /// The bound is used when no replica can be asked for its term.
 ///
 /// The bound grows with the partition's assignment number, which counts the changes of its
-/// replicas. Each recovery from a lost majority raises that number. The recovered partition resumes
-/// just above the bound of its earlier assignments, or at a lower term.
+/// replicas. Each recovery from a lost majority raises that number. The term at which the recovered
+/// partition resumes is at most slightly above the bound of its earlier assignments.
 ///
 /// A restore into a new cluster keeps the terms but resets the assignment number. The bound
 /// therefore does not cover recoveries before such a restore.

@@ -40,7 +40,8 @@ package enum ViewChange: Sendable {
 extension ViewChange {
     /// The command to send to the local replicas at once, bypassing the control thread.
     ///
-    /// An election must not wait while the control thread opens other replicas.
+    /// The control thread is bypassed because an election must not wait while that thread opens
+    /// other replicas.
     package var hostCommand: HostCommand? {
         switch self {
         case .connected(let server): .peerFound(server)
@@ -157,9 +158,9 @@ package struct ClusterView: Sendable {
     private mutating func apply(_ report: ReplicaReport, at now: Int64) {
         switch report {
         case .leader(let group, let server, let term):
-            // This server may have had an earlier replica of the Raft group, which raised its term
-            // in failed elections. `leaders` still has that term. Lower it, or the report of the
-            // new leader would be ignored as stale.
+            // An earlier replica of the Raft group on this server may have raised its term in
+            // failed elections, and `leaders` still has that term. Lower the stored term, or the
+            // report of the new leader would be ignored as stale.
             if server != nil, leaders[group]?.server == nil,
                 term >= unconfirmedLeaders[group]?.term ?? .zero
             {
@@ -192,8 +193,8 @@ package struct ClusterView: Sendable {
     ) {
         let known = leaders[group]
         if let known, known.term > leader.term {
-            // The local replica may have raised its term in an election that no other replica
-            // noticed.
+            // Remember the leader as unconfirmed despite its lower term, because the local replica
+            // may have raised its own term in an election that no other replica noticed.
             if known.server == nil, let server = leader.server, server != localServer,
                 leader.term >= unconfirmedLeaders[group]?.term ?? .zero
             {

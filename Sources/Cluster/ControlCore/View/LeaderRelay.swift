@@ -16,7 +16,7 @@ internal import Replication
 final class LeaderRelay {
     private let context: ControlContext
     private let metadata: MetadataLog
-    /// The servers that reported in the last poll that they reach a server that this server cannot.
+    /// The servers that, according to the last poll, reach a server that is unreachable from here.
     private var relays: [UInt32] = []
     /// Whether this server is currently asking other servers about the servers that it cannot
     /// reach.
@@ -31,7 +31,8 @@ final class LeaderRelay {
 
     /// Milliseconds for which a server must be unreachable before other servers are asked about it.
     ///
-    /// If the server has crashed, the other servers have lost their connections too by then.
+    /// If the server has crashed, the other servers have lost their connections too by then, and so
+    /// do not report it as reachable.
     private static let disconnectedTimeMin: Int64 = 1000
     /// How many times in a row another metadata voter must reach more servers before the controller
     /// transfers its role.
@@ -88,7 +89,7 @@ final class LeaderRelay {
         var leaderships: [UInt32: [LeaderAnnouncement]] = [:]
         relays = []
         // Keep asking a metadata voter that reaches an unreachable server, even if another response
-        // has the same information. That voter may become the controller.
+        // has the same information, because that voter may become the controller.
         let voters = context.view.controllers
         for (server, response) in responses.sorted(by: { $0.key < $1.key }) {
             let isNews = response.leaderships.keys.contains { leaderships[$0] == nil }
@@ -104,7 +105,8 @@ final class LeaderRelay {
 
     /// Transfers the controller role to a metadata voter that reaches more servers than this one.
     ///
-    /// A server that cannot reach the controller learns no changes and gets no producer ids.
+    /// The transfer is needed because a server that cannot reach the controller learns no changes
+    /// and gets no producer ids.
     private func transferToBetterConnectedVoter(
         by responses: [UInt32: UnreachableLeadersCall.Response]
     ) {

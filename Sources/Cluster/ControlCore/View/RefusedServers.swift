@@ -28,7 +28,8 @@ package struct RefusedServers: Sendable {
     /// For each member that runs on an old copy of its data directory, when it was last refused.
     private var oldCopyTimes: [UInt32: Int64] = [:]
 
-    /// Records that a new server was refused, or forgets its refusal if `refusal` is `nil`.
+    /// Stores why a new server was refused; a `refusal` of `nil` forgets the server's earlier
+    /// refusal.
     mutating func recordAdmission(_ store: StoreID, _ name: String, refusal: Fault?, at now: Int64)
     {
         newServers = newServers.filter {

@@ -82,8 +82,8 @@ final class StatusAnnouncer {
     func tick() {
         guard context.now.milliseconds >= nextClockAnnouncement else { return }
         nextClockAnnouncement = context.now.milliseconds + Self.clockInterval
-        // Send the capacity again even if it is unchanged. The previous notification reached only
-        // the servers that were known at that time.
+        // Send the capacity again even if it is unchanged, because the previous notification
+        // reached only the servers that were known at that time.
         sendCapacityAndTime(to: context.view.otherServers)
     }
 

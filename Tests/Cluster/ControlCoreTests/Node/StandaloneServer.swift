@@ -93,7 +93,8 @@ final class StandaloneServer {
         while node.now.milliseconds < end { advance() }
     }
 
-    /// Lets time pass until the restore point with a number is retained, and its sweep has ended.
+    /// Lets time pass until the restore point with the given number is retained, and its sweep has
+    /// ended.
     func pass(untilPoint number: UInt64) throws {
         for _ in 0..<1000 where remote.points.last?.name.number != number { advance() }
         try #require(remote.points.last?.name.number == number)

@@ -68,7 +68,7 @@ struct FolderOwnershipTests {
     }
 
     @Test(
-        "a cluster that takes its bucket folder back keeps it, even if an earlier check ends late",
+        "a slow check of the bucket folder does not reopen a dispute that `remote adopt` has ended",
         arguments: 0..<6)
     func overlappingInspection(tasksBeforeHold: Int) throws {
         try server.folder.add(.init(owner: StoreID(rawValue: 2), lastNumber: 1))

@@ -15,7 +15,7 @@ import Testing
 
 @testable import ControlCore
 
-/// Servers of earlier releases send and read these bytes, so they never change.
+/// Servers of earlier releases send and read these bytes, so the bytes must never change.
 @Suite("The wire format of the control plane's calls and notifications")
 struct PeerBytesTests {
     private let group = RaftGroupID(high: 1, low: .max, partition: 7)
@@ -246,7 +246,8 @@ struct PeerBytesTests {
         var archived = replicas
         archived[0].latestUpload = .inLastTerm(sequence: 7)
         let bytes = ListReplicasCall.Response(replicas: archived).encoded
-        // Only the upload count and the flags differ. Earlier releases read just three flag bits.
+        // Only the upload's sequence number and the flags differ. Earlier releases read just three
+        // flag bits.
         var expected = response.encoded
         expected.replaceSubrange(64..<72, with: [0, 0, 0, 7, 0, 0, 0, 9])
         #expect(bytes == expected)

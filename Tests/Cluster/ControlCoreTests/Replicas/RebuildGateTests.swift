@@ -15,7 +15,8 @@ import Testing
 
 @Suite("Stopping and rebuilding damaged replicas")
 struct RebuildGateTests {
-    /// A server whose replica of the metadata log is damaged; server 1 leads the three servers.
+    /// A server whose replica of the metadata log is damaged. The cluster has three servers, and
+    /// server 1 is the log's leader.
     private struct Server {
         enum Order { case stop, rebuild }
 
@@ -24,8 +25,8 @@ struct RebuildGateTests {
         /// The followers that are in sync.
         var inSync: Set<UInt32> = [2, 3]
         var isStopped = false
-        /// The sets of voters whose majorities the replica needs, if it is a leader that cannot
-        /// commit.
+        /// If the replica is a leader that cannot commit, the voters of its Raft group. There may
+        /// be two sets during a membership change.
         var stalled: [[UInt32]] = []
         /// The servers that do not respond.
         var silent: Set<UInt32> = []

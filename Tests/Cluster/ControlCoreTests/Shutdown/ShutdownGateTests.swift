@@ -85,7 +85,7 @@ struct ShutdownGateTests {
     }
 
     @Test(
-        "a shutdown waits until a partition has a leader, unless its majority is already lost")
+        "a shutdown waits for a partition's election, unless the partition has lost its majority")
     func leaderless() throws {
         let server = try StoppingServer(down: [3])
         server.leader = nil

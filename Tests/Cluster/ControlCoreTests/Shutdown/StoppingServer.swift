@@ -19,10 +19,13 @@ final class StoppingServer {
     /// The shutdown phase that each other server reports; `serving` by default.
     var phases: [UInt32: Result<ShutdownPhase, Fault>] = [:]
     var controller: UInt32? = 5
-    /// The partition's leader and present voters, and its replicas that lag or have failed.
+    /// The partition's leader.
     var leader: UInt32? = 2
+    /// The partition's current voters.
     var voters: [UInt32]
+    /// The servers whose replicas of the partition are not in sync.
     var lagging: Set<UInt32> = []
+    /// The servers whose replicas of the partition have failed.
     var failed: Set<UInt32> = []
     private(set) var outcome: ShutdownGate.Outcome?
     /// The logged reasons for delaying the shutdown.

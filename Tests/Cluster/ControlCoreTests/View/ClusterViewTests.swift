@@ -39,7 +39,7 @@ struct ClusterViewTests {
     }
 
     @Test(
-        "a server records a partition's leader if the topic is unknown, but not if it is deleted")
+        "a server records a partition's leader for an unknown topic, but not for a deleted topic")
     func deletedTopics() {
         #expect(view().leader(of: group)?.server == 2)
         var cluster = state
@@ -62,7 +62,7 @@ struct ClusterViewTests {
     }
 
     @Test(
-        "a server accepts the leader that a new replica reports, despite a removed one's later term"
+        "a server accepts its new replica's leader report even if its old replica had a later term"
     )
     func returningReplica() {
         var cluster = state

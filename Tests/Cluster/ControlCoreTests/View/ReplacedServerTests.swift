@@ -7,8 +7,8 @@ import Testing
 
 @Suite("Replaced servers")
 struct ReplacedServerTests {
-    /// The view of server 1 after server 3 has taken the name of server 2, and some further
-    /// changes.
+    /// The view of server 1 after server 3 has taken the name of server 2, and after `changes` have
+    /// been applied.
     private func makeView(_ changes: [ServerChange] = []) -> ClusterView {
         var state = ClusterState()
         state.apply(.server(.found(store: StoreID(rawValue: 100), name: "a")))
