@@ -39,7 +39,7 @@ final class RebuildGate {
     private static let stallTimeout: Int64 = 10_000
 
     /// A damaged local replica, and the times at which its damage was reported.
-    private struct DamagedReplica {
+    private struct DamageRecord {
         var isStopped: Bool
         /// When the replica was last reported as damaged.
         var time: Int64
@@ -50,7 +50,7 @@ final class RebuildGate {
     }
 
     /// The damaged replicas, merged from the separate reports of all shards.
-    private var damagedReplicas: [RaftGroupID: DamagedReplica] = [:]
+    private var damagedReplicas: [RaftGroupID: DamageRecord] = [:]
     /// For each server, the Raft groups whose replicas have failed on that server.
     ///
     /// `time` is when the server was asked for its status report.
@@ -77,7 +77,7 @@ final class RebuildGate {
         damagedReplicas = damagedReplicas.filter { now - $0.value.time < Self.reportLifetime }
         for replica in replicas {
             let known = damagedReplicas[replica.group]
-            damagedReplicas[replica.group] = DamagedReplica(
+            damagedReplicas[replica.group] = DamageRecord(
                 isStopped: replica.isStopped, time: now, since: known?.since ?? now,
                 stalledSince: replica.stalledVoters.isEmpty ? nil : known?.stalledSince ?? now)
         }

@@ -66,7 +66,7 @@ struct RebuildGateTests {
             for second in seconds {
                 context.now = NodeTime(wall: .none, milliseconds: second * 1000)
                 context.outputs = []
-                gate.submit([
+                gate.handleDamagedReplicas([
                     DamagedReplica(group: .metadata, isStopped: isStopped, stalledVoters: stalled)
                 ])
                 for case .call(let server, _, _, _, let ticket) in context.outputs

@@ -152,7 +152,8 @@ struct ClusterViewTests {
         let store = StoreID(rawValue: 7)
         let fault = Fault(.invalidArgument, "the name is taken")
         let refused = view(after: .admission(store, name: "four", refusal: fault)).refusals
-        #expect(refused.present(at: 1, besides: [StoreID(rawValue: 8)]).map(\.name) == ["four"])
-        #expect(refused.present(at: 1, besides: [store]).isEmpty)
+        #expect(
+            refused.recentRefusals(at: 1, besides: [StoreID(rawValue: 8)]).map(\.name) == ["four"])
+        #expect(refused.recentRefusals(at: 1, besides: [store]).isEmpty)
     }
 }
