@@ -142,16 +142,17 @@ struct BucketRecovery {
         then completion: @escaping Completion<[RaftGroupID]>
     ) {
         let pending = Set(context.state.remote.restoration?.seeds.map(\.log.group) ?? [])
-        let taken = groups.filter {
+        let groupsToRestore = groups.filter {
             rowToRestore(of: $0, in: source, besides: openReplicas[$0] ?? []) != nil
         }
-        guard let source, !taken.isEmpty else { return completion(.success(groups)) }
+        guard let source, !groupsToRestore.isEmpty else { return completion(.success(groups)) }
         Steps { next in
             commitRestoreStart(
-                restoring: taken, from: source, openReplicas, pending: pending, then: next)
+                restoring: groupsToRestore, from: source, openReplicas, pending: pending,
+                then: next)
         }
-        .then { _, next in awaitRestoredLogs(count: taken.count, then: next) }
-        .map { _ in groups.filter { !taken.contains($0) } }
+        .then { _, next in awaitRestoredLogs(count: groupsToRestore.count, then: next) }
+        .map { _ in groups.filter { !groupsToRestore.contains($0) } }
         .run(then: completion)
     }
 
@@ -162,19 +163,19 @@ struct BucketRecovery {
     ///
     /// - Parameter pending: The partitions of the restore that is in progress, if any.
     private func commitRestoreStart(
-        restoring taken: [RaftGroupID], from source: RestoreSource,
+        restoring groupsToRestore: [RaftGroupID], from source: RestoreSource,
         _ openReplicas: MajorityRecovery.ReplicasByGroup,
         pending: Set<RaftGroupID>, then completion: @escaping Completion<Void>
     ) {
         proposals.propose(then: completion) { state in
             let servers = state.remote.restoration?.seeds.map(\.server) ?? []
-            if pending == Set(taken), servers.allSatisfy({ state.server($0) != nil }),
+            if pending == Set(groupsToRestore), servers.allSatisfy({ state.server($0) != nil }),
                 state.remote.restoration?.obstacle == nil
             {
                 return []
             }
             let attempt = state.remote.attemptCount + 1
-            let seeds = taken.compactMap { group -> Restoration.Seed? in
+            let seeds = groupsToRestore.compactMap { group -> Restoration.Seed? in
                 guard let placement = state.placement(of: group) else { return nil }
                 let terms =
                     (openReplicas[group] ?? []).map(\.survivor.term) + [
@@ -194,7 +195,7 @@ struct BucketRecovery {
             restoration.skipsMissing =
                 state.featureLevel >= ClusterState.lastCopyLevel
                 && (state.remote.restoration?.obstacle != nil
-                    || taken.contains { source.losses[LogID($0)] != nil })
+                    || groupsToRestore.contains { source.losses[LogID($0)] != nil })
             return [ClusterEvent(.begin(attempt: attempt, restoration))]
         }
     }

@@ -56,7 +56,7 @@ package final class MajorityRecovery {
     /// changing.
     private static let relistingsMax = 50
     /// Milliseconds between two listings of the replicas.
-    private static let relistingPause: Int64 = 100
+    private static let relistingDelay: Int64 = 100
 
     private let context: ControlContext
     private let proposals: Proposals
@@ -139,10 +139,10 @@ package final class MajorityRecovery {
     /// - Parameter completion: Receives the replicas, files and restore point that were found just
     ///   before the partitions were restored.
     private func restoreMetadataAndPartitions(
-        without lost: Set<UInt32>, _ first: ReplicasByGroup,
+        without lost: Set<UInt32>, _ openReplicas: ReplicasByGroup,
         then completion: @escaping Completion<SurvivingData>
     ) {
-        Steps { [self] next in restoreQuorums([.metadata], first, then: next) }
+        Steps { [self] next in restoreQuorums([.metadata], openReplicas, then: next) }
             .then { [proposals] _, next in
                 proposals.propose(then: next) { _ in [.server(.giveUp(lost.sorted()))] }
             }
@@ -290,7 +290,7 @@ package final class MajorityRecovery {
                 guard relistings > 0 else {
                     throw Fault(.overloaded, "replicas without a majority are still changing")
                 }
-                context.after(milliseconds: Self.relistingPause) { [self] in
+                context.after(milliseconds: Self.relistingDelay) { [self] in
                     listReplicasUntilStable(
                         without: lost, after: found, relistings: relistings - 1, then: next)
                 }

@@ -179,7 +179,7 @@ package struct PeerValidator: Sendable {
             guard let member = member(for: peer), member.store == peer.store else {
                 return refusal
             }
-            return recordCopy(peer, of: member.number, refusal, at: now)
+            return recordRefusedCopy(peer, of: member.number, refusal, at: now)
         }
         if let refusal = permanentRefusal(of: peer) { return refusal }
         // A server without a number may only ask for admission.
@@ -290,11 +290,11 @@ package struct PeerValidator: Sendable {
             reason: "server \(server) is running and connected, and a second process has a "
                 + "copy of its data directory",
             isFinal: overlap >= Self.overlapMax && hasLatestStartID(genuine))
-        return recordCopy(peer, of: server, refusal, at: now)
+        return recordRefusedCopy(peer, of: server, refusal, at: now)
     }
 
     /// Remembers that a process on a copied data directory was refused, and returns `refusal`.
-    private mutating func recordCopy(
+    private mutating func recordRefusedCopy(
         _ peer: Peer, of server: UInt32, _ refusal: Refusal, at now: Int64
     ) -> Refusal {
         let known = refusedCopy(peer)

@@ -148,11 +148,11 @@ extension ClusterActivityMonitor.Observation {
 
 extension RestorePointSettings {
     /// Describes a number of restore points and the time that they take, for messages.
-    func durationText(of hold: UInt32) -> String {
-        let seconds = Int64(hold) * (interval / 100) / 10
+    func durationText(of pointCount: UInt32) -> String {
+        let seconds = Int64(pointCount) * (interval / 100) / 10
         let time =
             seconds < 120
             ? "\(seconds) s" : seconds < 7200 ? "\(seconds / 60) min" : "\(seconds / 3600) h"
-        return "\(hold) more restore points (\(time))"
+        return "\(pointCount) more restore points (\(time))"
     }
 }

@@ -111,7 +111,8 @@ struct ClusterRelease {
     ) {
         let cluster = cluster
         context.withBucket { bucket throws(BucketError) in
-            try Self.recordsInFolder(of: cluster, areInheritedKept: dependencies.isHeir, in: bucket)
+            try Self.recordsInFolder(
+                of: cluster, excludesInherited: dependencies.isHeir, in: bucket)
         }
         .then { losses, next throws(Fault) in
             guard losses != nil || dependencies.isHeir else {
@@ -128,17 +129,17 @@ struct ClusterRelease {
     /// Returns the records that would be lost by deleting a cluster's bucket folder; `nil` if it
     /// has no folder.
     ///
-    /// - Parameter areInheritedKept: Whether to count only the records written since that cluster
+    /// - Parameter excludesInherited: Whether to count only the records written since that cluster
     ///   was restored.
     private static func recordsInFolder(
-        of cluster: StoreID, areInheritedKept: Bool, in bucket: any Bucket
+        of cluster: StoreID, excludesInherited: Bool, in bucket: any Bucket
     )
         throws(BucketError) -> [BucketPlan.Loss]?
     {
         let folder = ClusterFolder(of: cluster, in: bucket)
         guard let newest = try folder.newestPoint() else { return try folder.exists() ? [] : nil }
         let remote = newest.state.remote
-        guard areInheritedKept, let source = remote.ancestors.last,
+        guard excludesInherited, let source = remote.ancestors.last,
             let name = remote.ownership.origin?.point
         else { return newest.offsets(beyond: [:]) }
         let restored = try ClusterFolder(of: source, in: bucket).point(name)

@@ -65,7 +65,7 @@ struct FolderDisputeDetector {
         }
         let number = remote.lastNumber
         let wasDisputed = remote.isDisputed
-        Steps(addHeirMarkers)
+        Steps(protectNeededObjects)
             .then { (_, next: @escaping Completion<Void>) in
                 if wasDisputed, !remote.isDisputed { return removeMarkerAndFail(then: next) }
                 recordDispute(with: listing.claimant, at: number, then: next)
@@ -75,7 +75,7 @@ struct FolderDisputeDetector {
 
     /// Writes a marker into every bucket folder whose objects this cluster needs, so that no other
     /// cluster deletes those objects.
-    private func addHeirMarkers(then completion: @escaping Completion<Void>) {
+    private func protectNeededObjects(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         let folders = [cluster] + remote.ancestors + (remote.restoration.map { [$0.source] } ?? [])
         context.withBucket { bucket throws(BucketError) in

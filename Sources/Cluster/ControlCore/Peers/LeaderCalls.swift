@@ -69,19 +69,23 @@ extension UnreachableLeadersCall.Response {
     /// The Raft groups that one server leads.
     fileprivate struct Entry {
         var server: UInt32
-        var notes: [LeaderAnnouncement]
+        var announcements: [LeaderAnnouncement]
     }
 
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         connected = try reader.read()
         let entries = try reader.read([Entry].self)
-        leaderships = Dictionary(entries.map { ($0.server, $0.notes) }) { _, later in later }
+        leaderships = Dictionary(entries.map { ($0.server, $0.announcements) }) { _, later in
+            later
+        }
     }
 
     package func append(to bytes: inout [UInt8]) {
         bytes.write(connected)
         bytes.write(
-            leaderships.sorted { $0.key < $1.key }.map { Entry(server: $0.key, notes: $0.value) })
+            leaderships.sorted { $0.key < $1.key }.map {
+                Entry(server: $0.key, announcements: $0.value)
+            })
     }
 }
 
@@ -90,13 +94,13 @@ extension UnreachableLeadersCall.Response {
 extension UnreachableLeadersCall.Response.Entry: ByteCodable {
     fileprivate init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         server = try reader.read()
-        notes = try reader.read([[UInt8]].self).map { note throws(ByteReader.Malformed) in
-            try LeaderAnnouncement(decoding: note).orMalformed()
+        announcements = try reader.read([[UInt8]].self).map { bytes throws(ByteReader.Malformed) in
+            try LeaderAnnouncement(decoding: bytes).orMalformed()
         }
     }
 
     fileprivate func append(to bytes: inout [UInt8]) {
         bytes.write(server)
-        bytes.write(notes.map(\.encoded))
+        bytes.write(announcements.map(\.encoded))
     }
 }

@@ -34,7 +34,7 @@ package enum PeerNotification: Sendable, Equatable {
 
     package var encoded: (kind: UInt16, payload: [UInt8]) {
         switch self {
-        case .leader(let note): (Kind.leader.rawValue, note.encoded)
+        case .leader(let announcement): (Kind.leader.rawValue, announcement.encoded)
         case .diskState(let isFull): (Kind.diskState.rawValue, (!isFull).encoded)
         case .capacity(let capacity): (Kind.capacity.rawValue, capacity.encoded)
         case .clock(let time): (Kind.clock.rawValue, time.encoded)

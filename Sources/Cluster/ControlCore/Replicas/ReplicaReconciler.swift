@@ -193,14 +193,14 @@ final class ReplicaReconciler {
     private func addChanges(_ applied: AppliedTopic, into plan: inout ReplicaChanges) {
         let topic = applied.topic
         let before = reconciledTopics[applied.topic.id]
-        let isHeld = postponesGroupLogMoves && topic.id == GroupsTopic.id
+        let isPostponed = postponesGroupLogMoves && topic.id == GroupsTopic.id
         let assignment = assignment
         var entry = ReconciledTopic(applied: applied, folders: [], targets: [])
         var staying: [RaftGroupID] = []
         for number in topic.placements.indices {
             let group = RaftGroupID(topic: topic.id, partition: number)
             let isKnown = before?.folders.indices.contains(number) ?? false
-            let target = isHeld ? nil : assignment.target(of: topic.placements[number])
+            let target = isPostponed ? nil : assignment.target(of: topic.placements[number])
             if target != (isKnown ? before?.targets[number] : nil) {
                 context.tellReplicas(.setTarget(target, of: group))
             }

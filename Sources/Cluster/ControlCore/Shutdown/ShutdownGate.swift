@@ -148,10 +148,10 @@ package final class ShutdownGate {
 
     private func logReasonToWait(at now: Int64) {
         if let logged {
-            let pause =
+            let interval =
                 logged.reasonToWait == reasonToWait
                 ? Self.logIntervals.same : Self.logIntervals.changed
-            guard now - logged.time >= pause else { return }
+            guard now - logged.time >= interval else { return }
         }
         logged = (reasonToWait, now)
         context.log(.notice, "shutdown delayed", ["reason": reasonToWait])

@@ -101,7 +101,8 @@ package struct ClusterView: Sendable {
     /// The servers that this server cannot reach but another server can.
     private var relayedServers: Set<UInt32> = []
     /// The Raft groups that the `relayedServers` lead, as other servers have reported them.
-    private var relayedLeaders: [RaftGroupID: (server: UInt32, note: LeaderAnnouncement)] = [:]
+    private var relayedLeaders: [RaftGroupID: (server: UInt32, announcement: LeaderAnnouncement)] =
+        [:]
 
     package init(localServer: UInt32, at now: Int64) {
         self.localServer = localServer
@@ -124,7 +125,7 @@ package struct ClusterView: Sendable {
             // The disconnected server may have led Raft groups, whose followers now start
             // elections.
             lastLeaderLossTime = now
-        case .notification(let note, let server): apply(note, from: server, at: now)
+        case .notification(let notification, let server): apply(notification, from: server, at: now)
         case .report(let report): apply(report, at: now)
         case .oldCopyRefused(let server): refusals.recordOldCopy(of: server, at: now)
         case .state(let state):
@@ -136,18 +137,22 @@ package struct ClusterView: Sendable {
                 unconfirmedLeaders[group] = nil
                 inSync[group] = nil
             }
-        case .relayedLeaders(let notes): setRelayedLeaders(notes)
+        case .relayedLeaders(let announcements): setRelayedLeaders(announcements)
         case .admission(let store, let name, let refusal):
-            refusals.recordAdmission(store, name, refusal: refusal, at: now)
+            refusals.setRefusal(refusal, of: store, named: name, at: now)
         case .joined: hasJoined = true
         case .lost(let servers): lostServers = servers
         }
     }
 
-    private mutating func apply(_ note: PeerNotification, from server: UInt32, at now: Int64) {
-        switch note {
-        case .leader(let note):
-            setLeader(Leader(server: server, term: note.term), note.inSync, of: note.group, at: now)
+    private mutating func apply(
+        _ notification: PeerNotification, from server: UInt32, at now: Int64
+    ) {
+        switch notification {
+        case .leader(let announcement):
+            setLeader(
+                Leader(server: server, term: announcement.term), announcement.inSync,
+                of: announcement.group, at: now)
         case .diskState(let isFull): setDiskFull(server, isFull)
         case .capacity(let capacity): capacities[server] = capacity
         case .stopping: stoppedServers.insert(server)
@@ -216,13 +221,15 @@ package struct ClusterView: Sendable {
     /// Stores other servers' reports of which Raft groups the unreachable servers lead.
     ///
     /// The new reports replace all earlier reports.
-    private mutating func setRelayedLeaders(_ notes: [UInt32: [LeaderAnnouncement]]) {
-        relayedServers = Set(notes.keys).subtracting(connected)
+    private mutating func setRelayedLeaders(_ announcements: [UInt32: [LeaderAnnouncement]]) {
+        relayedServers = Set(announcements.keys).subtracting(connected)
         relayedLeaders = [:]
         for server in relayedServers.sorted() {
-            for note in notes[server] ?? []
-            where note.term >= relayedLeaders[note.group]?.note.term ?? .zero {
-                relayedLeaders[note.group] = (server, note)
+            for announcement in announcements[server] ?? []
+            where announcement.term >= relayedLeaders[announcement.group]?.announcement.term
+                ?? .zero
+            {
+                relayedLeaders[announcement.group] = (server, announcement)
             }
         }
     }
@@ -316,7 +323,7 @@ package struct ClusterView: Sendable {
     /// The latest leader of a Raft group that this server has heard of, directly or through another
     /// server.
     package func leader(of group: RaftGroupID) -> Leader? {
-        relayedLeader(of: group).map { Leader(server: $0.server, term: $0.note.term) }
+        relayedLeader(of: group).map { Leader(server: $0.server, term: $0.announcement.term) }
             ?? directLeader(of: group)
     }
 
@@ -344,10 +351,11 @@ package struct ClusterView: Sendable {
 
     /// The leader of a Raft group as another server has reported it, unless this server knows a
     /// later term.
-    private func relayedLeader(of group: RaftGroupID) -> (server: UInt32, note: LeaderAnnouncement)?
+    private func relayedLeader(of group: RaftGroupID)
+        -> (server: UInt32, announcement: LeaderAnnouncement)?
     {
         guard !relayedLeaders.isEmpty, let found = relayedLeaders[group] else { return nil }
-        return found.note.term >= leaders[group]?.term ?? .zero ? found : nil
+        return found.announcement.term >= leaders[group]?.term ?? .zero ? found : nil
     }
 
     /// The controller, which may be this server; `nil` if none is known.
@@ -355,7 +363,7 @@ package struct ClusterView: Sendable {
 
     /// The servers in sync with a Raft group's leader; `nil` if no leader has reported them.
     package func inSync(of group: RaftGroupID) -> [UInt32]? {
-        relayedLeader(of: group)?.note.inSync ?? inSync[group]
+        relayedLeader(of: group)?.announcement.inSync ?? inSync[group]
     }
 
     /// The Raft groups that a server leads, ascending; reports of third servers are ignored.

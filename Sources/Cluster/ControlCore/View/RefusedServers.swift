@@ -18,7 +18,7 @@ package struct RefusedServers: Sendable {
     ///
     /// A server that was refused because its name is taken is excluded from gossip too. That server
     /// cannot ask again, so its refusal must be remembered for a long time.
-    private static let retentionTime: Int64 = 600_000
+    private static let reportLifetime: Int64 = 600_000
     /// The maximum number of remembered refusals.
     ///
     /// The limit is needed because any host may ask to join.
@@ -30,10 +30,11 @@ package struct RefusedServers: Sendable {
 
     /// Stores why a new server was refused; a `refusal` of `nil` forgets the server's earlier
     /// refusal.
-    mutating func recordAdmission(_ store: StoreID, _ name: String, refusal: Fault?, at now: Int64)
-    {
+    mutating func setRefusal(
+        _ refusal: Fault?, of store: StoreID, named name: String, at now: Int64
+    ) {
         newServers = newServers.filter {
-            now - $0.value.time < Self.retentionTime && $0.key != store
+            now - $0.value.time < Self.reportLifetime && $0.key != store
         }
         guard let refusal, newServers.count < Self.refusalsMax else { return }
         newServers[store] = TimedRefusal(
@@ -49,7 +50,7 @@ package struct RefusedServers: Sendable {
     /// The members that were recently refused for running on an old copy of their data directory,
     /// ascending.
     package func oldCopies(at now: Int64) -> [UInt32] {
-        oldCopyTimes.filter { now - $0.value < Self.retentionTime }.keys.sorted()
+        oldCopyTimes.filter { now - $0.value < Self.reportLifetime }.keys.sorted()
     }
 
     /// The recent refusals of new servers, sorted by name.
@@ -58,7 +59,7 @@ package struct RefusedServers: Sendable {
     ///   another server may have admitted a server that was refused here.
     package func recentRefusals(at now: Int64, besides members: [StoreID]) -> [ServerReport.Refusal]
     {
-        newServers.filter { now - $0.value.time < Self.retentionTime && !members.contains($0.key) }
+        newServers.filter { now - $0.value.time < Self.reportLifetime && !members.contains($0.key) }
             .sorted { ($0.value.refusal.name, $0.key) < ($1.value.refusal.name, $1.key) }
             .map(\.value.refusal)
     }

@@ -122,9 +122,9 @@ final class StatusAnnouncer {
     ///
     /// By default the message goes to every connected server, even one that the cluster state does
     /// not list yet.
-    private func send(_ note: PeerNotification, to servers: [UInt32]? = nil) {
+    private func send(_ notification: PeerNotification, to servers: [UInt32]? = nil) {
         let servers = servers ?? context.view.connectedServers
-        if !servers.isEmpty { context.outputs.append(.notify(servers, note)) }
+        if !servers.isEmpty { context.outputs.append(.notify(servers, notification)) }
     }
 
     /// Tells the local replicas which servers are eligible to lead partitions, if that has changed.

@@ -55,23 +55,25 @@ struct UnopenedLogSearchTests {
         search.register(in: &handlers)
         var result: Result<[UnopenedLogSearch.FoundLog], Fault>?
         search.search([.metadata], on: [1, 2], besides: [.metadata: open]) { result = $0 }
-        for case .call(2, let kind, let payload, _, let ticket) in context.outputs {
+        for case .call(2, let kind, let payload, _, let correlationID) in context.outputs {
             handlers.answer(kind.rawValue, payload, from: PeerCaller()) { response in
                 context.deliverResponse(
-                    .peerResponse(ticket, fault.map { .failure($0) } ?? response))
+                    .peerResponse(correlationID, fault.map { .failure($0) } ?? response))
             }
         }
         let findings = try #require(result).get()
         return findings.map { "\($0.server) \($0.log.name)\($0.isConfirmed ? "" : "?")" }
     }
 
-    private let aside = ["/meta.damaged", "/meta.damaged/log", "/meta.damaged/log/file"]
+    private let filesFromBeforeRebuild = [
+        "/meta.damaged", "/meta.damaged/log", "/meta.damaged/log/file",
+    ]
 
     @Test("a recovery from a lost majority finds log files that a server has not opened")
     func missing() throws {
         let open = [replica(1, term: 5)]
         #expect(try search(besides: open, paths: ["/meta", "/meta/file"]) == ["2 meta"])
-        #expect(try search(besides: open, paths: aside) == ["2 meta.damaged/log"])
+        #expect(try search(besides: open, paths: filesFromBeforeRebuild) == ["2 meta.damaged/log"])
         #expect(try search(besides: open, paths: ["/meta"]) == [])
     }
 
@@ -81,8 +83,11 @@ struct UnopenedLogSearchTests {
         let ahead = replica(2, term: 6, votes: false)
         let level = replica(2, term: 5, votes: false)
         let source = replica(1, term: 5)
-        #expect(try search(besides: [source, ahead], paths: aside) == ["2 meta.damaged/log"])
-        #expect(try search(besides: [source, level], paths: aside) == [])
+        #expect(
+            try search(besides: [source, ahead], paths: filesFromBeforeRebuild) == [
+                "2 meta.damaged/log"
+            ])
+        #expect(try search(besides: [source, level], paths: filesFromBeforeRebuild) == [])
         #expect(try search(besides: [source, ahead], paths: []) == [])
     }
 

@@ -131,22 +131,22 @@ final class StandaloneServer {
 
     private func perform(_ output: ControlOutput) {
         switch output {
-        case .metadata(.append(let batch, _, let ticket)):
-            inputs.append(.metadataResponse(ticket, append(batch)))
-        case .metadata(.confirm(let ticket)):
-            inputs.append(.metadataResponse(ticket, .success(log.nextOffset)))
-        case .call(_, let kind, let payload, _, let ticket):
+        case .metadata(.append(let batch, _, let correlationID)):
+            inputs.append(.metadataResponse(correlationID, append(batch)))
+        case .metadata(.confirm(let correlationID)):
+            inputs.append(.metadataResponse(correlationID, .success(log.nextOffset)))
+        case .call(_, let kind, let payload, _, let correlationID):
             node.answer(kind: kind.rawValue, payload: payload, from: PeerCaller()) { [weak self] in
-                self?.inputs.append(.peerResponse(ticket, $0))
+                self?.inputs.append(.peerResponse(correlationID, $0))
             }
-        case .askReplicas(_, let ticket):
-            inputs.append(.replicaResponse(ticket, .success(HostResponse())))
+        case .askReplicas(_, let correlationID):
+            inputs.append(.replicaResponse(correlationID, .success(HostResponse())))
         case .bucket where tasksBeforeHold == 0:
             tasksBeforeHold = nil
             heldTask = output
-        case .bucket(let task, let ticket):
+        case .bucket(let task, let correlationID):
             tasksBeforeHold? -= 1
-            inputs.append(.bucketResponse(ticket, task(bucket)))
+            inputs.append(.bucketResponse(correlationID, task(bucket)))
         case .replicas(.host(.permitArchiving(let permit))): self.permit = permit
         case .reply(let reply): reply()
         default: break

@@ -81,8 +81,8 @@ final class StoppingServer {
             let outputs = context.outputs
             context.outputs = []
             for case .log(let notice) in outputs { reasons += notice.fields.map { $0.value } }
-            for case .call(let server, let kind, _, _, let ticket) in outputs {
-                context.deliverResponse(.peerResponse(ticket, answer(kind, of: server)))
+            for case .call(let server, let kind, _, _, let correlationID) in outputs {
+                context.deliverResponse(.peerResponse(correlationID, answer(kind, of: server)))
             }
             while context.resumeWaits() {}
         }

@@ -24,7 +24,7 @@ struct ClusterViewTests {
         return state
     }
 
-    private func note(_ term: UInt64, inSync: [UInt32] = [1, 2, 3]) -> LeaderAnnouncement {
+    private func announcement(_ term: UInt64, inSync: [UInt32] = [1, 2, 3]) -> LeaderAnnouncement {
         LeaderAnnouncement(group: group, term: Term(term), inSync: inSync)
     }
 
@@ -32,7 +32,8 @@ struct ClusterViewTests {
     private func view(at now: Int64 = 0, after changes: ViewChange...) -> ClusterView {
         var view = ClusterView(localServer: 1, at: now)
         let first: [ViewChange] = [
-            .state(state), .connected(2), .connected(3), .notification(.leader(note(1)), from: 2),
+            .state(state), .connected(2), .connected(3),
+            .notification(.leader(announcement(1)), from: 2),
         ]
         for change in first + changes { view.apply(change, at: now) }
         return view
@@ -47,7 +48,7 @@ struct ClusterViewTests {
         cluster.apply(.topicDeleted(id: group.topic))
         let view = view(
             after: .state(cluster), .groupsDeleted([group]),
-            .notification(.leader(note(2)), from: 2))
+            .notification(.leader(announcement(2)), from: 2))
         #expect(view.leader(of: group) == nil)
         #expect(view.inSync(of: group) == nil)
     }
@@ -55,8 +56,8 @@ struct ClusterViewTests {
     @Test("a server ignores a leader's announcement if it already knows a leader of a later term")
     func earlierTerm() {
         let view = view(
-            after: .notification(.leader(note(3, inSync: [3])), from: 3),
-            .notification(.leader(note(2)), from: 2))
+            after: .notification(.leader(announcement(3, inSync: [3])), from: 3),
+            .notification(.leader(announcement(2)), from: 2))
         #expect(view.leader(of: group) == ClusterView.Leader(server: 3, term: Term(3)))
         #expect(view.inSync(of: group) == [3])
     }
@@ -137,11 +138,12 @@ struct ClusterViewTests {
 
     @Test("a server learns from other servers which partitions an unreachable server leads")
     func relayed() {
-        var view = view(after: .disconnected(3), .relayedLeaders([3: [note(2, inSync: [2, 3])]]))
+        var view = view(
+            after: .disconnected(3), .relayedLeaders([3: [announcement(2, inSync: [2, 3])]]))
         #expect(view.leader(of: group)?.server == 3 && view.inSync(of: group) == [2, 3])
         #expect(view.isPresumedAlive(3, at: 2 * ClusterView.reconnectGracePeriod))
         var later = view
-        later.apply(.notification(.leader(note(3)), from: 2), at: 0)
+        later.apply(.notification(.leader(announcement(3)), from: 2), at: 0)
         #expect(later.leader(of: group)?.server == 2)
         view.apply(.connected(3), at: 0)
         #expect(!view.isReachableIndirectly(3))
