@@ -146,7 +146,9 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
             pass(.abandoned(id), at: time, into: &effects)
             effects.append(.answer(id, nil))
         case .appended(let id, let result):
-            for outcome in log.note(result, of: id) { note(outcome, at: time, into: &effects) }
+            for outcome in log.handleResult(result, of: id) {
+                handleAppendOutcome(outcome, at: time, into: &effects)
+            }
         case .topicDeleted(let id):
             if isActive, !isStopping { pass(.topicDeleted(id), at: time, into: &effects) }
         case .topics(let topics, let isConfirmed):
@@ -174,7 +176,7 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
         receive(.tick, at: time, into: &effects)
     }
 
-    private mutating func note(
+    private mutating func handleAppendOutcome(
         _ outcome: FactLog.Outcome, at time: GroupTime, into effects: inout [Effect]
     ) {
         guard case .serving = phase else { return }

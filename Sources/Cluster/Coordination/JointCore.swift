@@ -104,7 +104,7 @@ package struct JointCore: CoordinatorCore {
             }
             var own: [GroupCore.Effect] = []
             groups.receive(.end(id, transaction, outcome, group: group), at: time, into: &own)
-            take(groups.translate(own), &effects)
+            forwardGroupEffects(groups.translate(own), &effects)
         case .request(let id, .transaction(let request)):
             toTransactions(.request(id, request), time, &effects)
         case .appended: endAppend(isDurable: true, time, &effects)
@@ -142,10 +142,10 @@ package struct JointCore: CoordinatorCore {
     ) {
         var own: [CoreEffect<GroupResponse, GroupObservation>] = []
         groups.receive(input, at: time, into: &own)
-        take(own, &effects)
+        forwardGroupEffects(own, &effects)
     }
 
-    private mutating func take(
+    private mutating func forwardGroupEffects(
         _ own: [CoreEffect<GroupResponse, GroupObservation>], _ effects: inout [Effect]
     ) {
         for effect in own {

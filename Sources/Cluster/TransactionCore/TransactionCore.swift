@@ -157,7 +157,7 @@ package struct TransactionCore: Sendable {
             slots[request.id, default: Slot()].waiters.append(waiter)
             advance(request.id)
         case .appended(let isDurable): finish(writes.removeFirst(), isDurable: isDurable)
-        case .taskEnded(.replied(let call, let reply)): note(reply, to: call)
+        case .taskEnded(.replied(let call, let reply)): handleEndReply(reply, to: call)
         case .taskEnded(.confirmed(let isLeading)):
             for id in confirmations.finish(succeeded: isLeading) {
                 if isLeading { advance(id) } else { refuseWaiters(of: id, .notCoordinator) }
@@ -383,7 +383,7 @@ package struct TransactionCore: Sendable {
         slot.dueTime = nil
     }
 
-    private mutating func note(_ reply: TransactionReply, to call: TransactionCall) {
+    private mutating func handleEndReply(_ reply: TransactionReply, to call: TransactionCall) {
         guard case .end(let transaction, let outcome, let participant) = call else { return }
         let id = transaction.id
         guard slots[id]?.state?.current?.ticket == transaction.ticket,

@@ -12,7 +12,7 @@ extension LogHistory {
         case processEnd
     }
 
-    mutating func endLife() throws(Violation) {
+    mutating func stopOrCrash() throws(Violation) {
         if !disk.isStopped, !isOver, chance(30) { return try stopCleanly() }
         if disk.isStopped { count(.stopsInCall) }
         try crash(chance(50) ? .powerCut : .processEnd)

@@ -11,7 +11,7 @@ extension LogHistory {
     mutating func takeStep() throws(Violation) {
         now += Int64(draw(0...200))
         if disk.isStopped || isOver || chance(settings.crashRate) {
-            try endLife()
+            try stopOrCrash()
         } else {
             switch draw(0...129) {
             case 0..<40: try append()

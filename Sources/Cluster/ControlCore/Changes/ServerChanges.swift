@@ -91,7 +91,7 @@ package final class ServerChanges {
     ///
     /// Fails with ``Faults/ErrorCode/deadlineExceeded`` while the server's replicas are still being
     /// replaced.
-    package func drainStopped(
+    package func drainStoppedServer(
         _ number: UInt32, then completion: @escaping Completion<Void>
     ) throws(Fault) {
         guard context.settings.layout.hasPeers || number == context.localServer,

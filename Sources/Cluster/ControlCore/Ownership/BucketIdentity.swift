@@ -122,7 +122,7 @@ final class BucketIdentity {
             .then { [ownership] _, next in
                 ownership.commit(.renew(old: old, new: new, hold: hold), then: next)
             }
-            .then { [self] _, next in verifyCommitted(new, then: next) }
+            .then { [self] _, next in verifyCommittedToken(proposed: new, then: next) }
             .run(then: completion)
     }
 
@@ -135,14 +135,15 @@ final class BucketIdentity {
                 ownership.proposals.propose(then: next) { _ in [ClusterEvent(.found(token: token))]
                 }
             }
-            .then { [self] _, next in verifyCommitted(token, then: next) }
+            .then { [self] _, next in verifyCommittedToken(proposed: token, then: next) }
             .run(then: completion)
     }
 
     /// Checks that the bucket has the identity object for the committed token.
     ///
     /// That token differs from `proposed` if another server's proposal has won.
-    private func verifyCommitted(_ proposed: UInt64, then completion: @escaping Completion<Void>) {
+    private func verifyCommittedToken(proposed: UInt64, then completion: @escaping Completion<Void>)
+    {
         if token == proposed { lastFound = configuredLocation(of: proposed) }
         verify(then: completion)
     }

@@ -111,7 +111,7 @@ struct FactLog: Sendable {
     /// Handles the result of a batch; refusals may arrive before earlier batches are durable.
     ///
     /// - Returns: The outcomes of finished appends, in the order of the calls.
-    mutating func note(_ result: AppendResult, of id: BatchID) -> [Outcome] {
+    mutating func handleResult(_ result: AppendResult, of id: BatchID) -> [Outcome] {
         if case .success(let offsets) = result { end = max(end, offsets.upperBound) }
         if let index = underWay.firstIndex(where: { $0.id == id }) {
             var outcome = Outcome(token: underWay[index].token)
@@ -121,7 +121,7 @@ struct FactLog: Sendable {
             }
             underWay[index].outcome = outcome
         } else {
-            note(result, ofPart: id)
+            handleResult(result, ofSnapshotPart: id)
         }
         var known: [Outcome] = []
         while let outcome = underWay.first?.outcome {
@@ -186,7 +186,7 @@ struct FactLog: Sendable {
         pump()
     }
 
-    private mutating func note(_ result: AppendResult, ofPart id: BatchID) {
+    private mutating func handleResult(_ result: AppendResult, ofSnapshotPart id: BatchID) {
         guard var snapshot, let index = snapshot.underWay.firstIndex(of: id) else {
             preconditionFailure("batch \(id.number) is not in flight")
         }

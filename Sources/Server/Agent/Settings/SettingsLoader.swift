@@ -284,10 +284,10 @@ extension SettingsLoader {
         let words = variable.split(separator: "_").dropFirst().map(String.init)
         let protocols = ["TCP", "UDP", "SCTP"]
         if words.first == "PORT" || variable.hasSuffix("_SERVICE_HOST") { return true }
-        return words.indices.contains { place in
-            guard words[place] == "PORT" else { return false }
-            if words[place - 1] == "SERVICE" { return true }
-            let rest = Array(words[(place + 1)...])
+        return words.indices.contains { index in
+            guard words[index] == "PORT" else { return false }
+            if words[index - 1] == "SERVICE" { return true }
+            let rest = Array(words[(index + 1)...])
             if rest.isEmpty {
                 return protocols.contains { value.uppercased().hasPrefix("\($0)://") }
             }

@@ -114,7 +114,7 @@ public struct ClusterAdmin: Sendable {
     ///   ``Faults/ErrorCode/deadlineExceeded`` if the drain, which goes on, takes over 20 s.
     public func unregisterServer(_ number: UInt32) async throws(Fault) {
         try await control.request { (node, completion: @escaping Completion<Void>) throws(Fault) in
-            try node.servers.drainStopped(number, then: completion)
+            try node.servers.drainStoppedServer(number, then: completion)
         }
         _ = try await removeServerAndKey(number)
         await control.awaitEffect()

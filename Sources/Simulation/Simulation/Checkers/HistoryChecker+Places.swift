@@ -13,8 +13,8 @@ extension HistoryChecker {
             let append = Int32(number)
             bases[number] = base.rawValue
             basesBy[number] = append
-            for (place, value) in values.enumerated() {
-                let offset = base.rawValue &+ Int64(place)
+            for (index, value) in values.enumerated() {
+                let offset = base.rawValue &+ Int64(index)
                 let cell = table.number(of: offset)
                 if table[cell].acknowledgedBy == OffsetCell.nobody {
                     table[cell].acknowledgedBy = append
@@ -32,8 +32,8 @@ extension HistoryChecker {
     private mutating func forgetReports() {
         for (number, operation) in history.operations.enumerated() {
             guard case .append(let values, _, .acknowledged) = operation.kind else { continue }
-            for place in 0..<Int64(values.count) {
-                table[table.number(of: bases[number] &+ place)].isReported = false
+            for index in 0..<Int64(values.count) {
+                table[table.number(of: bases[number] &+ index)].isReported = false
             }
         }
     }
@@ -41,8 +41,8 @@ extension HistoryChecker {
     /// Processes the final log like a read at the end of the history.
     mutating func placeFinalLog() {
         guard let finalLog else { return }
-        for (place, value) in finalLog.values.enumerated() {
-            read(finalLog.start.rawValue + Int64(place), value, OffsetCell.finalLog, endedAt: .max)
+        for (index, value) in finalLog.values.enumerated() {
+            read(finalLog.start.rawValue + Int64(index), value, OffsetCell.finalLog, endedAt: .max)
             if let found = values.find(value) { finalCounts[Int(found.append)] += 1 }
         }
     }
