@@ -37,8 +37,8 @@ package struct MirroredTopic: Sendable, Equatable {
 
     /// The name of the ``Mirror``.
     package let source: String
-    /// The topic's id at the source; 0 before Kafka 2.8.
-    package let sourceID: UInt128
+    /// The topic's id at the source; `nil` before Kafka 2.8.
+    package let sourceID: UInt128?
     /// The settings that were copied, sorted by name; they become overrides with the promotion.
     package internal(set) var settings: [TopicOverride]
     package internal(set) var phase = Phase.copying
@@ -48,7 +48,7 @@ package struct MirroredTopic: Sendable, Equatable {
     /// From ``Phase/sealing`` on, the offset below which each partition takes no new record.
     package internal(set) var floors: [Int64] = []
 
-    package init(source: String, sourceID: UInt128, settings: [TopicOverride]) {
+    package init(source: String, sourceID: UInt128?, settings: [TopicOverride]) {
         self.source = source
         self.sourceID = sourceID
         self.settings = settings
@@ -94,12 +94,13 @@ extension ClusterState.Topic {
 
 // MARK: - Bytes
 
-/// A text source, a u128 id, settings, a u8 phase and a list of stops; unless the topic is copying,
-/// also the promotion and a list of i64 floors.
+/// A text source, a u128 id (0 for none), settings, a u8 phase and a list of stops; unless the topic
+/// is copying, also the promotion and a list of i64 floors.
 extension MirroredTopic: ByteCodable {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         source = try reader.read()
-        sourceID = try reader.read()
+        let storedID: UInt128 = try reader.read()
+        sourceID = storedID == 0 ? nil : storedID
         settings = try reader.readSettings()
         phase = try reader.read()
         stops = try reader.read()
@@ -109,8 +110,9 @@ extension MirroredTopic: ByteCodable {
     }
 
     package func append(to bytes: inout [UInt8]) {
+        let storedID: UInt128 = sourceID ?? 0
         bytes.write(source)
-        bytes.write(sourceID)
+        bytes.write(storedID)
         bytes.write(settings: settings)
         bytes.write(phase)
         bytes.write(stops)

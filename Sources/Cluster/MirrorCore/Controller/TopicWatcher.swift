@@ -118,8 +118,7 @@ final class TopicWatcher {
         _ sourceTopic: SourceMetadata.Topic, settings: [TopicOverride],
         then completion: @escaping Completion<Void>
     ) {
-        let mirrored = MirroredTopic(
-            source: name, sourceID: sourceTopic.id ?? 0, settings: settings)
+        let mirrored = MirroredTopic(source: name, sourceID: sourceTopic.id, settings: settings)
         context.host.runOnControlPlane(
             { node, done throws(Fault) in
                 try node.topics.create(

@@ -248,7 +248,7 @@ final class MirrorFetcher {
         request.maxBytes = size
         request.maxWaitMs = isLongPoll ? Self.fetchWaitMax : Int32(Self.lingerTime)
         for (name, partitions) in SourceClient.groupByTopic(partitions, topic: \.copier.key.topic) {
-            let id = TopicID(number: partitions[0].copier.topic.mirror?.sourceID ?? 0)
+            let id = TopicID(number: partitions[0].copier.topic.fetchTopicID)
             var topic = FetchRequest.FetchTopic()
             topic.topic = name
             topic.topicId = KafkaUUID(high: id.high, low: id.low)
@@ -302,9 +302,7 @@ final class MirrorFetcher {
         func key(_ name: String, _ id: UInt128, _ partition: Int32) -> PartitionKey {
             raw.version >= 13 ? .id(id, partition: partition) : .name(name, partition: partition)
         }
-        let keys = copiers.map {
-            key($0.key.topic, $0.topic.mirror?.sourceID ?? 0, $0.key.partition)
-        }
+        let keys = copiers.map { key($0.key.topic, $0.topic.fetchTopicID, $0.key.partition) }
         var unanswered = Dictionary(zip(keys, copiers)) { first, _ in first }
         var batchesLeft = Self.batchesMax
         for topic in response.responses {

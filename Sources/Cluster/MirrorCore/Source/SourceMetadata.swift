@@ -133,7 +133,10 @@ struct SourcePartition {
 
 extension ClusterState.Topic {
     /// The id of the source's topic that this topic copies; `nil` if that topic had no id.
-    var sourceTopicID: UInt128? { mirror.flatMap { $0.sourceID == 0 ? nil : $0.sourceID } }
+    var sourceTopicID: UInt128? { mirror?.sourceID }
+
+    /// The id of the source's topic in a fetch, where Kafka writes a missing id as 0.
+    var fetchTopicID: UInt128 { sourceTopicID ?? 0 }
 }
 
 extension UInt128 {
