@@ -51,8 +51,14 @@ package struct Mirror: Sendable, Equatable {
         }
     }
 
-    /// Throws unless the patterns are within their limits, and can match topics.
+    /// Throws unless the texts are within their limits, and the patterns can match topics.
     package func check() throws(Fault) {
+        try Self.check(name: name, topics: topics, groups: groups)
+        try Self.checkSize(of: clusterID)
+    }
+
+    /// Checks the parts of a mirror that are known before its source has been asked for its id.
+    package static func check(name: String, topics: [String], groups: [String]) throws(Fault) {
         guard !topics.isEmpty else {
             throw Fault(.invalidArgument, "a mirror needs at least one pattern of topics")
         }
@@ -65,7 +71,11 @@ package struct Mirror: Sendable, Equatable {
                 .invalidArgument, "no topic can match \(TopicName.quoted(pattern))",
                 hint: "A pattern is a name in which * stands for any characters.")
         }
-        guard max(name.utf8.count, clusterID.utf8.count) <= Self.textSizeMax else {
+        try checkSize(of: name)
+    }
+
+    private static func checkSize(of text: String) throws(Fault) {
+        guard text.utf8.count <= textSizeMax else {
             throw Fault(.invalidArgument, "the name or the cluster id of the source is too long")
         }
     }

@@ -62,7 +62,7 @@ package final class MirrorCommands {
         }
         let planned =
             metadataCatchUp
-            .map { _ throws(Fault) in try mirror(of: "").check() }
+            .map { _ throws(Fault) in try Mirror.check(name: name, topics: topics, groups: groups) }
             .then { [self] _, next in checkFeatureLevel(then: next) }
             .then { [self] _, next in probeSource(name, then: next) }
             .then { [self] id, next throws(Fault) in try plan(mirror(of: id), then: next) }
