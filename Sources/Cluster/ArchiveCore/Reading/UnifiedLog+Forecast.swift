@@ -15,6 +15,13 @@ extension UnifiedLog {
         var size: UInt64
         /// The time from which retention measures the segment's age.
         var newestTime: Timestamp
+
+        /// Whether the segment has outlived a retention time; `nil` and `Int64.max` mean no limit.
+        func isExpired(after retention: Int64?, at now: Timestamp) -> Bool {
+            guard let retention, retention < Int64.max else { return false }
+            let isUndated = newestTime == .none || newestTime > now
+            return isUndated || now.milliseconds(since: newestTime) > retention
+        }
     }
 
     /// Predicts which records retention would delete under `limits`; blocks on the bucket if
@@ -33,9 +40,7 @@ extension UnifiedLog {
             kept -= Int64(clamping: segment.size)
             let count = segment.end.rawValue - logStartOffset.rawValue
             guard count > forecast.deletedCount else { continue }
-            let isUndated = segment.newestTime == .none || segment.newestTime > now
-            let age = isUndated ? Int64.max : now.milliseconds(since: segment.newestTime)
-            let isOld = age > limits.milliseconds ?? .max
+            let isOld = segment.isExpired(after: limits.milliseconds, at: now)
             let isSurplus = segment.location != .active && kept >= limits.bytes ?? .max
             guard isOld || isSurplus || segment.location == .evicted && limits.deletesEvicted else {
                 break

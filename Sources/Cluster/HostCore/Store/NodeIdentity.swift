@@ -32,8 +32,9 @@ package struct NodeIdentity: Sendable {
     package func contradicts(_ state: ClusterState, asMemberOf own: StoreID?) -> Bool {
         guard let cluster = state.clusterID else { return false }
         let isOwn = state.server(server).map { $0.store == store } ?? true
-        let isOther = state.servers.contains {
-            $0.store == store && $0.number != server && $0.start?.incarnation ?? 0 > 0
+        let isOther = state.servers.contains { other in
+            let hasStarted = (other.start?.incarnation ?? 0) > 0
+            return hasStarted && other.store == store && other.number != server
         }
         return !isOwn || isOther || own ?? cluster != cluster
     }

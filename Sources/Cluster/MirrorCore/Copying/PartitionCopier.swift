@@ -86,6 +86,10 @@ final class PartitionCopier {
         case stopProposal(MirrorStop)
     }
 
+    /// The time since which a partition that has never caught up counts as behind: 1970.
+    ///
+    /// Only a source that keeps tombstones practically forever cannot have removed any since then.
+    private static let neverCaughtUpTime = Timestamp(rawValue: 0)
     /// The milliseconds to wait before the local log's offsets are read again.
     private static let positionReadDelay: Int64 = 50
     /// The milliseconds to wait before retrying an append that the log has refused.
@@ -489,9 +493,8 @@ final class PartitionCopier {
     private func mayHaveMissedTombstones(at now: Timestamp) -> Bool {
         guard let tombstoneRetention else { return false }
         let acceptTime = lastStop?.acceptTime.map { Timestamp(rawValue: $0) }
-        // A partition that has never caught up counts as behind since 1970.
         let behindSince = [catchUpTracker.caughtUpTime, acceptTime].compactMap(\.self).max()
-        return now.milliseconds(since: behindSince ?? Timestamp(rawValue: 0)) > tombstoneRetention
+        return now.milliseconds(since: behindSince ?? Self.neverCaughtUpTime) > tombstoneRetention
     }
 
     /// Handles a fetched batch that was rejected.
