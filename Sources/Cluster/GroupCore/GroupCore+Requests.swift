@@ -151,7 +151,7 @@ extension GroupCore {
     /// Creates a missing group for a commit from outside; returns an error if that is refused.
     private mutating func refusalOfNew(_ request: OffsetCommit) -> GroupError? {
         guard !groups.contains(request.groupID) else { return nil }
-        guard request.generation < 0 else { return .illegalGeneration }
+        guard !request.hasGeneration else { return .illegalGeneration }
         guard request.groupID.utf8.count <= Group.textSizeMax else { return .invalidGroupID }
         return makeGroup(request.groupID) ? nil : .invalidCommitOffsetSize
     }
@@ -237,7 +237,7 @@ extension GroupCore {
 
     /// Deletes the committed offsets and the share states of a topic.
     mutating func deleteTopic(_ topicID: UInt128) {
-        guard topicID != 0 else { return }
+        guard topicID != CommittedOffset.unknownTopicID else { return }
         for id in groups.ids {
             if let group = groups[id], group.isShare || !group.shares.isEmpty {
                 let records = group.shares.deletions(turn) { $0 == topicID }

@@ -122,12 +122,10 @@ extension Group {
     private func refusal(of request: OffsetCommit) -> GroupError? {
         guard isAvailable else { return .coordinatorNotAvailable }
         guard !isShare else { return .groupIDNotFound }
-        if request.importRound != nil || request.generation < 0 && membership.emptySince != nil {
+        if request.importRound != nil || !request.hasGeneration && membership.emptySince != nil {
             return nil
         }
-        guard
-            request.generation >= 0 || !request.memberID.isEmpty || request.instanceID != nil
-        else {
+        guard request.hasGeneration || !request.memberID.isEmpty || request.instanceID != nil else {
             // Producers before KIP-447 name no member.
             return request.claim == nil ? .unknownMemberID : nil
         }
@@ -248,12 +246,13 @@ extension Group {
         let now = turn.time.wallTime.rawValue
         let retention = turn.settings.offsetRetention
         let isAgedByGroup = isUnused && !membership.protocolType.isEmpty
-        let emptySince = isAgedByGroup ? membership.stateTime : Int64.min
+        let emptySince: Int64? = isAgedByGroup ? membership.stateTime : nil
         var expired = offsets.partitions { committed in
             if let expireTime = committed.expireTime { return expireTime.rawValue <= now }
             guard let retention else { return false }
-            let (age, overflow) = now.subtractingReportingOverflow(
-                max(committed.commitTime.rawValue, emptySince))
+            let commitTime = committed.commitTime.rawValue
+            let unusedSince = max(commitTime, emptySince ?? commitTime)
+            let (age, overflow) = now.subtractingReportingOverflow(unusedSince)
             return !overflow && age >= retention
         }
         if !isUnused, !expired.isEmpty { expired = abandoned(among: expired, turn) }

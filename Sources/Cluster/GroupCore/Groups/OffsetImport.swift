@@ -39,7 +39,7 @@ struct OffsetImport {
         let partition = TopicPartition(topic: entry.topic, partition: entry.partition)
         // The offset of a deleted topic with this name counts for nothing.
         let stored = offsets[partition].flatMap {
-            [0, entry.topicID].contains($0.topicID) ? $0 : nil
+            $0.knownTopicID == nil || $0.knownTopicID == entry.topicID ? $0 : nil
         }
         let isLocalCommit = stored != nil && stored?.importRound == nil
         guard subscribed?.contains(entry.topic) == false, !isLocalCommit,

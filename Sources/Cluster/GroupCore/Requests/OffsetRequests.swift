@@ -32,6 +32,12 @@ public struct CommittedOffset: Sendable, Hashable {
         self.commitTime = commitTime
         self.expireTime = expireTime
     }
+
+    /// The value of ``topicID`` that stands for an unknown id.
+    static let unknownTopicID: UInt128 = 0
+
+    /// The topic's id; `nil` if unknown.
+    var knownTopicID: UInt128? { topicID == Self.unknownTopicID ? nil : topicID }
 }
 
 /// Commits offsets.
@@ -87,6 +93,9 @@ public struct OffsetCommit: Sendable, Equatable {
         self.retention = retention
         self.entries = entries
     }
+
+    /// Whether the sender names a generation or member epoch, as the members of a group do.
+    var hasGeneration: Bool { generation >= 0 }
 
     /// The error of each entry, in the request's order; `nil` for one that is durable.
     public struct Answer: Sendable, Equatable {

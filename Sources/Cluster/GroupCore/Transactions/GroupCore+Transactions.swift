@@ -8,6 +8,9 @@ package import Records
 /// A commit in a transaction stores pending offsets. The end of the transaction deletes them and, for a
 /// commit, stores them as committed offsets, in one append. So the log needs no markers.
 extension GroupCore {
+    /// A partition that no topic has, for a record that deletes nothing.
+    private static let noPartition = TopicPartition(topic: "", partition: -1)
+
     /// An input that only transactions have.
     package enum ParticipantInput: Sendable {
         case end(RequestID, TransactionIdentity, TransactionOutcome, group: String)
@@ -117,9 +120,8 @@ extension GroupCore {
             return
         }
         // Deleting nothing confirms the leadership, and waits for the appends that are under way.
-        let nowhere = TopicPartition(topic: "", partition: -1)
         turn.append(
-            [.pending(group: group, nowhere, producerID: transaction.producer.id, nil)],
+            [.pending(group: group, Self.noPartition, producerID: transaction.producer.id, nil)],
             .transactionEnd(end))
     }
 
