@@ -51,8 +51,7 @@ struct BucketRecovery {
             return source
         }
         .run { result in
-            let hint =
-                "Repeat the command, or restart this server without remote.bucket to do without it."
+            let hint = MajorityRecovery.unreadableBucketHint
             completion(result.mapError { Fault($0.code, $0.message, hint: hint) })
         }
     }

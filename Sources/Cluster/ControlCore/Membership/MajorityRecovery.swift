@@ -46,6 +46,10 @@ package final class MajorityRecovery {
         }
     }
 
+    /// The hint of a recovery that has failed to read the newest restore point.
+    package static let unreadableBucketHint =
+        "Repeat the command, or restart this server without remote.bucket to do without it."
+
     /// Milliseconds to wait for restored Raft groups to elect a leader.
     ///
     /// This wait is shorter than the timeout of a ``RestoreQuorumCall``.

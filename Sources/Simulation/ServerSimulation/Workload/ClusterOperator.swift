@@ -302,7 +302,7 @@ final class ClusterOperator {
             try node.recovery.recover(without: named, then: done)
         } reply: { [self] (result: Result<ClusterLosses, Fault>) in
             if case .failure(let fault) = result,
-                fault.hint?.contains("without remote.bucket") == true
+                fault.hint?.contains(MajorityRecovery.unreadableBucketHint) == true
             {
                 // Only a lost identity or point lasts until the faults have ended.
                 if world.isCalm, world.copies != nil { setUsesBucket(false) }
