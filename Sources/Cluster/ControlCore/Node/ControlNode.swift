@@ -272,11 +272,9 @@ package final class ControlNode {
         reply: @escaping Completion<Value>
     ) {
         let number = context.newCorrelationID().number
-        let finish: Completion<Value> = { [unowned self] result in
-            guard pendingRequests.removeValue(forKey: number) != nil else { return }
-            context.outputs.append(.reply { reply(result) })
+        pendingRequests[number] = { [unowned self] fault in
+            finishRequest(number, with: .failure(fault), reply: reply)
         }
-        pendingRequests[number] = { finish(.failure($0)) }
         do throws(Fault) {
             if let stopFault { throw stopFault }
             guard pendingRequests.count <= Self.requestsMax else {
@@ -284,10 +282,20 @@ package final class ControlNode {
                     .overloaded,
                     "too many pending administrative requests: the limit is \(Self.requestsMax)")
             }
-            try operation(self, finish)
+            try operation(self) { [unowned self] result in
+                finishRequest(number, with: result, reply: reply)
+            }
         } catch {
-            finish(.failure(error))
+            finishRequest(number, with: .failure(error), reply: reply)
         }
+    }
+
+    /// Queues the reply to a request, unless the request has finished already.
+    private func finishRequest<Value>(
+        _ number: UInt64, with result: Result<Value, Fault>, reply: @escaping Completion<Value>
+    ) {
+        guard pendingRequests.removeValue(forKey: number) != nil else { return }
+        context.outputs.append(.reply { reply(result) })
     }
 
     /// Handles a peer call from a server.

@@ -65,18 +65,14 @@ package final class CallLimiter {
         for destination: Destination, then completion: @escaping Completion<Value>,
         _ call: @escaping Call<Value>
     ) {
-        let begin = { [unowned self] in
-            call { [unowned self] result in
-                finishCall(for: destination)
-                completion(result)
-            }
-        }
         guard queues[destination]?.runningCount ?? 0 < limit(of: destination) else {
-            queues[destination]?.waiting.append(begin)
+            queues[destination]?.waiting.append({ [unowned self] in
+                beginCall(call, for: destination, then: completion)
+            })
             return
         }
         queues[destination, default: CallQueue()].runningCount += 1
-        begin()
+        beginCall(call, for: destination, then: completion)
     }
 
     /// Runs a call that reminds a server to load a share partition.
@@ -92,6 +88,17 @@ package final class CallLimiter {
 
     /// Drops the queued calls and their completions; called once the share node has stopped.
     package func stop() { queues = queues.mapValues { CallQueue(runningCount: $0.runningCount) } }
+
+    /// Begins a call that already counts as running.
+    private func beginCall<Value>(
+        _ call: Call<Value>, for destination: Destination,
+        then completion: @escaping Completion<Value>
+    ) {
+        call { [unowned self] result in
+            finishCall(for: destination)
+            completion(result)
+        }
+    }
 
     /// Ends a running call, and starts the first queued call of the same destination, if any.
     private func finishCall(for destination: Destination) {
