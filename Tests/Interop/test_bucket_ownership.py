@@ -109,6 +109,28 @@ def test_an_adopted_cluster_that_returns_notices_and_loses_nothing(make_site):
     assert is_healthy(site) and site.read("orders") == values
 
 
+def test_an_adoption_and_its_hold_outlast_the_controller(make_site):
+    old, values = start_production(make_site)
+    old.vanish()
+    # This hold outlasts the test.
+    new = make_site(3, {**EAGER, "remote.points": 1000})
+    new.run("cluster", "status", "--wait")
+    new.restore(old).wait_until_in_sync("orders")
+    new.save()
+    stored = old.keys()
+    new.run("remote", "adopt", "--yes")
+
+    controller = new.controller()
+    controller.kill()
+    new.first = new.running()[0]
+    new.save()
+    status = new.remote()
+    assert status["owns_ancestors"] and status["held_points"] > 0
+    controller.start()
+    new.run("cluster", "status", "--wait")
+    assert old.keys() >= stored and new.read("orders") == values
+
+
 def test_an_adoption_names_the_records_after_the_restored_point(make_site):
     old, values = start_production(make_site)
     new = start(make_site, "new").restore(old)

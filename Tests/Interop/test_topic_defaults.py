@@ -101,6 +101,19 @@ def await_removals(server):
                and count(server, compacted) == 1, SECONDS, "retention and compaction")
 
 
+def replace_controller(cluster):
+    """Kills the controller, and starts it again once another one has committed a change."""
+    controller = cluster.controller()
+    survivor = next(each for each in cluster.servers.values() if each is not controller)
+    name = create(survivor, f"changed-{next(numbers)}")
+    change = ("topic", "config", name, "--set", "segment.ms=9d")
+    controller.kill()
+    try:
+        eventually(lambda: run(survivor, *change).returncode == 0, SECONDS, "another controller")
+    finally:
+        controller.start()
+
+
 def on_terminal(server, *words, answer):
     """Runs a command on a terminal; returns its exit status and all that it has shown."""
     outer, inner = pty.openpty()
@@ -130,6 +143,9 @@ def test_tables_and_logs_keep_their_policy(cluster):
     create(second, "table", retention_ms=DAY)
     write(second, "table", range(100))
     assert set_defaults(third, reset=[POLICY]) == [("table", POLICY, "compact")]
+    replace_controller(cluster)
+    for name in ("log", "table"):
+        cluster.wait_until_in_sync(name)
     await_removals(first)
     assert (count(first, "log"), count(first, "table")) == (100, 100)
     assert settings_of(first, create(first, "later"))[POLICY] == "delete"
