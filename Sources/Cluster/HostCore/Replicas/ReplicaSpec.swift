@@ -229,8 +229,7 @@ package struct ReplicaSpec: Sendable, Equatable {
             settings.isRebuilding = isRebuilding
             return try recover(
                 with: settings, logGroup: logGroup, in: directory, record: ownRecord, now: now,
-                seed: seed
-            )
+                seed: seed)
         }
         // The metadata log's rebuild was interrupted, but the server needs this log to start. It
         // can start from a log that has all the entries which the journal records as durable. Try
@@ -239,8 +238,7 @@ package struct ReplicaSpec: Sendable, Equatable {
         do throws(Fault) {
             return try recover(
                 with: settings, logGroup: logGroup, in: directory, record: ownRecord, now: now,
-                seed: seed
-            )
+                seed: seed)
         } catch {
             guard
                 try onDisk({ () throws(FileError) in
@@ -251,8 +249,7 @@ package struct ReplicaSpec: Sendable, Equatable {
             }
             return try recover(
                 with: settings, logGroup: logGroup, in: directory, record: ownRecord, now: now,
-                seed: seed
-            )
+                seed: seed)
         }
     }
 
