@@ -50,7 +50,7 @@ public struct ClusterAdmin: Sendable {
     ///
     /// - Throws: ``Faults/ErrorCode/memberNotFound``.
     public func lostServerNumber(named text: String) throws(Fault) -> UInt32 {
-        if let number = UInt32(text), queries.view.read({ $0.lost.contains(number) }) {
+        if let number = UInt32(text), queries.view.read({ $0.lostServers.contains(number) }) {
             return number
         }
         return try serverNumber(named: text)

@@ -107,7 +107,8 @@ struct ShareRouter: Sendable {
     /// Appends one batch of dead letters, and returns the offset after its last source record.
     func write(_ letters: DeadLetters) async throws(Fault) -> Int64 {
         let state = queries.view.read { $0.state }
-        let found = try DeadLetterTopic.find(letters.target, in: state, prefix: deadLetterPrefix)
+        let found = try DeadLetterTopic.find(
+            letters.deadLetterTopic, in: state, prefix: deadLetterPrefix)
         let topic = GroupTopic(
             id: found.id.number, name: found.name, partitionCount: found.partitionCount)
         let sizeMax = try queries.catalog.entry(found.id).settings.values.messageBytesMax
@@ -117,7 +118,7 @@ struct ShareRouter: Sendable {
         let now = queries.replicas.disk.clock.now
         let batch = try await partition(letters.key.partition).inspect {
             log, inflatedSizeMax throws(UnifiedLogError) in
-            try letters.batch(
+            try letters.buildBatch(
                 for: topic, sizeMax: sizeMax, from: log, inflatedSizeMax: inflatedSizeMax, at: now)
         }
         // The call may wait for seconds, and keeps only its own memory meanwhile.
