@@ -250,7 +250,8 @@ final class ShareServer: ShareHost {
         later(completion) { [self] in
             if let letterFault { throw letterFault }
             let batch = try due.buildBatch(
-                for: GroupTopic(id: 8, name: due.target, partitionCount: 1), sizeMax: letterSizeMax,
+                for: GroupTopic(id: 8, name: due.deadLetterTopic, partitionCount: 1),
+                sizeMax: letterSizeMax,
                 from: whole, inflatedSizeMax: 1 << 20, at: time.wallTime)
             #expect(batch.call.batch.count <= letterSizeMax)
             letters += try batch.call.batch.withUnsafeBytes { try RecordBatch.decode($0) }

@@ -12,7 +12,7 @@ import Threading
 // The ways of tests to the threads of a broker.
 extension Broker {
     /// The servers that were given up for good.
-    var lostServers: Set<UInt32> { view.read { $0.lost } }
+    var lostServers: Set<UInt32> { view.read { $0.lostServers } }
 
     /// Has an event committed and applied here, without the checks of a request.
     func change(_ event: ClusterEvent) async throws(Fault) {

@@ -26,7 +26,7 @@ struct ServerStoreTests {
         let membership = try #require(store.membership)
         if asks {
             try PeerTracker(context(of: store))
-                .noteRecording(of: event(of: membership.start, server: membership.server))
+                .storeStartID(before: event(of: membership.start, server: membership.server))
         }
         return membership.start
     }
@@ -40,8 +40,8 @@ struct ServerStoreTests {
         state.apply(.server(.admit(store: store.id, name: "c", silent: nil)))
         state.apply(event(of: start, server: 3))
         let context = context(of: store)
-        context.publish(.state(state))
-        try PeerTracker(context).connect()
+        context.publishViewChange(.state(state))
+        try PeerTracker(context).connectToMembers()
     }
 
     private func context(of store: ServerStore) -> ControlContext {

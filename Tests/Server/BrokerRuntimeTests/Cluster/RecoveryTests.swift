@@ -127,7 +127,7 @@ struct RecoveryTests {
                 return try await broker.inspect(.metadata) { $0.raft.term.rawValue }
             }
             #expect(try await term(after: 1000) == 1000)
-            _ = try await broker.peers.call(1, ListReplicasCall(lost: [2], isFinal: true))
+            _ = try await broker.peers.call(1, ListReplicasCall(lost: [2], fencesLostServers: true))
             // The group may have had an election meanwhile.
             #expect(try #require(try await term(after: 2000)) < 2000)
         }
