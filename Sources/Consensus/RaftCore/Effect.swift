@@ -164,6 +164,8 @@ public enum Observation: Sendable, Equatable {
     case sentSnapshot(to: ReplicaID)
     /// The log was reset to begin after this entry.
     case installedSnapshot(lastIndex: LogIndex)
+    /// The leader's entries reach too few voters, so it has told this voter to campaign.
+    case gaveWay(to: ReplicaID)
     case fellQuiet
     case woke
     /// The leader counts on entries that the log does not have: it is an older copy.
@@ -186,7 +188,7 @@ public enum Observation: Sendable, Equatable {
         case higherTerm
         /// The leader did not hear from a majority for an election timeout.
         case quorumLost
-        /// The disk completed no write for an election timeout.
+        /// The disk completed no write for an election timeout, and the followers are much faster.
         case storageStalled
         case storageFailed
         case removed

@@ -47,6 +47,8 @@ public enum Mark: UInt8, Sendable, CaseIterable {
     case earlyPreVoteGranted
     case heirPassedOver
     case heirYielded
+    case electedAfterTimeout
+    case gaveWayForLostEntries
 }
 
 /// A set of code paths taken.

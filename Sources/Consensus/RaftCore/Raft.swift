@@ -84,6 +84,8 @@ public struct Raft: Sendable {
     var outbox: [Message] = []
     /// Ticks since the disk last completed a write, while writes are pending.
     var stalledTicks = 0
+    /// Whether the disk has refused entries for lack of space, and has stored none since.
+    var lacksRoom = false
     /// Whether the replica has stopped, because of its disk or a contradiction.
     public internal(set) var hasFailed = false
     /// Whether a leader has replied that this replica is not a member.
@@ -110,7 +112,8 @@ public struct Raft: Sendable {
     enum State: Sendable {
         case follower
         case preCandidate(Ballot)
-        case candidate(Ballot)
+        /// `preVotes` is the ballot for the next term, once this term's election has timed out.
+        case candidate(Ballot, preVotes: Ballot? = nil)
         case leader
     }
 
@@ -286,6 +289,7 @@ public struct Raft: Sendable {
         noteStall()
         guard !isQuiet else { return }
         clock.elapsed += 1
+        if leader == nil, savedVersion < version { backOffForSlowSave() }
         damaged.tick()
         requestRepair(into: &effects)
         switch state {
@@ -363,10 +367,8 @@ public struct Raft: Sendable {
         guard savedVersion == version else { return }
         for message in outbox { effects.append(.send(message)) }
         outbox = []
-        if case .candidate(var ballot) = state, ballot.version <= savedVersion {
-            ballot.note(id, isGranted: true)
-            state = .candidate(ballot)
-            count(ballot, into: &effects)
+        if case .candidate(let ballot, _) = state, ballot.version <= savedVersion {
+            countVote(of: id, isGranted: true, into: &effects)
         }
         acknowledge(into: &effects)
     }

@@ -30,6 +30,8 @@ public struct ServersOptions: RunOptions {
     package var losesObjects: Bool?
     /// Whether the cluster mirrors a faulty source, and promotes its topics.
     package var hasMirror = false
+    /// Whether the run ends with a fault that lasts, under which all requests must be served.
+    package var probesLiveness = false
     public var profileName: String? { nil }
     public var leftOut: [Int] = []
     public var report: (@Sendable (String) -> Void)?
@@ -72,6 +74,8 @@ public enum ServersMark: UInt8, CaseIterable, Sendable {
     case bucketEmptied, writeDropped, lastCopyDestroyed, lossReported, lostRecordsGivenUp
     case restoreRefused, restoreHalted, restoreSkipped, recoveredWithoutBucket
     case identityPutBack
+    case servedWithSlowDisks, servedWithHungDisk, servedWithHungShard, servedWithFullDisk
+    case servedWithCutLink, servedWithSmallMTU
 }
 
 /// The result of a run.

@@ -58,12 +58,15 @@ struct Servers: ParsableCommand {
     @Flag(help: "Mirror a faulty source, import its offsets, and promote its topics.")
     var mirror = false
 
+    @Flag(help: "End with a fault that lasts, and require that each kind of request is served.")
+    var liveness = false
+
     func validate() throws {
         guard servers.map((1...6).contains) ?? true else {
             throw ValidationError("--servers must be 1 to 6")
         }
-        if damage, let servers, servers < 3 {
-            throw ValidationError("--damage needs at least 3 servers")
+        if damage || liveness, let servers, servers < 3 {
+            throw ValidationError("--damage and --liveness need at least 3 servers")
         }
         if losses != nil, !remote {
             throw ValidationError("--losses and --no-losses need --remote")
@@ -90,7 +93,7 @@ extension Servers: SeededCommand {
             ("--compact", compact), ("--transactions", transactions), ("--groups", groups),
             ("--shares", shares), ("--shortages", shortages), ("--keepalive", keepalive),
             ("--remote", remote), ("--losses", losses == true), ("--no-losses", losses == false),
-            ("--mirror", mirror),
+            ("--mirror", mirror), ("--liveness", liveness),
         ]
         return arguments + flags.filter(\.1).map(\.0)
     }
@@ -110,6 +113,7 @@ extension Servers: SeededCommand {
         options.hasBucket = remote
         options.losesObjects = losses
         options.hasMirror = mirror
+        options.probesLiveness = liveness
         options.leftOut = seeds.leaveOut.numbers
         return [options]
     }

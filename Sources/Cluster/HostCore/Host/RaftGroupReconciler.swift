@@ -300,7 +300,7 @@ final class RaftGroupReconciler {
                     && policy.eligible.contains(follower.id.server)
                     && (follower.closeTicks >= raft.settings.electionTicks
                         || follower.match == raft.lastIndex)
-                    && (mustHandOver || follower.id.server == preferred)
+                    && (mustHandOver || follower.id.server == preferred && follower.isInSync)
             }
             guard let successor = candidates.max(by: { ($0.match, $0.id) < ($1.match, $1.id) })
             else {

@@ -42,4 +42,14 @@ extension Raft {
         let least = base + min(settings.reluctance, 3) * step
         clock.timeout = least + Int.random(in: 0..<step, using: &random)
     }
+
+    /// Lengthens the election timeout for one tick in which a term or a vote waits for the disk.
+    ///
+    /// The other voters' disks may be as slow. Each voter may have to finish a running sync before
+    /// it saves its vote, so after its own save this replica waits three times as long for a leader.
+    /// The limit keeps a disk that has hung for long from delaying the next election as long.
+    mutating func backOffForSlowSave() {
+        let remaining = clock.timeout - clock.elapsed
+        clock.timeout = clock.elapsed + min(remaining + 4, 16 * settings.electionTicks)
+    }
 }

@@ -18,6 +18,8 @@ struct Leadership: Sendable {
     /// Ticks without activity.
     var idleTicks = 0
     var transfer: Transfer?
+    var followerLatency = FollowerLatency()
+    var commitWait = CommitWait()
     /// Whether a caller waits for the current change of members.
     var changeIsAwaited = false
 

@@ -43,16 +43,20 @@ extension Raft {
     /// Requests pre-votes, or starts the election directly if this replica is the only voter.
     mutating func campaign(into effects: inout [Effect]) {
         guard !isAlone else { return stand(isTransfer: false, into: &effects) }
-        // The order counts for one campaign of each heir: the first one may be unable to win.
-        let heirs = role == .follower && clock.failedRounds < 2 ? clock.heirs : []
-        becomeCandidate(.preCandidate(Ballot(version: version)), into: &effects)
-        clock.heirs = heirs
+        if case .candidate(let ballot, _) = state {
+            // The election stays open. A voter with a slow disk sends its vote before it answers
+            // this pre-vote, so no disk is too slow for an election.
+            state = .candidate(ballot, preVotes: Ballot(version: version))
+            resetClock()
+        } else {
+            // The order counts for one campaign of each heir: the first one may be unable to win.
+            let heirs = role == .follower && clock.failedRounds < 2 ? clock.heirs : []
+            becomeCandidate(.preCandidate(Ballot(version: version)), into: &effects)
+            clock.heirs = heirs
+        }
         effects.append(.observed(.electionStarted(term: nextTerm, isPreVote: true)))
-        guard case .preCandidate(var ballot) = state else { return }
-        ballot.note(id, isGranted: true)
-        state = .preCandidate(ballot)
         askForVotes(isPreVote: true, isTransfer: false, into: &effects)
-        count(ballot, into: &effects)
+        countPreVote(of: id, isGranted: true, into: &effects)
     }
 
     /// Increments the term and requests votes.
@@ -147,37 +151,56 @@ extension Raft {
     // MARK: Counting votes
 
     mutating func receive(_ reply: VoteReply, of message: Message, into effects: inout [Effect]) {
-        switch state {
-        case .preCandidate(var ballot):
+        if reply.isPreVote {
             // A granted pre-vote is valid only for the term that was requested.
-            guard reply.isPreVote, !reply.isGranted || message.term == nextTerm else { return }
-            ballot.note(message.from, isGranted: reply.isGranted)
-            state = .preCandidate(ballot)
-            count(ballot, into: &effects)
-        case .candidate(var ballot):
-            guard !reply.isPreVote, message.term == term else { return }
-            ballot.note(message.from, isGranted: reply.isGranted)
-            state = .candidate(ballot)
-            count(ballot, into: &effects)
-        case .follower, .leader: break
+            guard !reply.isGranted || message.term == nextTerm else { return }
+            countPreVote(of: message.from, isGranted: reply.isGranted, into: &effects)
+        } else if message.term == term {
+            countVote(of: message.from, isGranted: reply.isGranted, into: &effects)
         }
     }
 
-    /// Ends the election if its outcome is decided.
-    mutating func count(_ ballot: Ballot, into effects: inout [Effect]) {
+    /// Notes a pre-vote, and starts the election once a majority has granted theirs.
+    private mutating func countPreVote(
+        of voter: ReplicaID, isGranted: Bool, into effects: inout [Effect]
+    ) {
+        switch state {
+        case .preCandidate(var preVotes):
+            preVotes.note(voter, isGranted: isGranted)
+            state = .preCandidate(preVotes)
+            switch preVotes.outcome(in: configuration) {
+            case .open: break
+            case .lost: concede(into: &effects)
+            case .won: stand(isTransfer: false, into: &effects)
+            }
+        case .candidate(let ballot, var preVotes?):
+            preVotes.note(voter, isGranted: isGranted)
+            state = .candidate(ballot, preVotes: preVotes)
+            guard preVotes.outcome(in: configuration) == .won else { return }
+            stand(isTransfer: false, into: &effects)
+        case .follower, .candidate, .leader: break
+        }
+    }
+
+    /// Notes a vote, and ends the election if its outcome is decided.
+    mutating func countVote(of voter: ReplicaID, isGranted: Bool, into effects: inout [Effect]) {
+        guard case .candidate(var ballot, let preVotes) = state else { return }
+        ballot.note(voter, isGranted: isGranted)
+        state = .candidate(ballot, preVotes: preVotes)
         switch ballot.outcome(in: configuration) {
         case .open: break
-        case .lost:
-            marks.insert(.electionLost)
-            state = .follower
-            reportRole(into: &effects)
+        case .lost: concede(into: &effects)
         case .won:
-            if case .preCandidate = state {
-                stand(isTransfer: false, into: &effects)
-            } else if savedVersion == version {
-                becomeLeader(into: &effects)
-            }
+            guard savedVersion == version else { return }
+            if preVotes != nil { marks.insert(.electedAfterTimeout) }
+            becomeLeader(into: &effects)
         }
+    }
+
+    private mutating func concede(into effects: inout [Effect]) {
+        marks.insert(.electionLost)
+        state = .follower
+        reportRole(into: &effects)
     }
 
     // MARK: Following

@@ -51,7 +51,9 @@ extension Raft {
         }
         verified = leads ? lastIndex : verified
         trimTail()
-        if leads { leadership.idleTicks = 0 }
+        guard leads else { return }
+        leadership.idleTicks = 0
+        leadership.followerLatency.noteAppend(of: lastIndex)
     }
 
     /// Drops the sizes of old entries.
@@ -86,13 +88,15 @@ extension Raft {
                 return becomeFollower(in: term, of: nil, because: .quorumLost, into: &effects)
             }
         }
-        if isStalled, !isAlone {
+        measureFollowerLatency()
+        if isSlowerThanFollowers {
             marks.insert(.steppedDownForStalledDisk)
             return becomeFollower(in: term, of: nil, because: .storageStalled, into: &effects)
         }
         // No reply comes for a read of a leader that has become, or is becoming, the only voter.
         confirmReads(into: &effects)
         tickTransfer(into: &effects)
+        watchCommits(into: &effects)
         noteCloseFollowers()
         if fallQuiet(into: &effects) { return }
         guard leadership.heartbeatElapsed >= settings.heartbeatTicks else { return }
@@ -106,11 +110,7 @@ extension Raft {
             leadership.progress[number].wasActive = leadership.progress[number].isActive
             leadership.progress[number].isActive = false
         }
-        func isReached(_ voters: [ReplicaID]) -> Bool {
-            voters.isEmpty
-                || voters.count { $0 == id || active.contains($0) } > voters.count / 2
-        }
-        return isReached(configuration.voters) && isReached(configuration.outgoing)
+        return configuration.hasMajority { $0 == id || active.contains($0) }
     }
 
     /// Sends a heartbeat to all other members.

@@ -40,7 +40,7 @@ extension Raft {
     /// Campaigns at the leader's request.
     mutating func receiveTimeoutNow(into effects: inout [Effect]) {
         marks.insert(.timeoutNowReceived)
-        guard mayCampaign, configuration.voters.contains(id) else { return }
+        guard mayCampaign, !lacksRoom, configuration.voters.contains(id) else { return }
         stand(isTransfer: true, into: &effects)
     }
 }

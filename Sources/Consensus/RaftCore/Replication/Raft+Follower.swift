@@ -218,6 +218,7 @@ extension Raft {
         guard index > durableIndex else { return }
         durableIndex = index
         stalledTicks = 0
+        lacksRoom = false
         if leads {
             advanceCommit(into: &effects)
         } else {
@@ -229,6 +230,7 @@ extension Raft {
     /// Drops entries that were not written because the disk is full.
     mutating func entriesRefused(last: LogIndex, into effects: inout [Effect]) {
         marks.insert(.entriesRefused)
+        lacksRoom = true
         guard last < lastIndex else { return }
         precondition(last >= commit, "committed entries were refused")
         cut(from: last.next, wasWritten: false, into: &effects)

@@ -163,6 +163,8 @@ extension Raft {
         switch reply {
         case .accepted(let match): accepted(match, by: number, into: &effects)
         case .rejected(let previous, let hintIndex, let hintTerm):
+            let end = CommitWait.LogEnd(term: hintTerm, index: hintIndex)
+            leadership.commitWait.noteRejection(of: previous, by: message.from, end: end)
             rejected(
                 previous, by: number, hintIndex: hintIndex, hintTerm: hintTerm, into: &effects)
         }

@@ -40,6 +40,12 @@ public struct Configuration: Sendable, Equatable {
     /// Whether a replica is a voter or a learner.
     public func contains(_ id: ReplicaID) -> Bool { isVoter(id) || learners.contains(id) }
 
+    /// Whether the voters that meet a condition are a majority; in a joint configuration, of both sets.
+    func hasMajority(where condition: (ReplicaID) -> Bool) -> Bool {
+        2 * voters.count(where: condition) > voters.count
+            && (!isJoint || 2 * outgoing.count(where: condition) > outgoing.count)
+    }
+
     /// Returns the joint configuration between this one and `target`.
     func joined(with target: Configuration) -> Configuration {
         Configuration(voters: target.voters, outgoing: voters, learners: target.learners)

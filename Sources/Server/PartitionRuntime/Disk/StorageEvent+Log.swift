@@ -26,7 +26,7 @@ extension StorageEvent {
         case .download(_, .failed): .error
         case .repair(_, .keepsFailing), .objectLost: .critical
         case .repair, .walReplayed: .notice
-        case .walFailed, .walNotRemoved: .warning
+        case .walFailed, .walNotRemoved, .replica(_, .gaveWay): .warning
         case .replica, .arrivalsNotRead, .arrivalsNotSaved, .compacted: .debug
         case .indexRebuilt: .info
         case .diskHasRoom, .tornTailCut, .reopened, .clockIsWrong(nil): .notice
@@ -207,6 +207,8 @@ extension Observation {
         case .electionStarted: "replica started an election"
         case .becameLeader: "replica became leader"
         case .steppedDown: "replica lost leadership"
+        case .gaveWay:
+            "a leader gives way because its records do not reach the followers; check the network's MTU"
         case .fellQuiet: "replica became idle"
         case .woke: "replica became active"
         case .lostEntries:

@@ -73,7 +73,8 @@ struct ServersPlan {
         var aside = random
         aside = SplitMix64(seed: ~aside.next())
         let drawn = random.pick([1, 1, 2, 2, 3, 3, 3, 3, 3, 4, 4, 5, 5, 6])
-        serverCount = options.serverCount ?? (options.damagesFiles == true ? max(drawn, 3) : drawn)
+        let needsThree = options.damagesFiles == true || options.probesLiveness
+        serverCount = options.serverCount ?? (needsThree ? max(drawn, 3) : drawn)
         isStandalone = random.happens(percent: serverCount == 1 ? 60 : 10)
         let busy = random.time(4000...16_000)
         foundingTime =
@@ -86,7 +87,7 @@ struct ServersPlan {
         relaxesDurability = random.happens(percent: 20)
         featureLevelMax =
             random.happens(percent: 15) && !options.hasShares && !options.hasBucket
-                && !options.hasMirror ? 3 : .max
+                && !options.hasMirror && !options.probesLiveness ? 3 : .max
         metadataSnapshotBytes = random.pick([512, 4096, 1 << 20])
         groupSnapshotBytes = random.pick([256, 1 << 20])
         housekeeping = random.pick([500, 1000, 5000])

@@ -60,6 +60,8 @@ final class PeerPort {
         guard let connection = connections[UInt32(message.to)] else { return }
         let bytes = message.encoded
         process.timeline.report.digest.mix(UInt64(bytes.count))
+        let ends = [process.machine, connection.peer(of: process).machine]
+        if bytes.count > LastingFault.smallMTU, ends.contains(where: \.hasSmallMTU) { return }
         process.world.network.send(over: connection, from: process, mayBeLost: true) { receiver in
             do throws(PeerMessageError) {
                 receiver.shards.receive(try NodeMessage(decoding: EntryBytes(copying: bytes)))

@@ -92,7 +92,10 @@ final class ServerProcess {
     }
 
     /// The time that a sync, or other work of the disk, takes.
-    func diskTime() -> Int64 { random.exponential(mean: world.plan.syncTime * machine.slowness) }
+    func diskTime() -> Int64 {
+        (machine.lastingDiskTime ?? 0)
+            + random.exponential(mean: world.plan.syncTime * machine.slowness)
+    }
 
     /// The time that a thread takes to wake.
     func wakeTime() -> Int64 { random.exponential(mean: world.plan.wakeTime) }

@@ -43,6 +43,10 @@ final class Machine {
     var skew: Int64 = 0
     /// The factor by which syncs take longer than usual.
     var slowness: Int64 = 1
+    /// The milliseconds that each piece of background work takes on a disk that is slow for good.
+    var lastingDiskTime: Int64?
+    /// Whether the machine's links lose messages that are larger than an Ethernet frame.
+    var hasSmallMTU = false
     /// The number of log shards at the last start.
     var shardCount: Int?
     var powerCutCount = 0

@@ -51,11 +51,7 @@ struct ServersRun {
         }
         world.mirror?.finish(waiting: waiting)
         remote?.finish(waiting: waiting)
-        if plan.probesCopies, timeline.failure == nil { probeCopies() }
-        if plan.probesCutLink, timeline.failure == nil { probeCutLink() }
-        // By the seed and last, so that it changes nothing before it.
-        let probesStops = seed % 5 == 2 && !plan.probesCopies && !plan.probesCutLink
-        if probesStops, timeline.failure == nil { probeStops() }
+        if timeline.failure == nil { runLastProbes() }
         if world.history.state.featureLevel == 3 { timeline.mark(.levelHeld) }
         remote?.end()
         world.end()
@@ -186,6 +182,23 @@ struct ServersRun {
         }
         wait("in the end", for: shares.checkEnded)
         comeToRest()
+    }
+
+    /// Runs the probes after which the cluster need not come to rest again.
+    private func runLastProbes() {
+        guard !options.probesLiveness else { return probeLiveness() }
+        if plan.probesCopies { probeCopies() }
+        if plan.probesCutLink, timeline.failure == nil { probeCutLink() }
+        // By the seed and last, so that it changes nothing before it.
+        if seed % 5 == 2, !plan.probesCopies, !plan.probesCutLink { probeStops() }
+    }
+
+    private func probeLiveness() {
+        // The last restarts of the operators have to end first.
+        timeline.run(until: timeline.now + 3000)
+        comeToRest()
+        guard world.running.count >= 3, timeline.failure == nil else { return }
+        LivenessProbe(in: world, under: LastingFault(in: world)).run()
     }
 
     private func probeHealth() {

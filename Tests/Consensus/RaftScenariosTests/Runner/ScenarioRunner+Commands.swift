@@ -22,6 +22,8 @@ extension ScenarioRunner {
         case "repeat": duplicate(rest)
         case "cut": cuts.append((id(rest, 0), id(rest, 1)))
         case "isolate": isolate(id(rest, 0))
+        case "small-mtu": smallMTU = id(rest, 0)
+        case "exchange": while !network.isEmpty { deliver(0) }
         case "heal": cuts = []
         case "settle": settle()
         case "save": save(rest)

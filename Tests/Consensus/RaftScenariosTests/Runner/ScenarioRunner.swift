@@ -10,6 +10,8 @@ struct ScenarioRunner {
     var network: [(message: Message, names: [String])] = []
     /// Pairs of replicas whose messages are lost, in this direction only.
     var cuts: [(from: UInt64, to: UInt64)] = []
+    /// The replica whose appends are lost if they have entries.
+    var smallMTU: UInt64?
     var settings = RaftSettings()
     /// The term and name of each committed entry, by index.
     var committed: [(term: Term, name: String)] = []
@@ -179,7 +181,12 @@ struct ScenarioRunner {
     }
 
     func isCut(_ message: Message) -> Bool {
-        cuts.contains { $0.from == message.from.node && $0.to == message.to.node }
+        if case .append(let append) = message.body, !append.entries.isEmpty,
+            message.from.node == smallMTU
+        {
+            return true
+        }
+        return cuts.contains { $0.from == message.from.node && $0.to == message.to.node }
     }
 
     // MARK: Invariants

@@ -26,6 +26,10 @@ struct CoreManners {
     private var commit = LogIndex.zero
     /// The time at which the disk was last idle or completed an operation.
     private var diskMovedAt = 0
+    /// The leader's entries that its followers do not have on a majority, with the times of their appends.
+    private var unacknowledged: [(index: LogIndex, time: Int)] = []
+    /// The longest time that the followers of this leader have needed for an entry.
+    private var followerLatencyMax = 0
 
     init() {}
 
@@ -53,6 +57,10 @@ struct CoreManners {
         _ raft: Raft, after input: Input, diskIsIdle: Bool
     ) throws(Violation) {
         if diskIsIdle { diskMovedAt = ticks }
+        if raft.role != .leader || raft.term != term {
+            unacknowledged = []
+            followerLatencyMax = 0
+        }
         if raft.role == .leader, role != .leader || raft.term != term || isQuiet {
             // A new or woken leader needs time to hear from the others.
             diskMovedAt = ticks
@@ -151,12 +159,12 @@ struct CoreManners {
             }
             peers[index].match = follower.match
         }
+        if unacknowledged.last?.index != raft.lastIndex, !followersHave(raft.lastIndex, followers) {
+            unacknowledged.append((raft.lastIndex, ticks))
+        }
         guard case .tick = input, !raft.isQuiet else { return }
         let limit = 2 * raft.settings.electionTicks + 1
-        let isAlone = configuration.voters == [raft.id] && !configuration.isJoint
-        guard isAlone || ticks - diskMovedAt <= limit else {
-            throw Violation("\(raft.id) leads, and its disk has done nothing for \(limit) ticks")
-        }
+        try checkDisk(of: raft, limit: limit)
         for voters in [configuration.voters, configuration.outgoing] where !voters.isEmpty {
             let heard = voters.count { voter in
                 // A voter that was never heard was just added.
@@ -167,6 +175,28 @@ struct CoreManners {
                 throw Violation(
                     "\(raft.id) leads, and has heard no majority for \(limit) ticks")
             }
+        }
+    }
+
+    /// Checks that a leader with a stalled disk steps down if its followers are much faster.
+    private mutating func checkDisk(of raft: Raft, limit: Int) throws(Violation) {
+        let followers = raft.followers
+        if let oldest = unacknowledged.first {
+            followerLatencyMax = max(followerLatencyMax, ticks - oldest.time)
+        }
+        unacknowledged = unacknowledged.filter { !followersHave($0.index, followers) }
+        let stall = ticks - diskMovedAt
+        guard stall > limit + 3 * followerLatencyMax,
+            followersHave(raft.durableIndex.next, followers)
+        else { return }
+        throw Violation("\(raft.id) leads, and its disk has done nothing for \(stall) ticks")
+    }
+
+    /// Whether a majority of the voters without the leader has acknowledged an entry.
+    private func followersHave(_ index: LogIndex, _ followers: [FollowerReport]) -> Bool {
+        [configuration.voters, configuration.outgoing].allSatisfy { voters in
+            let count = followers.count { voters.contains($0.id) && $0.match >= index }
+            return voters.isEmpty || 2 * count > voters.count
         }
     }
 
