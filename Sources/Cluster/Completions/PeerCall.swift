@@ -41,6 +41,27 @@ package enum PeerCallKind: UInt16, CaseIterable, Sendable {
     case archiveStates = 34
     case bucketUse = 36
     case forecast = 38
+    case detour = 39
+
+    /// Whether a call may go through a third server while the link to its receiver is cut.
+    package var allowsDetour: Bool {
+        switch self {
+        case .transactionSteps, .transactionStates, .shareState, .resumeShare, .deadLetters,
+            .mirrorProbe, .mirrorReport, .mirrorRefresh, .importOffsets, .endImports, .describe,
+            .find, .backlog, .positions, .forecast, .archive, .audit, .redeem, .transfer, .follow,
+            .report, .clients:
+            true
+        // The controller must see the caller's own connection, over which it also sends the
+        // metadata log. Its role moves to a server that reaches both ends of the link.
+        case .admit, .change, .committed, .defaults: false
+        // These calls test the link, or decide whether data or a server may be given up.
+        case .present, .leaders, .invite, .remains, .restore, .files, .stopPhase, .stopPermit,
+            .archiveStates, .bucketUse:
+            false
+        // A detour has one hop, so calls cannot circle.
+        case .detour: false
+        }
+    }
 }
 
 /// A request to another server.

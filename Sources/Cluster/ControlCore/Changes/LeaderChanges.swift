@@ -44,7 +44,7 @@ package final class LeaderChanges {
             throw Fault(.notLeader, "\(name)-\(number) currently has no leader")
         }
         guard leader != preferred else { return completion(.success(false)) }
-        guard view.isConnected(preferred) else {
+        guard view.isConnected(preferred) || view.isReachableIndirectly(preferred) else {
             throw Fault(.unreachable, "server \(preferred) is not connected")
         }
         let timeoutError = Fault(

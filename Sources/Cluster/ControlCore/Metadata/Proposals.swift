@@ -394,7 +394,7 @@ package final class Proposals {
         let call = AwaitMetadataCall(end: metadata.nextOffset)
         Steps { [context] next in context.askReplicas(.flush, then: next) }
             .then { [context] _, next in
-                context.gather(call, from: context.view.reachableServers, atMost: 1000) { _ in
+                context.gather(call, from: context.view.callableServers, atMost: 1000) { _ in
                     next(.success(()))
                 }
             }

@@ -248,6 +248,7 @@ package final class ControlNode {
         guard case .observed(let change) = input else { return context.deliverResponse(input) }
         announcer.announce(change)
         context.updateView(change)
+        if case .disconnected = change { relay.schedulePoll() }
         guard case .report(let report) = change else { return }
         switch report {
         case .metadataLeadership(let leadership): metadata.leadership = leadership
@@ -372,7 +373,7 @@ package final class ControlNode {
         featureGate.recordClusterLevel()
         peers.tick()
         announcer.tick()
-        relay.tick()
+        relay.poll()
         controller.tick()
         joiner.tick()
         configuredDefaults.tick()

@@ -91,9 +91,7 @@ package final class ShutdownGate {
         let start = context.now.milliseconds
         askForPhases { [self] phases in
             let view = context.view
-            let running = view.otherServers.filter {
-                view.isConnected($0) || view.isReachableIndirectly($0)
-            }
+            let running = view.callableServers
             guard running.contains(where: { phases[$0, default: .serving] == .serving }) else {
                 return endWait(with: .allStopping)
             }

@@ -24,9 +24,8 @@ package enum ViewChange: Sendable {
     case state(ClusterState)
     /// These Raft groups were deleted.
     case groupsDeleted([RaftGroupID])
-    /// The servers that this server cannot reach but another server can, each with the Raft groups
-    /// that it leads.
-    case relayedLeaders([UInt32: [LeaderAnnouncement]])
+    /// The servers that this server cannot reach but another server can, by number.
+    case relayedLeaders([UInt32: ClusterView.RelayedServer])
     /// A new server has asked to join the cluster.
     ///
     /// `refusal` is the error if the server was refused permanently, and `nil` if it was admitted.
@@ -58,6 +57,14 @@ package struct ClusterView: Sendable {
     package struct Leader: Sendable, Equatable {
         package var server: UInt32?
         package var term: Term
+    }
+
+    /// A third server's report on a server that this server cannot reach.
+    package struct RelayedServer: Sendable {
+        /// The third server.
+        var relay: UInt32
+        /// The Raft groups that the unreachable server leads.
+        var leaderships: [LeaderAnnouncement] = []
     }
 
     /// Milliseconds for which a disconnected server is still listed to clients.
@@ -98,9 +105,9 @@ package struct ClusterView: Sendable {
     private var unconfirmedLeaders: [RaftGroupID: Leader] = [:]
     /// The in-sync replicas of each Raft group, as its latest leader has reported them.
     private var inSync: [RaftGroupID: [UInt32]] = [:]
-    /// The servers that this server cannot reach but another server can.
-    private var relayedServers: Set<UInt32> = []
-    /// The Raft groups that the `relayedServers` lead, as other servers have reported them.
+    /// For each server that this server cannot reach, a third server that can.
+    private var detours: [UInt32: UInt32] = [:]
+    /// The Raft groups that the servers with a detour lead, as other servers have reported them.
     private var relayedLeaders: [RaftGroupID: (server: UInt32, announcement: LeaderAnnouncement)] =
         [:]
 
@@ -117,7 +124,7 @@ package struct ClusterView: Sendable {
             connected.insert(server)
             stoppedServers.remove(server)
             refusals.forgetOldCopy(of: server)
-            if relayedServers.remove(server) != nil {
+            if detours.removeValue(forKey: server) != nil {
                 relayedLeaders = relayedLeaders.filter { $0.value.server != server }
             }
         case .disconnected(let server):
@@ -137,7 +144,7 @@ package struct ClusterView: Sendable {
                 unconfirmedLeaders[group] = nil
                 inSync[group] = nil
             }
-        case .relayedLeaders(let announcements): setRelayedLeaders(announcements)
+        case .relayedLeaders(let servers): setRelayedLeaders(servers)
         case .admission(let store, let name, let refusal):
             refusals.setRefusal(refusal, of: store, named: name, at: now)
         case .joined: hasJoined = true
@@ -221,11 +228,11 @@ package struct ClusterView: Sendable {
     /// Stores other servers' reports of which Raft groups the unreachable servers lead.
     ///
     /// The new reports replace all earlier reports.
-    private mutating func setRelayedLeaders(_ announcements: [UInt32: [LeaderAnnouncement]]) {
-        relayedServers = Set(announcements.keys).subtracting(connected)
+    private mutating func setRelayedLeaders(_ servers: [UInt32: RelayedServer]) {
+        detours = servers.filter { !connected.contains($0.key) }.mapValues(\.relay)
         relayedLeaders = [:]
-        for server in relayedServers.sorted() {
-            for announcement in announcements[server] ?? []
+        for server in cutLinks {
+            for announcement in servers[server]?.leaderships ?? []
             where announcement.term >= relayedLeaders[announcement.group]?.announcement.term
                 ?? .zero
             {
@@ -244,7 +251,19 @@ package struct ClusterView: Sendable {
     /// Whether this server cannot reach a server, but a third server can.
     ///
     /// Clients may be able to reach such a server too.
-    package func isReachableIndirectly(_ server: UInt32) -> Bool { relayedServers.contains(server) }
+    package func isReachableIndirectly(_ server: UInt32) -> Bool { detours[server] != nil }
+
+    /// The third server through which this server calls a server; `nil` if the two are connected, or
+    /// no server reaches it.
+    package func detour(to server: UInt32) -> UInt32? { detours[server] }
+
+    /// The servers that this server reaches only through a third server, ascending.
+    package var cutLinks: [UInt32] { detours.keys.sorted() }
+
+    /// The other servers that this server reaches directly or through a third server, ascending.
+    package var callableServers: [UInt32] {
+        otherServers.filter { isConnected($0) || isReachableIndirectly($0) }
+    }
 
     /// The numbers of the other servers, ascending.
     package var otherServers: [UInt32] { state.servers.map(\.number).filter { $0 != localServer } }
@@ -303,7 +322,8 @@ package struct ClusterView: Sendable {
                 kafkaAddress: server.start?.kafkaAddress ?? "",
                 isConnected: isConnected(server.number),
                 isReachable: isConnected(server.number) || isReachableIndirectly(server.number),
-                namedListeners: server.start?.namedListeners ?? [])
+                namedListeners: server.start?.namedListeners ?? [],
+                detour: detour(to: server.number))
         }
     }
 

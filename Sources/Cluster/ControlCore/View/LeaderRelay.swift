@@ -10,8 +10,8 @@ internal import Replication
 ///
 /// ```
 ///   1 ──✕── 2      Server 2 asks server 3 which partitions server 1 leads, and sends clients to 1.
-///    ╲     ╱       If server 1 is the controller, it transfers that role to 3, which reaches 1 and 2.
-///       3
+///    ╲     ╱       Its own calls to 1 go through 3; see `RoutedCall`.
+///       3          If server 1 is the controller, it transfers that role to 3, which reaches 1 and 2.
 /// ```
 final class LeaderRelay {
     private let context: ControlContext
@@ -28,6 +28,8 @@ final class LeaderRelay {
     /// How many times in a row another metadata voter has reported that it reaches more servers
     /// than this controller.
     private var pollsWithBetterVoter = 0
+    /// For each server with a detour, how many polls in a row have found it.
+    private var pollsWithDetour: [UInt32: Int] = [:]
 
     /// Milliseconds for which a server must be unreachable before other servers are asked about it.
     ///
@@ -37,6 +39,10 @@ final class LeaderRelay {
     /// How many times in a row another metadata voter must reach more servers before the controller
     /// transfers its role.
     private static let pollsBeforeTransfer = 3
+    /// How many polls in a row must find a detour before the link is logged as cut.
+    ///
+    /// A single poll also finds one if a server has just started, or has just lost its power.
+    private static let pollsBeforeWarning = 3
 
     init(_ context: ControlContext, _ metadata: MetadataLog) {
         self.context = context
@@ -59,10 +65,14 @@ final class LeaderRelay {
         }
     }
 
+    /// After the loss of a connection, polls as early as possible instead of at a later tick.
+    func schedulePoll() { context.after(milliseconds: Self.disconnectedTimeMin, then: poll) }
+
     /// Asks other servers which Raft groups the unreachable servers lead.
     ///
-    /// Each poll asks the servers in `relays`, and one more server in rotation.
-    func tick() {
+    /// Each poll asks the servers in `relays`, and one more server in rotation. The controller also
+    /// asks all metadata voters, since the rotation of a large cluster would find a successor late.
+    func poll() {
         guard !isPolling else { return }
         let view = context.view
         let now = context.now.milliseconds
@@ -73,7 +83,9 @@ final class LeaderRelay {
         let reachable = view.reachableServers
         guard !silent.isEmpty, !reachable.isEmpty else { return updateRelays([:]) }
         pollCount += 1
-        let asked = Set(relays + [reachable[pollCount % reachable.count]]).intersection(reachable)
+        let next = reachable[pollCount % reachable.count]
+        let voters = metadata.isActiveController ? view.controllers : []
+        let asked = Set(relays + voters + [next]).intersection(reachable)
         isPolling = true
         context.gather(UnreachableLeadersCall(servers: silent), from: asked.sorted(), atMost: 900) {
             responses in
@@ -86,21 +98,39 @@ final class LeaderRelay {
     /// servers lead.
     private func updateRelays(_ responses: [UInt32: UnreachableLeadersCall.Response]) {
         let hadRelays = !relays.isEmpty
-        var leaderships: [UInt32: [LeaderAnnouncement]] = [:]
+        var relayed: [UInt32: ClusterView.RelayedServer] = [:]
         relays = []
         // Keep asking a metadata voter that reaches an unreachable server, even if another response
         // has the same information, because that voter may become the controller.
         let voters = context.view.controllers
         for (server, response) in responses.sorted(by: { $0.key < $1.key }) {
-            let isNews = response.leaderships.keys.contains { leaderships[$0] == nil }
+            let isNews = response.leaderships.keys.contains { relayed[$0] == nil }
             guard isNews || !response.leaderships.isEmpty && voters.contains(server) else {
                 continue
             }
             relays.append(server)
-            leaderships.merge(response.leaderships) { first, _ in first }
+            let reports = response.leaderships.mapValues {
+                ClusterView.RelayedServer(relay: server, leaderships: $0)
+            }
+            relayed.merge(reports) { first, _ in first }
         }
-        if hadRelays || !relays.isEmpty { context.publishViewChange(.relayedLeaders(leaderships)) }
+        if hadRelays || !relays.isEmpty { context.publishViewChange(.relayedLeaders(relayed)) }
+        logCutLinks()
         transferToBetterConnectedVoter(by: responses)
+    }
+
+    /// Logs each cut link once. The network logs when the servers are connected again.
+    private func logCutLinks() {
+        let earlier = pollsWithDetour
+        pollsWithDetour = [:]
+        for server in context.view.cutLinks {
+            let count = earlier[server, default: 0] + 1
+            pollsWithDetour[server] = count
+            guard count == Self.pollsBeforeWarning else { continue }
+            context.log(
+                .warning, "the link to a running server is cut; calling it through a third server",
+                ["server": "\(server)"])
+        }
     }
 
     /// Transfers the controller role to a metadata voter that reaches more servers than this one.

@@ -24,6 +24,8 @@ public struct ServerDescription: Sendable, Equatable {
     public var isReachable: Bool
     /// The named Kafka listeners.
     public var namedListeners: [NamedListener] = []
+    /// The number of a third server that reaches the described server, if the local server does not.
+    package var detour: UInt32?
 
     /// The address of a named Kafka listener, or of the default one; empty if the server lacks it.
     public func kafkaAddress(ofListener name: String?) -> String {

@@ -91,7 +91,7 @@ public struct PartitionQueries: Sendable {
     public func describe(_ partitions: [Partition]) async -> [PartitionDescription] {
         var descriptions: [PartitionDescription] = []
         for partition in partitions { descriptions.append(await partition.describe()) }
-        let reachable = view.read { $0.reachableServers }
+        let reachable = view.read { $0.callableServers }
         /// The servers that can still be asked about each partition.
         var sources = partitions.map { servers(among: reachable, toAskAbout: $0)[...] }
         while true {

@@ -139,7 +139,7 @@ public final class Broker: Sendable {
         controlSettings.bucket = remote == nil ? nil : settings.points
         let control = ControlPlane()
         let view = SharedView(own: identity.server, control: control, now: clock.monotonic)
-        let peers = PeerRouter(own: identity.server, link: link, control: control)
+        let peers = PeerRouter(view: view, link: link, control: control)
         let groups = GroupCoordinator(
             layout: layout.hasPeers ? .topic : .folder, settings: settings.groups,
             transactions: settings.transactions, snapshotSizeMin: settings.groupSnapshotBytes,

@@ -10,7 +10,8 @@ internal import Synchronization
 
 /// Sends calls to servers, and passes the calls of servers to their handlers.
 ///
-/// A call to this server goes directly to its handler. Any thread may call.
+/// A call to this server goes directly to its handler, and a call across a cut link through a third
+/// server. Any thread may call.
 final class PeerRouter: Sendable {
     private typealias Handler = @Sendable ([UInt8]) async -> Result<[UInt8], Fault>
 
@@ -28,12 +29,12 @@ final class PeerRouter: Sendable {
     }
 
     let link: any ClusterLink
-    private let own: UInt32
+    private let view: SharedView
     private let control: ControlPlane
     private let handlers = Mutex<[UInt16: Handler]>([:])
 
-    init(own: UInt32, link: (any ClusterLink)?, control: ControlPlane) {
-        self.own = own
+    init(view: SharedView, link: (any ClusterLink)?, control: ControlPlane) {
+        self.view = view
         self.link = link ?? NoLink()
         self.control = control
     }
@@ -72,10 +73,19 @@ final class PeerRouter: Sendable {
     > {
         if let handler = handlers.withLock({ $0[kind] }) { return await handler(payload) }
         do throws(Fault) {
+            if kind == DetourCall.kind.rawValue {
+                return .success(await passOn(try DetourCall.accept(payload, from: caller)).encoded)
+            }
             return .success(try await control.answer(kind: kind, payload: payload, from: caller))
         } catch {
             return .failure(error)
         }
+    }
+
+    /// Makes the call of another server, whose connection limits the number and size of such calls.
+    private func passOn(_ call: DetourCall) async -> DetourCall.Response {
+        DetourCall.Response(
+            await send(call.innerKind, call.payload, to: call.receiver, timeout: call.innerTimeout))
     }
 
     func call<Call: PeerCall>(_ server: UInt32, _ call: Call) async throws(Fault) -> Call.Response {
@@ -86,13 +96,22 @@ final class PeerRouter: Sendable {
     func call(
         _ server: UInt32, _ kind: PeerCallKind, _ payload: [UInt8], timeout: Duration
     ) async -> Result<[UInt8], Fault> {
-        guard server != own else {
+        guard server != view.own else {
             return await answer(kind: kind.rawValue, payload: payload, from: PeerCaller())
         }
+        let detour = view.read { $0.detour(to: server) }
+        let call = RoutedCall(kind, payload, to: server, timeout: timeout, detour: detour)
+        return call.result(
+            of: await send(call.kind.rawValue, call.payload, to: call.nextHop, timeout: timeout))
+    }
+
+    /// Calls another server over the connection to it.
+    private func send(
+        _ kind: UInt16, _ payload: [UInt8], to server: UInt32, timeout: Duration
+    ) async -> Result<[UInt8], Fault> {
         do throws(Fault) {
             return .success(
-                try await link.call(server, kind: kind.rawValue, payload: payload, timeout: timeout)
-            )
+                try await link.call(server, kind: kind, payload: payload, timeout: timeout))
         } catch {
             return .failure(error)
         }

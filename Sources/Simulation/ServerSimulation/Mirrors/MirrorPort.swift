@@ -132,7 +132,7 @@ final class MirrorPort: MirrorHost, SimulatedNodeHost {
             return answer(kind.rawValue, payload, then: thread.returning(completion))
         }
         process.peers.call(
-            server, kind.rawValue, payload, timeout: timeout, then: thread.returning(completion))
+            server, kind, payload, timeout: timeout, then: thread.returning(completion))
     }
 
     func log(_ notice: ControlLogLine) { process.trace("\(notice.message) \(notice.fields)") }

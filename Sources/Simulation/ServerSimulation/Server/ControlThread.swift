@@ -170,7 +170,7 @@ final class ControlThread {
             process.shards.ask(request) { [self] in receive(.replicaResponse(ticket, $0)) }
         case .metadata(let command): perform(command)
         case .call(let server, let kind, let payload, let timeout, let ticket):
-            process.peers.call(server, kind.rawValue, payload, timeout: timeout) { [self] in
+            process.peers.call(server, kind, payload, timeout: timeout) { [self] in
                 receive(.peerResponse(ticket, $0))
             }
         case .bucket(let task, let ticket):

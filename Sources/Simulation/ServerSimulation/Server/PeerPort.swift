@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 internal import ClusterCore
 internal import CommitLog
 internal import Completions
@@ -85,12 +86,24 @@ final class PeerPort {
 
     /// Calls a server, which may be this one.
     func call(
-        _ server: UInt32, _ kind: UInt16, _ payload: [UInt8], timeout: Duration,
+        _ server: UInt32, _ kind: PeerCallKind, _ payload: [UInt8], timeout: Duration,
         then completion: @escaping Completion<[UInt8]>
     ) {
         guard server != process.number else {
-            return process.control.answer(kind, payload, then: completion)
+            return process.control.answer(kind.rawValue, payload, then: completion)
         }
+        let detour = process.control.node?.view.detour(to: server)
+        let call = RoutedCall(kind, payload, to: server, timeout: timeout, detour: detour)
+        send(call.kind.rawValue, call.payload, to: call.nextHop, timeout: timeout) {
+            completion(call.result(of: $0))
+        }
+    }
+
+    /// Calls another server over the connection to it.
+    private func send(
+        _ kind: UInt16, _ payload: [UInt8], to server: UInt32, timeout: Duration,
+        then completion: @escaping Completion<[UInt8]>
+    ) {
         guard let connection = connections[server] else {
             return completion(.failure(Fault(.unreachable, "server \(server) is not connected")))
         }
@@ -104,7 +117,9 @@ final class PeerPort {
             let respond: Completion<[UInt8]> = { result in
                 network.send(over: connection, from: receiver) { $0.peers.finish(number, result) }
             }
-            if kind == PeerCallKind.transactionSteps.rawValue {
+            if kind == DetourCall.kind.rawValue {
+                receiver.peers.passOn(payload, from: caller, then: respond)
+            } else if kind == PeerCallKind.transactionSteps.rawValue {
                 receiver.transactions.answer(payload, then: respond)
             } else if MirrorPort.callKinds.contains(kind) {
                 receiver.mirrors?.answer(kind, payload, then: respond)
@@ -116,6 +131,21 @@ final class PeerPort {
         }
         process.after(Int64(timeout / .milliseconds(1))) { [self] in
             finish(number, .failure(Fault(.deadlineExceeded, "a call has timed out")))
+        }
+    }
+
+    /// Makes the call of another server, whose link to the receiver is cut.
+    private func passOn(
+        _ payload: [UInt8], from caller: PeerCaller, then respond: @escaping Completion<[UInt8]>
+    ) {
+        do throws(Fault) {
+            let call = try DetourCall.accept(payload, from: caller)
+            process.trace("passes call \(call.innerKind) on to \(call.receiver)")
+            send(call.innerKind, call.payload, to: call.receiver, timeout: call.innerTimeout) {
+                respond(.success(DetourCall.Response($0).encoded))
+            }
+        } catch {
+            respond(.failure(error))
         }
     }
 

@@ -60,7 +60,7 @@ final class TransactionPort {
         var payload: [UInt8] = []
         call.append(to: &payload)
         process.peers.call(
-            server, PeerCallKind.transactionSteps.rawValue, payload, timeout: .seconds(2)
+            server, .transactionSteps, payload, timeout: .seconds(2)
         ) { result in
             var reader = ByteReader((try? result.get()) ?? [])
             reply((try? TransactionReply(&reader)) ?? .refused(.unavailable))

@@ -256,7 +256,7 @@ final class SharePort: ShareHost, SimulatedNodeHost {
                 return answer(Call.kind.rawValue, call.encoded, then: reply)
             }
             process.peers.call(
-                leader, Call.kind.rawValue, call.encoded, timeout: Call.timeout, then: reply)
+                leader, Call.kind, call.encoded, timeout: Call.timeout, then: reply)
         }
         let lost = Fault(.deadlineExceeded, "a call has timed out")
         if happens(percent: 3) { process.after(process.random.time(0...2000)) { deliver { _ in } } }

@@ -45,6 +45,20 @@ struct PeerBytesTests {
         #expect(kinds.map(\.rawValue) == [1, 2, 3, 4, 5, 9, 10, 16, 17, 19, 22, 23, 24, 28])
     }
 
+    @Test("the call that a third server passes on keeps its wire format")
+    func detour() {
+        #expect(DetourCall.kind.rawValue == 39)
+        check(
+            DetourCall(receiver: 2, innerKind: 20, timeoutMilliseconds: 258, payload: [7, 8]),
+            "00000002 0014 00000102 0708")
+        check(DetourCall.Response(.success([9])), "00 09")
+        check(DetourCall.Response(.failure(Fault(.notLeader, "a"))), "01 0bbe 0001 61 00 00")
+        check(
+            DetourCall.Response(
+                .failure(Fault(.offsetOutOfRange, "a", hint: "b", validOffsets: 1..<2))),
+            "01 03ef 0001 61 01 0001 62 01 0000000000000001 0000000000000002")
+    }
+
     @Test("the call that asks whether a server is about to stop keeps its wire format")
     func stopPhase() {
         check(ShutdownPhaseCall(), "")

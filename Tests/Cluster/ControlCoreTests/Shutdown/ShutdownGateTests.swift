@@ -110,7 +110,7 @@ struct ShutdownGateTests {
         server.phases = [2: .success(.waiting), 4: .success(.checking)]
         #expect(server.stop() == nil)
         server.phases[5] = .success(.leaving)
-        server.context.updateView(.relayedLeaders([3: []]))
+        server.context.updateView(.relayedLeaders([3: .init(relay: 2)]))
         #expect(server.pass() == nil)
         server.context.updateView(.relayedLeaders([:]))
         #expect(server.pass() == .allStopping)

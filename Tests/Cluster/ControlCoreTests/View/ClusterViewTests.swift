@@ -138,8 +138,9 @@ struct ClusterViewTests {
 
     @Test("a server learns from other servers which partitions an unreachable server leads")
     func relayed() {
-        var view = view(
-            after: .disconnected(3), .relayedLeaders([3: [announcement(2, inSync: [2, 3])]]))
+        let third = ClusterView.RelayedServer(
+            relay: 2, leaderships: [announcement(2, inSync: [2, 3])])
+        var view = view(after: .disconnected(3), .relayedLeaders([3: third]))
         #expect(view.leader(of: group)?.server == 3 && view.inSync(of: group) == [2, 3])
         #expect(view.isPresumedAlive(3, at: 2 * ClusterView.reconnectGracePeriod))
         var later = view
@@ -147,6 +148,20 @@ struct ClusterViewTests {
         #expect(later.leader(of: group)?.server == 2)
         view.apply(.connected(3), at: 0)
         #expect(!view.isReachableIndirectly(3))
+    }
+
+    @Test("a server has a detour only while it is disconnected and a third server reaches it")
+    func detours() {
+        let found = ViewChange.relayedLeaders([3: .init(relay: 2)])
+        let cut = view(after: .disconnected(3), found)
+        #expect(cut.detour(to: 3) == 2 && cut.detour(to: 2) == nil)
+        #expect(cut.servers.map(\.detour) == [nil, nil, 2])
+        #expect(
+            cut.cutLinks == [3] && cut.callableServers == [2, 3] && cut.reachableServers == [2])
+        #expect(view(after: .disconnected(3), found, .connected(3)).cutLinks.isEmpty)
+        // The response to a poll may arrive after the connection is back.
+        #expect(view(after: .disconnected(3), .connected(3), found).cutLinks.isEmpty)
+        #expect(view(after: .disconnected(3), found, .relayedLeaders([:])).callableServers == [2])
     }
 
     @Test("a server that has joined the cluster is no longer listed among the refused servers")

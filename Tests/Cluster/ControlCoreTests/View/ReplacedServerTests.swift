@@ -40,7 +40,7 @@ struct ReplacedServerTests {
         view.apply(.disconnected(2), at: 100_000)
         #expect(replaced(in: view, at: 129_999) == [])
         #expect(replaced(in: view, at: 130_000) == [2])
-        view.apply(.relayedLeaders([2: []]), at: 130_000)
+        view.apply(.relayedLeaders([2: .init(relay: 3)]), at: 130_000)
         #expect(replaced(in: view, at: 130_000) == [])
     }
 }

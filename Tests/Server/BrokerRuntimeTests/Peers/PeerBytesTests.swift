@@ -71,7 +71,7 @@ struct PeerBytesTests {
         // ControlCoreTests has the calls of the control plane.
         case .admit, .change, .report, .transfer, .follow, .remains, .restore, .committed,
             .defaults, .leaders, .stopPhase, .stopPermit, .files, .archive, .archiveStates,
-            .bucketUse:
+            .bucketUse, .detour:
             break
         }
     }
