@@ -20,9 +20,9 @@ extension GuardedBroker {
         of partition: Partition, for metadata: Metadata
     ) throws(RPCError) -> ServerDescription? {
         guard !partition.isLeading, !isAlone else { return nil }
-        // The client may reach a leader that this server does not, and gets its address.
-        if metadata.callRoute == nil, let leader = leader(of: partition), leader.isConnected,
-            leader.number != serverNumber, !leader.grpcAddress.isEmpty
+        if metadata.callRoute == nil, let leader = leader(of: partition),
+            leader.isConnected || metadata.mayDetour, leader.number != serverNumber,
+            !leader.grpcAddress.isEmpty
         {
             return leader
         }

@@ -86,6 +86,11 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
             guard request.metadata.callRoute != .passed else {
                 return await Self.replicas(of: topics, at: broker)
             }
+            if let all: Cordwood_V1_ListPendingPartitionsResponse =
+                try await serviceContext.askThirdServer(request, context, in: scope)
+            {
+                return all
+            }
             let pending = PendingPartitions(await broker.survey(), topics: topics)
             var narrowed = request
             narrowed.message.topics = pending.topics

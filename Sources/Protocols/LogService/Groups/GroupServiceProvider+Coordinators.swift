@@ -34,6 +34,11 @@ extension GroupServiceProvider {
             guard request.metadata.callRoute != .passed else {
                 return ServerResponse(message: try await list(request.message, in: scope))
             }
+            if let all: Cordwood_V1_ListGroupsResponse = try await serviceContext.askThirdServer(
+                request, context, in: scope)
+            {
+                return ServerResponse(message: all)
+            }
             // Each coordinator returns its first page; the first page of all is among these.
             var pages: [Cordwood_V1_ListGroupsResponse] = []
             for server in try broker.groupCoordinators.sorted() {
@@ -50,6 +55,10 @@ extension GroupServiceProvider {
     ) async throws -> ServerResponse<Response> {
         guard let server = try broker.remoteServer(number) else {
             return ServerResponse(message: try await answer(request.message, scope))
+        }
+        // A third server would respond with the groups of all coordinators.
+        guard server.detour == nil else {
+            throw Fault(.unreachable, "no connection to server \(number)")
         }
         return try await relay.pass(request, context, in: scope, to: server)
     }

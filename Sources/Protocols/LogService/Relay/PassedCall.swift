@@ -14,6 +14,8 @@ struct PassedCall: Sendable {
     let method: MethodDescriptor
     /// The client's metadata, with the mark of a call that is passed on, and its caller.
     let metadata: Metadata
+    /// Whether the call may go through a third server.
+    let mayDetour: Bool
     let caller: Caller
     /// The caller as the other server reads it.
     let callerBytes: [UInt8]
@@ -22,6 +24,7 @@ struct PassedCall: Sendable {
 
     init(_ context: ServerContext, _ metadata: Metadata, in scope: RequestScope) {
         method = context.descriptor
+        mayDetour = metadata.mayDetour
         caller = scope.caller
         callerBytes = caller.passedOn(withGroups: scope.forwardsGroups)
         deadline = metadata.timeout.map { ContinuousClock.now + $0 }
@@ -33,6 +36,13 @@ struct PassedCall: Sendable {
         }
         passed.replaceOrAddString("cordwood-server", forKey: "user-agent")
         self.metadata = passed
+    }
+
+    /// The metadata for a third server, which is to pass the call on.
+    var detourMetadata: Metadata {
+        var metadata = metadata
+        metadata.replaceOrAddString(Metadata.detourRoute, forKey: CallRoute.key)
+        return metadata
     }
 
     /// The options of the call to the other server, with the time that the client leaves it.
@@ -54,6 +64,17 @@ extension Metadata {
         "grpc-accept-encoding", "grpc-status", "grpc-message", CallerTable.key, Caller.ticketKey,
         AuthenticationInterceptor.passwordKey, Handles<ResponseFlow>.key,
     ]
+
+    /// The route of a call that a server sends to a third server, because its link to the leader is
+    /// cut.
+    ///
+    /// It is no ``LogAPI/CallRoute``, so servers of all releases pass such a call on like a client's.
+    fileprivate static let detourRoute = "detour"
+
+    /// Whether the call comes from a client; a call from a server takes no detour, so it cannot circle.
+    var mayDetour: Bool {
+        callRoute != .passed && !self[stringValues: CallRoute.key].contains(Self.detourRoute)
+    }
 
     /// The metadata that belongs to the call, and not to the connection that it came by.
     var withoutTransportKeys: Metadata {

@@ -19,6 +19,8 @@ internal import SwiftProtobuf
 /// tries again. A call that has reached another server is not repeated here, because that could store
 /// its records twice; one that a closing connection has refused is.
 ///
+/// While the link to the leader is cut, the call goes to a third server, which passes it on in turn.
+///
 /// The call takes its caller along, and the leader asks the access rules about that caller again.
 struct Relay: Sendable {
     /// The interval in which a call checks that its server can still be reached.
@@ -145,18 +147,32 @@ struct Relay: Sendable {
         }
     }
 
-    /// Makes a call to another server, with metadata by which that server can verify the caller.
+    /// Makes a call to another server, or to its detour.
     private func forward<Value: Sendable>(
         _ call: PassedCall, to server: ServerDescription,
+        _ body: @escaping @Sendable (ServerConnections.Client, Metadata) async throws -> Value
+    ) async throws -> Value {
+        guard let detour = server.detour else {
+            return try await send(call, with: call.metadata, to: server, body)
+        }
+        guard call.mayDetour, let third = broker.server(detour) else {
+            throw Fault(.unreachable, "no connection to server \(server.number)")
+        }
+        return try await send(call, with: call.detourMetadata, to: third, body)
+    }
+
+    /// Makes a call to another server, with metadata by which that server can verify the caller.
+    private func send<Value: Sendable>(
+        _ call: PassedCall, with metadata: Metadata, to server: ServerDescription,
         _ body: @escaping @Sendable (ServerConnections.Client, Metadata) async throws -> Value
     ) async throws -> Value {
         // Without a name and without rules nothing depends on the caller, which saves a round trip.
         if call.caller.principal.proof == .nothing, broker.scope(of: call.caller).accessMode == .off
         {
-            return try await withClient(of: server) { try await body($0, call.metadata) }
+            return try await withClient(of: server) { try await body($0, metadata) }
         }
         return try await broker.withTicket(for: call.callerBytes, to: server.number) { ticket in
-            var metadata = call.metadata
+            var metadata = metadata
             metadata.addBinary(ticket, forKey: Caller.ticketKey)
             return try await withClient(of: server) { [metadata] in try await body($0, metadata) }
         }

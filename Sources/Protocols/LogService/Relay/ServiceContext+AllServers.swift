@@ -28,6 +28,9 @@ extension ServiceContext {
         _ request: ServerRequest<Request>, _ context: ServerContext, in scope: RequestScope,
         _ answer: (Request) async throws -> Response
     ) async throws -> (answers: [Response], missing: [UInt32]) {
+        if let all: Response = try await askThirdServer(request, context, in: scope) {
+            return ([all], broker.servers.filter { !$0.isReachable }.map(\.number))
+        }
         let others =
             request.metadata.callRoute == .passed
             ? [] : broker.servers.filter { $0.number != broker.serverNumber }
@@ -58,5 +61,20 @@ extension ServiceContext {
             }
             return (answers.sorted { $0.0 < $1.0 }.map(\.1), missing.sorted())
         }
+    }
+
+    /// While a link of this server is cut, lets a third server answer a call that needs all servers.
+    ///
+    /// - Returns: The response for the whole cluster; `nil` if this server is to ask the others itself.
+    func askThirdServer<Request: Message, Response: Message>(
+        _ request: ServerRequest<Request>, _ context: ServerContext, in scope: RequestScope
+    ) async throws -> Response? {
+        guard request.metadata.mayDetour,
+            let cutOff = broker.servers.first(where: { $0.detour != nil })
+        else { return nil }
+        // The third server takes the call for a client's, and so asks all servers.
+        let response: ServerResponse<Response> = try await relay.pass(
+            request, context, in: scope, to: cutOff)
+        return try response.message
     }
 }
