@@ -115,6 +115,18 @@ groups:
             disk with `dmesg`. `cordwood cluster status` shows the error, and whether the replicas are being rebuilt
             or the server must be restarted.
 
+      - alert: CordwoodLinkCut
+        expr: cordwood_link_cut == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Cordwood server {{ $labels.instance }} cannot connect to server {{ $labels.peer }}, which is running
+          description: >-
+            Requests go through a third server, but replicas on one of the two get no records from leaders on the
+            other, so the failure of another server would take partitions offline. Check the network and the firewalls
+            between the two machines. `cordwood cluster status` names the link.
+
       # The critical alerts explain missing replicas and failed requests.
       - alert: CordwoodPartitionsUnderReplicated
         expr: >-

@@ -385,6 +385,26 @@ tests:
           - labels: ALERTS{alertname="CordwoodServerRestarts", alertstate="firing", severity="warning", job="cordwood", instance="one"}
             value: 1
 
+  - name: a link is cut for a minute
+    interval: 1m
+    input_series:
+      - series: cordwood_link_cut{job="cordwood", instance="one", peer="2"}
+        values: 0+0x9 1+0x20
+      - series: cordwood_link_cut{job="cordwood", instance="one", peer="3"}
+        values: 0+0x30
+      # Missing replicas have this cause, and no alert of their own.
+      - series: cordwood_under_replicated_partitions{job="cordwood", instance="one"}
+        values: 0+0x9 4+0x20
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 10m
+        exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 30m
+        exp_samples:
+          - labels: ALERTS{alertname="CordwoodLinkCut", alertstate="firing", severity="critical", job="cordwood", instance="one", peer="2"}
+            value: 1
+
   - name: a clock is wrong for five minutes
     interval: 1m
     input_series:

@@ -131,6 +131,9 @@ extension MetricDefinition {
     public static let servers = MetricDefinition(
         "cordwood_servers", .gauge,
         "Servers in the cluster, by whether this server can reach them.", "state")
+    package static let linkCut = MetricDefinition(
+        "cordwood_link_cut", .gauge,
+        "1 if this server reaches another server only through a third one, otherwise 0.", "peer")
 
     public static let clockError = MetricDefinition(
         "cordwood_clock_error_seconds", .gauge,
@@ -345,7 +348,7 @@ extension MetricDefinition {
             segments, partitionLeader, queuedBytes, damagedPartitions, failedPartitions, repairs,
             dirtyBytes, horizonAge, cleanedBytes, failedPasses,
             leaderlessPartitions, underReplicatedPartitions, replicaLag, leadershipChanges,
-            servers, clockError, groupLagRecords, groupLagSeconds, groupTotalLagRecords,
+            servers, linkCut, clockError, groupLagRecords, groupLagSeconds, groupTotalLagRecords,
             groupMaxLagSeconds, groupMembers, groupRebalancing, shareInFlight, shareFailedRecords,
             shareDeadLetters, sharePendingDeadLetters, transactions,
             orphanedTransactions, transactionalIDs, openTransactions, oldestTransactionAge,

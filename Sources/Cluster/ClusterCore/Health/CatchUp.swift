@@ -4,7 +4,7 @@
 ///
 /// A replica has caught up once it leads, or its leader reports it in sync and with its planned vote.
 /// Later lag does not count. Neither do failed and leaderless replicas, which would hold up the
-/// restarts that repair them.
+/// restarts that repair them. A replica whose link to its leader is cut counts as leaderless.
 package struct CatchUp: Sendable {
     private enum Progress {
         case behind
@@ -34,7 +34,8 @@ package struct CatchUp: Sendable {
     /// - Parameter now: Milliseconds of a monotonic clock.
     package mutating func apply(_ survey: ClusterSurvey, at now: Int64) {
         guard !isComplete else { return }
-        let (own, leaderships) = (survey.asker, survey.leaderships)
+        let own = survey.asker
+        let leaderships = survey.leaderships.filter { !survey.isLinkCut(own, $0.value.server) }
         let failed = Set(
             (survey.report(of: own)?.failures ?? []).map {
                 ClusterSurvey.Key(topic: $0.topic, partition: $0.partition)

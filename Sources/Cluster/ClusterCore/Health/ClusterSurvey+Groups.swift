@@ -87,14 +87,16 @@ extension ClusterSurvey {
         group.complete = [leadership.server]
         for follower in leadership.report.followers {
             let isToVote = wanted.voters.contains(follower.server)
-            let hasAll = answers(follower.server) && follower.isInSync
+            let isReached =
+                answers(follower.server) && !isLinkCut(follower.server, leadership.server)
+            let hasAll = isReached && follower.isInSync
             if hasAll, follower.isVoter || !isToVote {
                 group.complete.append(follower.server)
                 continue
             }
             if follower.isVoter || isToVote { group.lacksVoter = true }
-            // A server that does not answer is a problem of its own.
-            if answers(follower.server), !hasAll { group.behind.append(follower) }
+            // A server that does not answer, or a cut link, is a problem of its own.
+            if isReached, !hasAll { group.behind.append(follower) }
         }
         return group
     }
@@ -198,10 +200,12 @@ extension ClusterSurvey {
     }
 
     private func judgeReplication(_ partitions: [Group], _ health: inout ClusterHealth) {
-        // Servers that are away or behind are problems of their own.
+        // Servers that are away, cut off or behind are problems of their own.
         let unfinished = partitions.filter { partition in
-            partition.missing.contains { server in
-                answers(server) && !partition.behind.contains { $0.server == server }
+            guard let leader = partition.leadership?.server else { return false }
+            return partition.missing.contains { server in
+                answers(server) && !isLinkCut(server, leader)
+                    && !partition.behind.contains { $0.server == server }
             }
         }
         if !unfinished.isEmpty {

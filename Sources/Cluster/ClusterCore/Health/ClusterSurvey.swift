@@ -22,7 +22,7 @@ public struct ClusterSurvey: Sendable, Equatable {
     /// The server that has asked the others.
     public var asker: UInt32
     public var cluster: ClusterState
-    /// The servers that the asker is connected to, itself included.
+    /// The servers that the asker reaches, directly or through a third server, itself included.
     public var connected: Set<UInt32>
     /// The servers that have answered in time.
     public var answers: [UInt32: Answer]
@@ -47,6 +47,7 @@ public struct ClusterSurvey: Sendable, Equatable {
     /// The judgement on the cluster.
     public var health: ClusterHealth {
         var health = ClusterHealth()
+        judgeLinks(&health)
         judgeGroups(&health)
         judgeServers(&health)
         judgeModes(&health)

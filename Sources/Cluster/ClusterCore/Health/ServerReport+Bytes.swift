@@ -33,6 +33,7 @@ package import Bytes
 ///         u64 bytes to upload, list of failures: text, list of lost objects: topic id,
 ///         u32 partition, text
 ///      …  list of failures of mirrors: text
+///      …  list of servers that it reaches only through a third server: u32
 /// ```
 ///
 /// Each release may append fields. A report can therefore end after any field from the refusals on.
@@ -71,6 +72,7 @@ extension ServerReport: ByteCodable {
         if !reader.isAtEnd { deadLetterFailures = try reader.read() }
         if !reader.isAtEnd { bucket = try reader.read() }
         if !reader.isAtEnd { mirrorFailures = try reader.read() }
+        if !reader.isAtEnd { cutLinks = try reader.read() }
         // Skip the fields of later releases.
         _ = reader.rest()
     }
@@ -103,6 +105,7 @@ extension ServerReport: ByteCodable {
         bytes.write(deadLetterFailures)
         bytes.write(bucket)
         bytes.write(mirrorFailures.map(\.shortened))
+        bytes.write(cutLinks)
     }
 }
 

@@ -158,6 +158,8 @@ public struct ServerReport: Sendable, Equatable {
     package var bucket: BucketReport?
     /// The reasons why mirrors do not work on the server.
     package var mirrorFailures: [String] = []
+    /// The servers that the server reaches only through a third server.
+    package var cutLinks: [UInt32] = []
 
     /// The id of the metadata log's group, which belongs to no topic.
     public static let controller = TopicID(high: 0x636f_7264_6d65_7461, low: 0)

@@ -8,7 +8,7 @@ public struct ServerSummary: Sendable, Equatable {
         case connected
         /// The server is connected, but does not answer in time.
         case silent
-        /// The asker has no connection to the server.
+        /// The asker reaches the server neither directly nor through a third server.
         case down
     }
 

@@ -67,7 +67,7 @@ final class ServerReporter: Sendable {
 
     /// Asks the servers of the cluster for their reports; returns within a second.
     func survey() async -> ClusterSurvey {
-        let (connected, state) = view.read { ($0.reachableServers + [$0.localServer], $0.state) }
+        let (connected, state) = view.read { ($0.callableServers + [$0.localServer], $0.state) }
         let (answers, continuation) = AsyncStream<(UInt32, ClusterSurvey.Answer?)>.makeStream()
         for server in connected {
             // Unstructured: a log thread that waits for its disk may answer much later.
@@ -154,6 +154,7 @@ final class ServerReporter: Sendable {
             shares.stats.withLock { $0.failures }.prefix(Self.groupsMax))
         report.bucket = bucketReport(of: replicas)
         report.mirrorFailures = mirrors?.failures ?? []
+        report.cutLinks = view.read { $0.cutLinks }
         return report
     }
 

@@ -79,9 +79,12 @@ extension Broker {
 
     private func addReplicas(to page: inout MetricPage) async {
         let servers = servers
-        let connected = servers.isEmpty ? 1 : servers.count(where: \.isConnected)
+        let connected = servers.isEmpty ? 1 : servers.count(where: \.isReachable)
         page.add(.servers, Double(connected), ["connected"])
         page.add(.servers, Double(max(0, servers.count - connected)), ["down"])
+        for server in servers where server.number != serverNumber {
+            page.add(.linkCut, server.detour == nil ? 0 : 1, ["\(server.number)"])
+        }
         let clockError = replicas.disk.clock.time.verdict.error ?? 0
         page.add(.clockError, Double(clockError) / 1000)
         let response: HostResponse

@@ -117,6 +117,7 @@ final class ServerProcess {
             time: machineTime.wall.rawValue, disk: machine.isDiskFull ? .full : .hasRoom,
             leaderships: replicas.leaderships, failures: replicas.failures)
         report.topicDefaults = machine.topicDefaults.entries
+        report.cutLinks = control.node?.view.cutLinks ?? []
         if let points = world.plan.remote?.points {
             report.bucket = BucketReport(
                 pointInterval: points.interval, uptime: timeline.now - startTime)

@@ -52,6 +52,14 @@ struct CatchUpTests {
         }
     }
 
+    @Test("does not wait for ever for a leader to which the link is cut")
+    func cutLink() {
+        var cut = survey([behind], metadata: behind)
+        #expect(results([cut, cut]) == [false, false])
+        cut.answers[3]?.report.cutLinks = [1]
+        #expect(results([cut, cut]) == [false, true])
+    }
+
     @Test("ends once each replica was in sync, and later lag does not bring it back")
     func once() {
         let surveys = [

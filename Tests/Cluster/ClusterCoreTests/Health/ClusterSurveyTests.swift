@@ -119,6 +119,33 @@ struct ClusterSurveyTests {
         #expect(message(.alive)?.hasPrefix("server 1 has no connection to server 3 (c)") == true)
     }
 
+    @Test("names a cut link instead of the replicas that lag because of it")
+    func cutLink() {
+        var survey = survey()
+        survey.answers[1]?.report.cutLinks = [3]
+        survey.answers[3]?.report.cutLinks = [1]
+        // The leader of orders-0 has noticed; the controller's log is idle.
+        survey.answers[1]?.report.leaderships[1].followers[1].isInSync = false
+        let health = survey.health
+        #expect(health.problems.map(\.name) == ["link-cut"])
+        #expect(
+            health.problems.first?.message
+                == "the link between server 1 (a) and server 3 (c) is cut; other servers reach both"
+        )
+        #expect(health.problems.first?.servers == [1, 3])
+        #expect(!health.isHealthy && !health.allowsRestart)
+        #expect(health.leaderlessCount == 0 && health.underReplicatedCount == 1)
+    }
+
+    @Test("names the direction of a link that only one of its ends misses")
+    func oneWayCut() {
+        var survey = survey()
+        survey.answers[3]?.report.cutLinks = [2]
+        let messages = survey.health.problems.map(\.message)
+        #expect(messages.count == 1)
+        #expect(messages.first?.hasPrefix("server 3 (c) cannot connect to server 2 (b)") == true)
+    }
+
     @Test("reminds of servers that are out of use, with the next step")
     func modes() {
         var survey = survey(voters: [1])

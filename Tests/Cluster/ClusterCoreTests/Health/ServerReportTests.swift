@@ -35,9 +35,10 @@ struct ServerReportTests {
         00000000
         00
         00000000
+        00000000
         """
     /// The last bytes that earlier releases do not send.
-    private static let laterCounts = [4, 5, 9, 13, 17, 21, 25, 29, 31, 33, 41, 46, 52, 53, 61]
+    private static let laterCounts = [4, 8, 9, 13, 17, 21, 25, 29, 33, 35, 37, 45, 50, 56, 57, 65]
 
     @Test("has these bytes, which later versions may continue")
     func bytes() {
@@ -70,15 +71,15 @@ struct ServerReportTests {
     func earlier() {
         var earlier = report
         earlier.clientPorts = []
-        #expect(ServerReport(Array(report.encoded.dropLast(41))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(45))) == earlier)
         earlier.ruleFiles = nil
-        #expect(ServerReport(Array(report.encoded.dropLast(46))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(50))) == earlier)
         earlier.key = []
-        #expect(ServerReport(Array(report.encoded.dropLast(52))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(56))) == earlier)
         earlier.plaintext = .refused
-        #expect(ServerReport(Array(report.encoded.dropLast(53))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(57))) == earlier)
         earlier.oldCopies = []
-        #expect(ServerReport(Array(report.encoded.dropLast(61))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(65))) == earlier)
     }
 
     @Test("has the topic defaults and the shared settings of the server's configuration")
@@ -88,11 +89,11 @@ struct ServerReportTests {
         let earlier = report
         report.sharedSettings = [TopicOverride(name: "h", value: "i")]
         #expect(
-            report.encoded.dropLast(29).suffix(16)
+            report.encoded.dropLast(33).suffix(16)
                 == [0, 1, 0, 1, 0x66, 0, 1, 0x67, 0, 1, 0, 1, 0x68, 0, 1, 0x69])
         #expect(ServerReport(report.encoded) == report)
-        #expect(ServerReport(Array(report.encoded.dropLast(37))) == earlier)
-        #expect(ServerReport(Array(report.encoded.dropLast(45))) == self.report)
+        #expect(ServerReport(Array(report.encoded.dropLast(41))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(49))) == self.report)
     }
 
     @Test("has the server's limits, of which the status names those above 80 %")
@@ -100,7 +101,7 @@ struct ServerReportTests {
         var report = ServerReport(time: 0)
         report.limits = [80, 81].map { LimitUsage("l\($0)", used: $0, of: 100, remedy: "r") }
         #expect(
-            report.encoded.dropLast(13).suffix(10) == [0, 3, 0x6c, 0x38, 0x31, 0, 81, 0, 1, 0x72])
+            report.encoded.dropLast(17).suffix(10) == [0, 3, 0x6c, 0x38, 0x31, 0, 81, 0, 1, 0x72])
         #expect(ServerReport(report.encoded)?.limits == report.limits)
         var cluster = ClusterState()
         cluster.apply(.server(.found(store: StoreID(rawValue: 1), name: "a")))
@@ -114,7 +115,7 @@ struct ServerReportTests {
     func issuers() {
         var report = ServerReport(time: 0)
         report.issuerFailures = [IssuerFailure(issuer: "a", reason: "b", hasKeys: true)]
-        #expect(report.encoded.dropLast(9).suffix(11) == [0, 0, 0, 1, 0, 1, 0x61, 0, 1, 0x62, 1])
+        #expect(report.encoded.dropLast(13).suffix(11) == [0, 0, 0, 1, 0, 1, 0x61, 0, 1, 0x62, 1])
         #expect(ServerReport(report.encoded)?.issuerFailures == report.issuerFailures)
     }
 
@@ -124,13 +125,13 @@ struct ServerReportTests {
         (bucket.backlog, bucket.failures, bucket.lostObjects) = (3, ["a"], report.failures)
         var later = report
         later.bucket = bucket
-        let earlier = Array(report.encoded.dropLast(5))
+        let earlier = Array(report.encoded.dropLast(9))
         let digits = later.encoded.dropFirst(earlier.count).map { byte in
             (byte < 16 ? "0" : "") + String(byte, radix: 16)
         }
         let golden = """
             01 0000000000000001 0000000000000002 0000000000000003 00000001 0001 61
-            00000001 000000000000000a 000000000000000b 0000000c 0001 62 00000000
+            00000001 000000000000000a 000000000000000b 0000000c 0001 62 00000000 00000000
             """
         #expect(digits.joined() == golden.filter(\.isHexDigit))
         #expect(later.encoded.starts(with: earlier))
@@ -152,9 +153,9 @@ struct ServerReportTests {
             00000001 \(idHex(3)) 00000004 00000001 00000005
             00000000 00000000
             00000001 0001 69 0001 6a
-            00 00000000
+            00 00000000 00000000
             """
-        let earlierSize = report.encoded.count - 29
+        let earlierSize = report.encoded.count - 33
         #expect(Array(later.encoded.dropFirst(earlierSize)) == Hexadecimal.bytes(golden))
         #expect(ServerReport(later.encoded) == later)
     }
@@ -163,9 +164,18 @@ struct ServerReportTests {
     func mirrors() {
         var later = report
         later.mirrorFailures = ["a"]
-        #expect(later.encoded == report.encoded.dropLast(4) + [0, 0, 0, 1, 0, 1, 0x61])
+        #expect(later.encoded == report.encoded.dropLast(8) + [0, 0, 0, 1, 0, 1, 0x61, 0, 0, 0, 0])
         #expect(ServerReport(later.encoded) == later)
-        #expect(ServerReport(Array(later.encoded.dropLast(7))) == report)
+        #expect(ServerReport(Array(later.encoded.dropLast(11))) == report)
+    }
+
+    @Test("has the cut links, which an earlier release omits")
+    func cutLinks() {
+        var later = report
+        later.cutLinks = [2]
+        #expect(later.encoded == report.encoded.dropLast(4) + [0, 0, 0, 1, 0, 0, 0, 2])
+        #expect(ServerReport(later.encoded) == later)
+        #expect(ServerReport(Array(later.encoded.dropLast(8))) == report)
     }
 
     @Test("shortens texts that are longer than a report allows")
