@@ -1,0 +1,132 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Server 1 coordinates, server 2 leads the partition, and the link between them is cut."""
+
+import json
+import subprocess
+
+import pytest
+
+from clients import Client, groups, groups_grpc
+from cluster import SECONDS, Cluster
+from kafka_wire import NONE, Wire
+from peer_links import PeerLinks
+from prometheus import scrape
+from server import eventually
+from share_wire import ACCEPT, Queue, first_deliveries
+from transaction_wire import GROUPS, Transactor, ends, lead, part
+
+COORDINATOR, LEADER, THIRD = 1, 2, 3
+
+
+class Site:
+    """Topics and ids whose leaders and coordinators are at the two ends of the link."""
+
+    def __init__(self, cluster, links, queue):
+        self.cluster, self.links, self.queue = cluster, links, queue
+        self.coordinator, self.leader = cluster.servers[COORDINATOR], cluster.servers[LEADER]
+        self.topic = cluster.create("orders")
+        names = (f"payments-{number}" for number in range(1000))
+        self.transactional_id = next(name for name in names if part(name) == part(queue.name))
+        cluster.wait_until_in_sync(queue.name)
+        lead(cluster, GROUPS, part(queue.name), COORDINATOR)
+        for topic in (self.topic, queue.name):
+            lead(cluster, topic, 0, LEADER)
+
+    def expect_status(self, message):
+        """Waits until every server reports the link with this message, and no other error."""
+        def names_link(server):
+            status = subprocess.run([server.binary, "cluster", "status", "-o", "json"],
+                                    env=server.client_environment(), capture_output=True,
+                                    timeout=SECONDS)
+            problems = json.loads(status.stdout)["problems"]
+            errors = [(row["kind"], row["servers"], row["message"][:len(message)])
+                      for row in problems if row["severity"] == "error"]
+            return errors == [("link-cut", [COORDINATOR, LEADER], message)]
+
+        eventually(lambda: all(map(names_link, self.cluster.servers.values())), SECONDS,
+                   f"the status '{message}'")
+
+    def cut(self):
+        self.links.cut((COORDINATOR, LEADER), (LEADER, COORDINATOR))
+        self.expect_status("the link between server 1 (server-1) and server 2 (server-2) is cut")
+
+    def check_roles(self):
+        """A role that has moved would make a test pass without a detour."""
+        topics = self.cluster.metadata().topics
+        assert topics[GROUPS].partitions[part(self.queue.name)].leader == COORDINATOR
+        for name in (self.topic, self.queue.name):
+            assert topics[name].partitions[0].leader == LEADER
+
+
+@pytest.fixture(scope="module")
+def site(binary, tmp_path_factory):
+    cluster = Cluster(binary, tmp_path_factory.mktemp("cluster"))
+    links = PeerLinks(cluster.servers)
+    try:
+        with Queue(cluster.start().servers.values()) as queue:
+            yield Site(cluster, links, queue)
+    finally:
+        cluster.kill()
+        links.close()
+
+
+def test_transactions_end_across_the_link(site):
+    with Wire(site.coordinator) as coordinator, Wire(site.leader) as leader:
+        transactor = Transactor.started(coordinator, site.transactional_id)
+        assert transactor.add((site.topic, 0)) == [NONE]
+        site.cut()
+        # The leader asks the coordinator whether the transaction is open.
+        transactor.wire = leader
+        assert transactor.produce(site.topic, b"paid") == NONE
+        assert ends(leader, site.topic) == (0, 1)
+        # The coordinator has the leader write the marker.
+        transactor.wire = coordinator
+        assert transactor.end(True) == NONE
+        transactor.wait_for("CompleteCommit")
+        assert ends(leader, site.topic) == (2, 2)
+    site.check_roles()
+
+
+def test_a_share_group_stores_its_state_across_the_link(site):
+    site.cut()
+    site.queue.produce(3)
+    worker = site.queue.worker(site.leader)
+    assert worker.take() == first_deliveries(3)
+    worker.acknowledge((0, 2, ACCEPT))
+    site.queue.wait_for_start(3)
+    # The coordinator measures the lag at the leader.
+    eventually(site.queue.is_drained, SECONDS, "a lag of 0")
+    site.check_roles()
+
+
+def test_grpc_requests_are_forwarded_across_the_link(site):
+    site.cut()
+    client = Client(site.coordinator.channel())
+    end = client.end(site.topic)
+    client.produce(site.topic, [b"forwarded"])
+    assert client.read(site.topic, end) == [(end, b"forwarded")]
+
+    site.queue.worker(site.leader)
+    stub = groups_grpc.GroupServiceStub(site.leader.channel())
+    name = site.queue.name
+    described = stub.DescribeGroup(groups.DescribeGroupRequest(group=name), timeout=SECONDS)
+    assert described.group.name == name
+    listed = stub.ListGroups(groups.ListGroupsRequest(), timeout=SECONDS)
+    assert [group.name for group in listed.groups] == [name]
+    site.check_roles()
+
+
+def test_the_status_the_log_and_the_metrics_name_the_link(site):
+    site.cut()
+    for server, other in [(site.coordinator, LEADER), (site.leader, COORDINATOR)]:
+        lines = scrape(server.admin)[1].decode().splitlines()
+        assert f'cordwood_link_cut{{peer="{other}"}} 1' in lines
+        assert f'cordwood_link_cut{{peer="{THIRD}"}} 0' in lines
+        assert 'cordwood_servers{state="down"} 0' in lines
+        eventually(lambda server=server: "the link to a running server is cut" in server.log(),
+                   SECONDS, "a warning")
+
+    site.links.cut((LEADER, COORDINATOR))
+    site.expect_status("server 2 (server-2) cannot connect to server 1 (server-1)")
+    site.links.cut()
+    site.leader.command("cluster", "status", "--wait")
