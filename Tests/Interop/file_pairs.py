@@ -51,14 +51,15 @@ def partition_files(is_cluster: bool) -> dict[str, tuple[str, ...]]:
 def shared_files(is_cluster: bool) -> list[str]:
     logs = {"meta": (*LOG_FILES, "lineage")} | ({} if is_cluster else {"groups": GROUP_FILES})
     own = ["cluster.id"] if is_cluster else ["deletions", "topic.defaults"]
-    return ["lock", "reserve", "arrivals", "store.id", *own,
+    return ["lock", "reserve", "reserve.start", "arrivals", "store.id", *own,
             "hardstate", f"wal/{FOLDER}", "wal/manifest", "wal/file",
             *(f"{folder}/{kind}" for folder, kinds in logs.items() for kind in kinds)]
 
 
 def is_dispensable(kind: str) -> bool:
     """Whether a start can always do without a shared file."""
-    return kind in ("lock", "reserve", "arrivals") or kind.rpartition("/")[2] in INDEXES
+    return (kind in ("lock", "reserve", "reserve.start", "arrivals")
+            or kind.rpartition("/")[2] in INDEXES)
 
 
 def pairs(kinds: typing.Iterable[str]) -> list[tuple[str, str]]:

@@ -13,8 +13,8 @@ enum DevelopmentData {
     /// The entries of a data directory, without their suffixes and the lock.
     private static let ownNames = [
         mark, "cluster.bucket", "cluster.id", "cluster.lost", "cluster.promise", "deletions",
-        "topic.defaults", "hardstate", "wal", "admin", "arrivals", "reserve", "meta", "groups",
-        "partitions", "restoring",
+        "topic.defaults", "hardstate", "wal", "admin", "arrivals", "reserve", "reserve.start",
+        "meta", "groups", "partitions", "restoring",
     ]
     private static let ownSuffixes = ["", ".new", ".damaged", ".moved"]
 

@@ -11,10 +11,12 @@ extension DataDirectory {
         sizeMax: UInt64 = HardStateJournal.sizeMax
     ) throws(Fault) -> HardStateJournal {
         try StoreCheck(path, on: fileSystem).requireStartableStore()
-        do throws(HardStateError) {
-            return try HardStateJournal(directory: path, on: fileSystem, sizeMax: sizeMax)
-        } catch {
-            throw Fault(error)
+        return try startReserve.makingRoom { () throws(Fault) -> HardStateJournal in
+            do throws(HardStateError) {
+                return try HardStateJournal(directory: path, on: fileSystem, sizeMax: sizeMax)
+            } catch {
+                throw Fault(error)
+            }
         }
     }
 

@@ -12,6 +12,7 @@ package import Faults
 /// cluster.*                  the server's membership in its cluster
 /// deletions                  the number of topics that a standalone server has deleted
 /// reserve                    space that is freed when the disk is full
+/// reserve.start              space that is freed for a start on a disk without a free byte
 /// meta/                      the metadata log, with all changes of topics
 /// hardstate                  the terms and votes of all partitions
 /// wal/                       the write-ahead log, while the server runs and after a crash
@@ -43,6 +44,8 @@ package struct DataDirectory: Sendable {
 
     /// The path of the file that reserves disk space; the server deletes it when the disk is full.
     package static func reservePath(in directory: String) -> String { directory + "/reserve" }
+
+    package var startReserve: StartReserve { StartReserve(in: path, on: fileSystem) }
 
     /// Locks a data directory against other servers, and creates the directory if needed.
     ///

@@ -43,18 +43,11 @@ struct LineFile {
 
     /// Replaces the file, durably.
     ///
-    /// A server must be able to start on a full disk, so this deletes the reserve file if it needs
-    /// the space.
+    /// A server must be able to start on a full disk, so this releases reserved space if it needs
+    /// it.
     func write(_ lines: [String]) throws(FileError) {
         let bytes = Array((lines.joined(separator: "\n") + "\n").utf8)
-        do throws(FileError) {
-            try replace(by: bytes)
-        } catch {
-            let reserve = DataDirectory.reservePath(in: directory)
-            guard error.reason == .noSpace, try fileSystem.status(of: reserve) != nil else {
-                throw error
-            }
-            try fileSystem.remove(reserve)
+        try StartReserve(in: directory, on: fileSystem).makingRoom { () throws(FileError) in
             try replace(by: bytes)
         }
     }

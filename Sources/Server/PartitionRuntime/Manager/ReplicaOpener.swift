@@ -30,7 +30,7 @@ struct ReplicaOpener: Sendable {
             }
         }
         for (opening, result) in zip(free, openLogs(free, areNew: areNew)) {
-            switch result {
+            switch areNew ? result : openInReserve(opening, after: result) {
             case .success(let handover): opening.partition.shard.adopt(handover)
             case .failure(let fault): openLater(opening, after: fault)
             }
@@ -42,7 +42,23 @@ struct ReplicaOpener: Sendable {
         guard partition.shard.awaitRelease(of: spec.group) else {
             throw Fault(.overloaded, "the previous log of \(partition.name) is still open")
         }
-        partition.shard.adopt(try openLog((partition, spec)).get())
+        let handover = try disk.directory.startReserve.makingRoom { () throws(Fault) in
+            try openLog((partition, spec)).get()
+        }
+        partition.shard.adopt(handover)
+    }
+
+    /// Opens a log again if its recovery has lacked space, as for a copy of its last segment.
+    private func openInReserve(
+        _ opening: Opening, after result: Result<LogThread.Handover, Fault>
+    ) -> Result<LogThread.Handover, Fault> {
+        guard case .failure(let fault) = result, fault.isOutOfSpace else { return result }
+        let reserve = disk.directory.startReserve
+        return Result { () throws(Fault) in
+            try reserve.makingRoom(keeping: StartReserve.essentialSize) { () throws(Fault) in
+                try openLog(opening).get()
+            }
+        }
     }
 
     private func openLogs(_ openings: [Opening], areNew: Bool) -> [Result<

@@ -48,7 +48,7 @@ struct WALRunner {
         } catch  where error.code == .diskFull {
             // This gives up the reserve.
             disk.noteFull()
-            found = try recover()
+            found = try disk.directory.startReserve.makingRoom(for: recover)
         }
         if found.recordCount > 0 { disk.observe(.walReplayed(recordCount: found.recordCount)) }
         guard size > 0 else { return nil }
