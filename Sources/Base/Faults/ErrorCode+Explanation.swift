@@ -189,7 +189,7 @@ extension ErrorCode {
             (
                 "The disk is too full to accept records.",
                 "Free space fell below disk.critical, or a write failed for lack of space.",
-                "Free disk space or shorten retention; writes resume automatically. Reads are not affected."
+                "Free disk space, delete records or topics, or shorten retention; writes resume automatically. Reads continue, and so do groups while half of disk.reserve is free."
             )
         case .storageFailed:
             (

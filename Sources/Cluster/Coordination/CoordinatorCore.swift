@@ -77,7 +77,7 @@ package enum CoreEffect<Response: Sendable, Observation: Sendable>: Sendable {
     case answer(RequestID, Response)
     /// Make at least one fact durable: all of them or none.
     case append([Fact], AppendToken)
-    /// Append facts that end a transaction, which may use the reserve of a full disk.
+    /// Append facts that end a transaction, which may use all space that is left on a full disk.
     case appendDecision([Fact], AppendToken)
     case task(CoordinatorTask)
     case observe(Observation)

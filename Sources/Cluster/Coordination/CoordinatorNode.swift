@@ -4,6 +4,7 @@ package import Faults
 package import GroupCore
 package import Participation
 package import Records
+internal import Replication
 
 /// A coordinator for one term of its log: loads a core, serves with it, and stores its facts.
 ///
@@ -27,6 +28,8 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
         /// The server's topics, after the replay and after each change; never older than the last.
         case topics(GroupTopics, isConfirmed: Bool)
         case taskEnded(CoordinatorTask.Result)
+        /// Whether the server's disk is full; may be repeated.
+        case diskState(isFull: Bool)
         /// Time has passed.
         case tick
         /// Refuse new requests, complete the pending appends, and end.
@@ -156,6 +159,7 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
             pass(.topics(topics, isConfirmed: isConfirmed), at: time, into: &effects)
         case .taskEnded(let result):
             if isActive, !isStopping { pass(.taskEnded(result), at: time, into: &effects) }
+        case .diskState(let isFull): log.noteDisk(isFull: isFull)
         case .tick:
             if let nextDeadline, nextDeadline <= time.milliseconds {
                 pass(.tick, at: time, into: &effects)
@@ -206,9 +210,10 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
             switch effect {
             case .answer(let id, let response):
                 if waiting.remove(id) != nil { effects.append(.answer(id, response)) }
-            case .append(let facts, let token): log.append(facts, token: token, at: time.wallTime)
+            case .append(let facts, let token):
+                log.append(facts, token: token, at: time.wallTime, claim: .groupFacts)
             case .appendDecision(let facts, let token):
-                log.append(facts, token: token, at: time.wallTime, usesReserve: true)
+                log.append(facts, token: token, at: time.wallTime, claim: .essential)
             case .task(let task): effects.append(.task(task))
             case .observe(let observation): effects.append(.observe(observation))
             }

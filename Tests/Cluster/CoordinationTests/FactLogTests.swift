@@ -4,6 +4,7 @@ import Bytes
 import Faults
 import GroupCore
 import Records
+import Replication
 import Testing
 
 @testable import Coordination
@@ -68,6 +69,30 @@ struct FactLogTests {
         #expect(owner.snapshotFailureCount == 1)
         #expect(owner.responses == Array(repeating: true, count: 21))
         #expect(owner.replayed.count == 21)
+    }
+
+    @Test("writes a snapshot early on a full disk, even if no fact comes")
+    func fullDisk() throws {
+        var owner = Owner(DictionaryCore())
+        for _ in 0..<30 { owner.request(.set("key", String(repeating: "x", count: 10_000))) }
+        try owner.settle()
+        owner.send(.diskState(isFull: false))
+        #expect(owner.inFlight.isEmpty)
+        owner.send(.diskState(isFull: true))
+        try owner.settle()
+        #expect(owner.log.records.count == 1)
+        #expect(owner.replayed == owner.node.core.durable)
+    }
+
+    @Test("claims space for the whole rest of a snapshot with each of its parts")
+    func snapshotClaims() throws {
+        let owner = try ownerInLargeSnapshot()
+        let partSize = owner.inFlight[0].batch.count
+        let counts = owner.inFlight.map { part -> Int? in
+            guard case .groupSnapshot(let remainingSize) = part.id.claim else { return nil }
+            return (remainingSize + partSize / 2) / partSize
+        }
+        #expect(counts == (5...20).reversed().map { Optional($0) })
     }
 
     @Test("deletes all records when no fact holds, and goes on behind them")

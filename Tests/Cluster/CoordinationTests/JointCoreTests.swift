@@ -5,6 +5,7 @@ import Faults
 import GroupCore
 import Participation
 import Records
+import Replication
 import Testing
 import TransactionCore
 
@@ -99,12 +100,12 @@ struct JointCoreTests {
         #expect(Owner(log: next.log).offsets == [5, 20])
     }
 
-    @Test("get the outcomes of their own appends, of which only ends use the disk's reserve")
+    @Test("get the outcomes of their own appends, of which only ends may use all of a full disk")
     func appends() throws {
         var owner = try begun()
         owner.request(commit(1, to: "h", isTransactional: false))
         let end = owner.request(.transaction(.endEpoch(id, producer, .commit)))
-        #expect(owner.inFlight.map(\.id.usesReserve) == [false, true])
+        #expect(owner.inFlight.map(\.id.claim) == [.groupFacts, .essential])
         owner.refuse(with: .diskFull)
         try owner.commit()
         #expect(owner.reply(to: end)?.error == nil && owner.offsets == [])
@@ -112,7 +113,7 @@ struct JointCoreTests {
             throw Fault(.unexpectedAnswer, "no call")
         }
         let deposed = owner.request(.transaction(.call(calls[0])))
-        #expect(owner.inFlight.map(\.id.usesReserve) == [true])
+        #expect(owner.inFlight.map(\.id.claim) == [.essential])
         owner.refuse(with: .diskFull)
         #expect(owner.reply(to: deposed) == .refused(.unavailable))
     }

@@ -157,7 +157,8 @@ extension ClusterSurvey {
                 ClusterProblem(
                     .diskFull,
                     "the disk of \(name(server)) is full and writes are rejected: \(free)",
-                    remedy: "Free disk space, or lower disk.critical and shorten topic retention. "
+                    remedy:
+                        "Free disk space, delete records or topics, or shorten topic retention. "
                         + "Writes then resume automatically.",
                     servers: [server]))
         }

@@ -138,7 +138,8 @@ final class MetadataLog {
     /// Appends records in one batch; once they are applied, passes the offset after the batch to
     /// `completion`.
     func append(
-        _ records: [(key: [UInt8]?, value: [UInt8])], then completion: @escaping Completion<Offset>
+        _ records: [(key: [UInt8]?, value: [UInt8])], claim: ReserveClaim,
+        then completion: @escaping Completion<Offset>
     ) {
         var builder = BatchBuilder()
         for record in records {
@@ -148,7 +149,8 @@ final class MetadataLog {
         let term = leadership?.term
         pendingAppendCount += 1
         Steps { [context] next in
-            context.askMetadataReplica({ .append(batch, inTerm: term, $0) }, then: next)
+            context.askMetadataReplica(
+                { .append(batch, inTerm: term, claim: claim, $0) }, then: next)
         }
         .then(finishAppend)
         .run { [self] result in
@@ -195,6 +197,6 @@ final class MetadataLog {
             return replay.postponeSnapshot()
         }
         // After a failure, the next tick tries again.
-        append([(snapshot.key, snapshot.value)]) { _ in }
+        append([(snapshot.key, snapshot.value)], claim: .ordinary) { _ in }
     }
 }

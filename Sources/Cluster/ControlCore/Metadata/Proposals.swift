@@ -344,7 +344,9 @@ package final class Proposals {
         let records: [(key: [UInt8]?, value: [UInt8])] =
             removals.map { (nil, $0.encoded) }
             + changes.map { ($0.request.bytes, $0.event.encoded) }
-        Steps { [metadata] next in metadata.append(records, then: next) }
+        let usesReserve = changes.allSatisfy { $0.event.mayUseReserve(in: context.state) }
+        let claim: ReserveClaim = usesReserve ? .essential : .ordinary
+        Steps { [metadata] next in metadata.append(records, claim: claim, then: next) }
             .map { [context] end throws(Fault) in
                 let outcomes = changes.map(\.request).compactMap(context.state.outcome)
                 guard outcomes.count == changes.count else {

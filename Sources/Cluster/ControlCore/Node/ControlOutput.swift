@@ -6,6 +6,7 @@ package import Completions
 package import Faults
 package import HostCore
 package import Records
+package import Replication
 
 /// An action that a ``ControlNode`` asks its runtime to perform; the order of actions matters.
 package enum ControlOutput {
@@ -52,7 +53,7 @@ package enum MetadataCommand {
     /// ``ControlInput/metadataResponse(_:_:)``.
     ///
     /// - Parameter term: The only term in which the batch may be appended; `nil` for any term.
-    case append(BatchBuffer, inTerm: Term?, CorrelationID)
+    case append(BatchBuffer, inTerm: Term?, claim: ReserveClaim, CorrelationID)
     /// Confirm that the replica is still the leader, and return the high watermark as
     /// ``ControlInput/metadataResponse(_:_:)``.
     case confirm(CorrelationID)

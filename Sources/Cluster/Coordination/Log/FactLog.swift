@@ -4,12 +4,13 @@ internal import DequeModule
 package import Faults
 internal import GroupCore
 package import Records
+package import Replication
 
 /// Identifies a batch that a ``CoordinatorNode`` has asked its owner to append.
 package struct BatchID: Sendable, Hashable {
     var number: UInt64
-    /// Whether the batch is to be appended even if the disk has only its reserve left.
-    package var usesReserve = false
+    /// The batch's right to the space that is left on a full disk.
+    package var claim: ReserveClaim
 }
 
 /// The offsets of an appended batch, once it is committed, or the reason why it may not be.
@@ -52,6 +53,8 @@ struct FactLog: Sendable {
     private struct Snapshot {
         var unsent: Deque<BatchBuffer>
         var size: Int
+        /// The bytes of the parts that were sent.
+        var sentSize = 0
         /// Parts that were appended and are not durable yet.
         var underWay: [BatchID] = []
         /// The new log start: the first offset of the snapshot.
@@ -61,30 +64,32 @@ struct FactLog: Sendable {
 
     /// Limit of snapshot parts in flight.
     static let partsUnderWayMax = 16
+    /// Least growth in bytes before a snapshot is written on a full disk.
+    static let fullDiskSnapshotSizeMin = 256 << 10
 
     private let snapshotSizeMin: Int
     private var outputs: [Output] = []
     private var batchCount: UInt64 = 0
-    private var waiting: Deque<(batch: BatchBuffer, token: AppendToken, usesReserve: Bool)> = []
+    private var waiting: Deque<(batch: BatchBuffer, token: AppendToken, claim: ReserveClaim)> = []
     /// Appends in flight, in order.
     private var underWay: Deque<Sent> = []
     private var snapshot: Snapshot?
     /// The offset after the last record that is known to be durable.
     private var end = Offset.zero
-    /// Bytes since the last snapshot, and their limit before the next one.
+    /// The bytes of the last snapshot, or of the facts that held after the replay.
+    private var snapshotSize = 0
     private var sizeSinceSnapshot = 0
-    private var sizeAllowed: Int
+    private var isDiskFull = false
 
     /// - Parameter snapshotSizeMin: Least growth in bytes before a snapshot is written.
     init(snapshotSizeMin: Int) {
         self.snapshotSizeMin = snapshotSizeMin
-        sizeAllowed = snapshotSizeMin
     }
 
     /// Sets the snapshot limits from the log's size and that of the facts that hold.
     mutating func finishReplay(end: Offset, logSize: Int, factsSize: Int) {
         self.end = end
-        sizeAllowed = max(snapshotSizeMin, 4 * factsSize)
+        snapshotSize = factsSize
         sizeSinceSnapshot = max(0, logSize - factsSize)
     }
 
@@ -101,10 +106,10 @@ struct FactLog: Sendable {
 
     /// Appends facts: all of them or none.
     mutating func append(
-        _ facts: [Fact], token: AppendToken, at time: Timestamp, usesReserve: Bool = false
+        _ facts: [Fact], token: AppendToken, at time: Timestamp, claim: ReserveClaim
     ) {
         precondition(!facts.isEmpty, "a batch has facts")
-        waiting.append((FactBatcher.batch(of: facts, at: time), token, usesReserve))
+        waiting.append((FactBatcher.batch(of: facts, at: time), token, claim))
         pump()
     }
 
@@ -144,28 +149,39 @@ struct FactLog: Sendable {
         while snapshot.map({ $0.underWay.count < Self.partsUnderWayMax }) ?? false,
             let part = snapshot?.unsent.popFirst()
         {
-            let id = send(part)
+            let remainingSize = snapshot.map { $0.size - $0.sentSize } ?? part.count
+            let id = send(part, claim: .groupSnapshot(remainingSize: remainingSize))
+            snapshot?.sentSize += part.count
             snapshot?.underWay.append(id)
         }
         // Hold new appends while parts of a snapshot are unsent, and before a due snapshot, which
         // must cover every earlier append.
         guard snapshot?.unsent.isEmpty ?? true, !isSnapshotDue else { return }
-        while let (batch, token, usesReserve) = waiting.popFirst() {
-            underWay.append(
-                Sent(id: send(batch, usesReserve: usesReserve), token: token, size: batch.count))
+        while let (batch, token, claim) = waiting.popFirst() {
+            underWay.append(Sent(id: send(batch, claim: claim), token: token, size: batch.count))
         }
     }
 
-    private mutating func send(_ batch: BatchBuffer, usesReserve: Bool = false) -> BatchID {
+    private mutating func send(_ batch: BatchBuffer, claim: ReserveClaim) -> BatchID {
         batchCount += 1
-        let id = BatchID(number: batchCount, usesReserve: usesReserve)
+        let id = BatchID(number: batchCount, claim: claim)
         outputs.append(.append(batch, id))
         return id
     }
 
     // MARK: Snapshots
 
-    private var isSnapshotDue: Bool { snapshot == nil && sizeSinceSnapshot > sizeAllowed }
+    /// Notes whether the disk is full; snapshots then come earlier, which keeps the log small.
+    mutating func noteDisk(isFull: Bool) {
+        isDiskFull = isFull
+        pump()
+    }
+
+    private var isSnapshotDue: Bool {
+        let sizeMin =
+            isDiskFull ? min(snapshotSizeMin, Self.fullDiskSnapshotSizeMin) : snapshotSizeMin
+        return snapshot == nil && sizeSinceSnapshot > max(sizeMin, 4 * snapshotSize)
+    }
 
     /// Whether to call ``write(snapshot:at:)`` now: the log has grown enough, and no append is in
     /// flight.
@@ -213,7 +229,7 @@ struct FactLog: Sendable {
     private mutating func finishSnapshot(start: Offset, size: Int) {
         outputs.append(.moveLogStart(start))
         sizeSinceSnapshot = 0
-        sizeAllowed = max(snapshotSizeMin, 4 * size)
+        snapshotSize = size
     }
 
     // MARK: Invariants
@@ -221,9 +237,6 @@ struct FactLog: Sendable {
     /// Checks the invariants that hold once the outputs are taken and any due snapshot has begun.
     func checkInvariants() {
         precondition(outputs.isEmpty, "\(outputs.count) outputs were not taken")
-        precondition(
-            sizeAllowed >= snapshotSizeMin,
-            "a snapshot is due after \(sizeAllowed) bytes, below the minimum of \(snapshotSizeMin)")
         if let first = underWay.first {
             precondition(
                 first.outcome == nil, "the outcome of batch \(first.id.number) was not reported")
@@ -242,6 +255,9 @@ struct FactLog: Sendable {
     }
 
     private func check(_ snapshot: Snapshot) {
+        precondition(
+            snapshot.sentSize <= snapshot.size,
+            "\(snapshot.sentSize) bytes were sent of a snapshot of \(snapshot.size)")
         precondition(
             (1...Self.partsUnderWayMax).contains(snapshot.underWay.count),
             "a snapshot has \(snapshot.underWay.count) parts in flight")

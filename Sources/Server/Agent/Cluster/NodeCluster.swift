@@ -222,9 +222,11 @@ final class NodeCluster: Sendable {
                 return try await change()
             } catch  where error.isPassing || waitsForRoom && error.code == .diskFull {
                 if !isLogged {
-                    logger.warning(
-                        "the cluster has no controller; waiting for more of its servers",
-                        metadata: ["reason": "\(error.message)"])
+                    let message: Logger.Message =
+                        error.code == .diskFull
+                        ? "a full disk keeps the cluster from recording this start; retrying"
+                        : "the cluster has no controller; waiting for more of its servers"
+                    logger.warning(message, metadata: ["reason": "\(error.message)"])
                 }
                 isLogged = true
             }

@@ -187,14 +187,15 @@ enum SettingsTable {
         .size(
             "disk.critical", \.disk.criticalBytes, in: 0...(1 << 60),
             about: """
-                Free disk space below which writes are rejected; reads continue. Writes resume \
-                automatically when space is available.
+                Free disk space below which new records are rejected; reads, groups and deletions \
+                continue. Writes resume automatically when space is available.
                 """),
         .size(
             "disk.reserve", \.disk.reserveBytes, in: 0...(1 << 40),
             about: """
                 Disk space that is preallocated, and released when the disk is full so that logs \
-                can still be closed and retention can run.
+                can still be closed and retention can run. Groups must leave half of it free. As \
+                much again, at most 4MiB, is kept for starts on a disk without a free byte.
                 """),
         .size(
             "disk.scrub", \.disk.scrubBytes, in: 0...(1 << 40),

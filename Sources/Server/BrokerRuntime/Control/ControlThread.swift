@@ -155,8 +155,8 @@ final class ControlThread: @unchecked Sendable {
     private func perform(_ command: MetadataCommand) {
         let log = parts.metadata
         switch command {
-        case .append(let batch, let term, let ticket):
-            log.append(batch, inTerm: term) { [queue] result in
+        case .append(let batch, let term, let claim, let ticket):
+            log.append(batch, inTerm: term, claim: claim) { [queue] result in
                 let end = result.map { $0.baseOffset.advanced(by: $0.recordCount) }
                 queue.push(.input(.metadataResponse(ticket, end)))
             }

@@ -73,10 +73,10 @@ struct GroupStorage: Sendable {
     /// In a later term the partition may have facts that the coordinator does not know, so its
     /// batches are refused then.
     func append(
-        _ batch: BatchBuffer, to log: Partition, usesReserve: Bool,
+        _ batch: BatchBuffer, to log: Partition, claim: ReserveClaim,
         completion: @escaping @Sendable (AppendResult) -> Void
     ) {
-        log.append(batch, inTerm: location.term, usesReserve: usesReserve) { result in
+        log.append(batch, inTerm: location.term, claim: claim) { result in
             completion(
                 result.map {
                     $0.baseOffset..<Offset($0.baseOffset.rawValue + Int64($0.recordCount))

@@ -54,6 +54,7 @@ struct GroupThread {
             for command in coordinator.queue.takeAll(waiting: waitMilliseconds()) {
                 carryOut(command)
             }
+            receive(.diskState(isFull: coordinator.storage.replicas.disk.state.isCritical))
             node.endTurn(at: now, into: &effects)
             performEffects()
         }
@@ -183,7 +184,7 @@ struct GroupThread {
             if unsent.isEmpty { coordinator.storage.create { queue.push(.created($0)) } }
             return unsent.append((batch, id))
         }
-        coordinator.storage.append(batch, to: log, usesReserve: id.usesReserve) {
+        coordinator.storage.append(batch, to: log, claim: id.claim) {
             queue.push(.input(.appended(id, $0)))
         }
     }

@@ -5,6 +5,7 @@ internal import Disk
 package import Faults
 package import HostCore
 package import Meters
+internal import Replication
 internal import Synchronization
 package import Threading
 package import Traces
@@ -107,18 +108,27 @@ package final class DiskContext: Sendable {
     // MARK: Refusals
 
     private struct Refusals {
-        var full: Fault?
+        /// `nil` unless the disk is full.
+        var budget: ReserveBudget?
         var lost: Fault?
     }
 
-    /// The fault for all appends, if they are refused.
-    package var refusal: Fault? { refusals.withLock { $0.lost ?? $0.full } }
+    /// The fault for ordinary appends, if they are refused.
+    package var refusal: Fault? { refusals.withLock { $0.lost ?? $0.budget?.refusal } }
+
+    /// Admits a batch of `size` bytes, or returns the fault that refuses it.
+    func takeSpace(_ size: Int, for claim: ReserveClaim) -> Fault? {
+        refusals.withLock { refusals in
+            if let lost = refusals.lost { return lost }
+            return refusals.budget?.take(size, for: claim)
+        }
+    }
 
     /// The fault for all calls until a restart, if the data directory was lost.
     package var loss: Fault? { refusals.withLock { $0.lost } }
 
-    /// Refuses appends while the disk is full; `nil` accepts them again.
-    func setRefusal(_ fault: Fault?) { refusals.withLock { $0.full = fault } }
+    /// Limits appends while the disk is full; `nil` accepts all of them again.
+    func setBudget(_ budget: ReserveBudget?) { refusals.withLock { $0.budget = budget } }
 
     /// Whether the cluster has told this server to stop: it sends and acknowledges nothing any more.
     package var isRetired: Bool { hasRetired.load(ordering: .sequentiallyConsistent) }

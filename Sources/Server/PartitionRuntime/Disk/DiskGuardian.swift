@@ -10,14 +10,15 @@ internal import Synchronization
 public enum DiskState: Sendable, Equatable {
     case ok
     case low(free: UInt64)
-    /// Appends fail with ``Faults/ErrorCode/diskFull``; reads continue.
+    /// Appends fail with ``Faults/ErrorCode/diskFull``; reads and deletions continue, and so do
+    /// groups within their part of the reserve.
     case critical(free: UInt64)
 }
 
 /// Watches the free disk space and refuses appends before it runs out.
 ///
 /// A reserve file is deleted when space runs out, so that the files that keep the node consistent
-/// can still grow. It is written again once there is space.
+/// can still grow. It is written again once there is space, and so is the ``HostCore/StartReserve``.
 struct DiskGuardian {
     let fileSystem: any FileSystem
     let directory: String
@@ -28,6 +29,8 @@ struct DiskGuardian {
     let state: SharedDiskState
     private var reserveIsHeld = false
     private var hasReportedReserve = false
+    /// Whether the start reserve may have shrunk since it was written last.
+    private var isStartReserveDue = true
     private var trial = RoomTrial()
     private var isAbandoned = false
 
@@ -70,6 +73,7 @@ struct DiskGuardian {
             trial.succeed(at: now)
         }
         holdReserve(disk: disk)
+        holdStartReserve(free: free, disk: disk)
         enter(free < lowBytes ? .low(free: free) : .ok, disk: disk)
     }
 
@@ -98,13 +102,16 @@ struct DiskGuardian {
         switch new {
         case .critical(let free):
             let fault = refusal(free: free)
-            disk.setRefusal(fault)
+            // If a write has failed despite many free bytes, only the reserve is known to be usable.
+            let usable = free < resumeBytes ? free : reserveBytes
+            disk.setBudget(
+                ReserveBudget(freeBytes: usable, reserveBytes: reserveBytes, refusal: fault))
             if !old.isCritical { disk.observe(.diskFull(free: free, fault)) }
         case .low(let free):
-            disk.setRefusal(nil)
+            disk.setBudget(nil)
             if old == .ok || old.isCritical { disk.observe(.diskLow(free: free)) }
         case .ok:
-            disk.setRefusal(nil)
+            disk.setBudget(nil)
             if old != .ok { disk.observe(.diskHasRoom) }
         }
     }
@@ -115,14 +122,16 @@ struct DiskGuardian {
                 .diskFull,
                 "the disk of \(directory) has \(free) bytes free, but writes require "
                     + "\(resumeBytes) (disk.critical and disk.reserve)",
-                hint: "Free disk space, shorten retention, or lower disk.critical. Reads are not "
-                    + "affected.")
+                hint: "Free disk space, delete records or topics, shorten retention, or lower "
+                    + "disk.critical. Reads continue, and so do groups while half of disk.reserve "
+                    + "is free.")
         }
         return Fault(
             .diskFull,
             "a write to \(directory) failed for lack of space, although \(free) bytes are free",
             hint: "Check for a disk quota, or a file system that is out of inodes (df -i) or "
-                + "metadata space. Writes resume automatically; reads are not affected.")
+                + "metadata space. Writes resume automatically. Reads continue, and so do groups "
+                + "until they have used half of disk.reserve or their own writes fail.")
     }
 
     // MARK: The reserve
@@ -180,6 +189,21 @@ struct DiskGuardian {
         }
     }
 
+    /// Writes the start reserve if it is incomplete and the disk does not become full by it.
+    private mutating func holdStartReserve(free: UInt64, disk: DiskContext) {
+        let size = StartReserve.size(forReserveOf: reserveBytes)
+        guard isStartReserveDue, reserveIsHeld, free >= resumeBytes + size else { return }
+        isStartReserveDue = false
+        let path = StartReserve(in: directory, on: fileSystem).path
+        do throws(FileError) {
+            let status = try fileSystem.status(of: path)
+            guard (status?.size ?? 0) < size else { return }
+            try fill(fileSystem.open(path, status == nil ? .create : .readWrite), bytes: size)
+        } catch {
+            disk.observe(.reserveNotHeld(error))
+        }
+    }
+
     /// Whether a reserve file repeats a single byte, as files of earlier versions do.
     private func isEven(_ file: any File) throws(FileError) -> Bool {
         Set(try file.bytes(at: 0, count: 64)).count <= 1
@@ -187,6 +211,7 @@ struct DiskGuardian {
 
     private mutating func releaseReserve(disk: DiskContext) {
         reserveIsHeld = false
+        isStartReserveDue = true
         do throws(FileError) {
             if try fileSystem.status(of: reservePath) != nil {
                 try fileSystem.remove(reservePath)

@@ -5,6 +5,7 @@ package import Faults
 internal import HostCore
 package import Participation
 public import Records
+internal import Replication
 internal import Synchronization
 internal import Threading
 
@@ -20,7 +21,7 @@ extension Partition {
     ) {
         append(
             outcome.marker(of: transaction.producer, at: disk.clock.now), inTerm: nil,
-            as: .marker(transaction), usesReserve: true
+            as: .marker(transaction), claim: .essential
         ) { result in
             // The coordinator calls again, whatever the fault is.
             guard case .success(let appended) = result else { return reply(.refused(.unavailable)) }

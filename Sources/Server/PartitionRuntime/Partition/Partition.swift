@@ -265,19 +265,17 @@ public final class Partition: Sendable {
     ///
     /// - Parameters:
     ///   - part: The part that the batch plays in a transaction.
-    ///   - usesReserve: Whether the batch ends a transaction, so that neither a full disk nor a full
-    ///     queue refuses it.
+    ///   - claim: The batch's right to the space on a full disk. A full queue does not refuse an
+    ///     essential batch either.
     ///   - pipeline: The stream that the batch came with.
     package func append(
         _ batch: BatchBuffer, inTerm term: Term?, trace: TraceContext? = nil,
-        as part: TransactionPart? = nil, usesReserve: Bool = false,
+        as part: TransactionPart? = nil, claim: ReserveClaim = .ordinary,
         in pipeline: AppendPipeline? = nil,
         completion: @escaping @Sendable (Result<Appended, Fault>) -> Void
     ) {
         let reply = AppendReply(receiver: PendingBatch(completion), pipeline: pipeline)
-        if queue(
-            batch, inTerm: term, trace: trace, as: part, usesReserve: usesReserve, reply: reply)
-        {
+        if queue(batch, inTerm: term, trace: trace, as: part, claim: claim, reply: reply) {
             announce()
         }
     }
@@ -285,7 +283,7 @@ public final class Partition: Sendable {
     /// Validates a batch and adds it to the inbox; returns whether the caller has to tell the log thread.
     func queue(
         _ batch: BatchBuffer, inTerm term: Term?, trace: TraceContext?, as part: TransactionPart?,
-        usesReserve: Bool = false, reply: AppendReply
+        claim: ReserveClaim = .ordinary, reply: AppendReply
     ) -> Bool {
         do throws(Fault) {
             let (accepted, rejection) = try prepare(batch, as: part)
@@ -293,9 +291,7 @@ public final class Partition: Sendable {
             return try inbox.withLock { inbox throws(Fault) -> Bool in
                 // Use the size before compression: callers waited for that much room.
                 let size = rejection == nil ? batch.count : accepted.count
-                let refusal =
-                    usesReserve ? inbox.refusal ?? disk.loss : self.refusal(inbox, size: size)
-                if let refusal { throw refusal }
+                if let refusal = self.refusal(inbox, size: size, claim: claim) { throw refusal }
                 inbox.add(
                     accepted, recordCount: recordCount, inTerm: term, trace: trace, as: part,
                     rejection: rejection, reply: reply)
@@ -461,9 +457,12 @@ public final class Partition: Sendable {
         return inbox.refusal == nil
     }
 
-    private func refusal(_ inbox: borrowing Inbox, size: Int) -> Fault? {
+    private func refusal(_ inbox: borrowing Inbox, size: Int, claim: ReserveClaim = .ordinary)
+        -> Fault?
+    {
         if let refusal = inbox.refusal { return refusal }
-        if let refusal = disk.refusal { return refusal }
+        if let refusal = disk.takeSpace(size, for: claim) { return refusal }
+        if case .essential = claim { return nil }
         // A single batch always fits an empty queue.
         guard inbox.byteCount == 0 || inbox.byteCount + size <= disk.queues.bytesMax else {
             return Fault(

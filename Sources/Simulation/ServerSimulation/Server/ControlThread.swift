@@ -201,9 +201,10 @@ final class ControlThread {
 
     private func perform(_ command: MetadataCommand) {
         switch command {
-        case .append(let batch, let term, let ticket):
-            process.shards.thread(of: .metadata).append(batch, to: .metadata, inTerm: term) {
-                [self] result in
+        case .append(let batch, let term, let claim, let ticket):
+            process.shards.thread(of: .metadata).append(
+                batch, to: .metadata, inTerm: term, claim: claim
+            ) { [self] result in
                 receive(.metadataResponse(ticket, result.map(\.offsets.upperBound)))
             }
         case .confirm(let ticket):

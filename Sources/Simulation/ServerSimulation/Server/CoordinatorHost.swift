@@ -191,6 +191,8 @@ final class CoordinatorHost {
 
     private func pass(_ input: JointNode.Input, to coordinator: CoordinatorTerm) {
         var effects: [JointNode.Effect] = []
+        let isFull = process.machine.isDiskFull
+        coordinator.node.receive(.diskState(isFull: isFull), at: time, into: &effects)
         coordinator.node.receive(input, at: time, into: &effects)
         coordinator.node.endTurn(at: time, into: &effects)
         coordinator.node.checkInvariants()
@@ -208,7 +210,7 @@ final class CoordinatorHost {
             case .append(let batch, let id):
                 process.shards.thread(of: coordinator.group).append(
                     batch, to: coordinator.group, inTerm: coordinator.term,
-                    usesReserve: id.usesReserve
+                    claim: id.claim
                 ) {
                     [self] result in
                     process.after(0) { [self] in

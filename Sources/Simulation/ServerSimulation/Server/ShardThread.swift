@@ -31,6 +31,8 @@ final class ShardThread {
     /// The journal's records for replicas that are not open.
     private var records: [RaftGroupID: HardStateRecord] = [:]
     private var reported: (isFull: Bool?, capacity: ServerCapacity?)
+    /// The space that batches may use; `nil` unless the disk was full at the last look.
+    private var budget: ReserveBudget?
     private var nextLook: Int64 = 0
     private var stalledUntil: Int64 = 0
     /// Whether the operator is about to restart the server.
@@ -41,6 +43,8 @@ final class ShardThread {
     private let (waker, timer): (Alarm, Alarm)
 
     private static let diskFull = Fault(.diskFull, "the disk is full")
+    /// `disk.reserve`, small enough that a full disk admits each claim in some runs.
+    private static let reserveBytes: UInt64 = 2000
 
     /// A thread with the records of its groups in the journal.
     init(_ node: ReplicaNode, records: [HardStateRecord], in process: ServerProcess) {
@@ -157,12 +161,12 @@ final class ShardThread {
 
     func append(
         _ batch: BatchBuffer, to group: RaftGroupID, inTerm term: Term? = nil,
-        as part: TransactionPart? = nil, usesReserve: Bool = false,
+        as part: TransactionPart? = nil, claim: ReserveClaim = .ordinary,
         then completion: @escaping Completion<ReplicaCallers.Appended>
     ) {
         submit { [self] loop in
-            guard reported.isFull != true || usesReserve else {
-                return completion(.failure(Self.diskFull))
+            if let refusal = budget?.take(batch.count, for: claim) {
+                return completion(.failure(refusal))
             }
             guard loop.isRunning, let callers = loop.replica(of: group) else {
                 return completion(.failure(ReplicaCallers.notLeader))
@@ -416,6 +420,7 @@ final class ShardThread {
         let capacity = ServerCapacity(totalBytes: total, freeBytes: isFull ? 0 : total)
         if capacity != reported.capacity { report(.capacity(capacity)) }
         reported = (isFull, capacity)
+        budget = isFull ? measureBudget() : nil
         if process.hasPeers, process.shards.hosts.allSatisfy({ $0.node.awakeCount == 0 }) {
             process.timeline.mark(.allQuiet)
         }
@@ -424,6 +429,13 @@ final class ShardThread {
         process.after(process.random.pick([0, 1000])) { [self] in
             world.crash(process.machine, .kill, downFor: 500)
         }
+    }
+
+    private func measureBudget() -> ReserveBudget {
+        let disk = process.machine.disk
+        return ReserveBudget(
+            freeBytes: disk.faults.capacity - min(disk.faults.capacity, disk.usedSpace),
+            reserveBytes: Self.reserveBytes, refusal: Self.diskFull)
     }
 
     private func scrub(_ host: ReplicaHost) {

@@ -130,8 +130,7 @@ final class TransactionPort {
         }
         process.shards.thread(of: group).append(
             outcome.marker(of: transaction.producer, at: process.time.wall), to: group,
-            as: .marker(transaction),
-            usesReserve: true
+            as: .marker(transaction), claim: .essential
         ) { result in
             guard case .success(let appended) = result else {
                 return finish(.refused(.unavailable))

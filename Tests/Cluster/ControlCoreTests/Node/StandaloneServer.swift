@@ -131,7 +131,7 @@ final class StandaloneServer {
 
     private func perform(_ output: ControlOutput) {
         switch output {
-        case .metadata(.append(let batch, _, let correlationID)):
+        case .metadata(.append(let batch, _, _, let correlationID)):
             inputs.append(.metadataResponse(correlationID, append(batch)))
         case .metadata(.confirm(let correlationID)):
             inputs.append(.metadataResponse(correlationID, .success(log.nextOffset)))

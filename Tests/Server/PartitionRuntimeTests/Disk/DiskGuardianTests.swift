@@ -2,6 +2,7 @@
 
 import Disk
 import Faults
+import Replication
 import SimulatedDisk
 import Synchronization
 import Testing
@@ -91,6 +92,19 @@ struct DiskGuardianTests {
             #expect(events.all == ["full", "has room"])
             let reserve = try disk.status(of: "/data/reserve")
             #expect(reserve?.size == (reserveBytes > 0 ? 100_000 : nil))
+        }
+    }
+
+    @Test("gives groups half of the reserve that it releases, and keeps the start reserve")
+    func sharesReserve() throws {
+        try withGuardian { guardian, context in
+            disk.faults.capacity = disk.usedSpace
+            for _ in 0..<2 { guardian.check(disk: context) }
+            #expect(context.takeSpace(40_000, for: .groupFacts) == nil)
+            #expect(context.takeSpace(40_000, for: .groupFacts)?.code == .diskFull)
+            #expect(context.takeSpace(40_000, for: .essential) == nil)
+            let startReserve = try disk.status(of: "/data/reserve.start")
+            #expect(startReserve?.size == 100_000)
         }
     }
 
