@@ -1,12 +1,24 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Data directories for tests of automatic moves, whose target must keep 20% of its disk free."""
+"""Disks that tests fill, and directories for automatic moves, whose target must keep 20% free."""
 
 import contextlib
+import os
 import pathlib
 import shutil
 import tempfile
 
 import pytest
+
+MIB = 1 << 20
+
+
+def leave_free(volume, size):
+    """Fills a volume with the file `ballast`."""
+    assert volume.is_mount(), "the ballast would fill a file system of the machine"
+    with open(volume / "ballast", "ab") as file, contextlib.suppress(OSError):
+        # The server may take the last bytes meanwhile.
+        while (excess := shutil.disk_usage(volume).free - size) > 0:
+            os.posix_fallocate(file.fileno(), file.seek(0, os.SEEK_END), min(excess, MIB))
 
 
 def has_free_space(path):

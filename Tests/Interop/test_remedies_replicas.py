@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The remedies of `cordwood cluster status` for replicas, disks and racks."""
 
-import contextlib
 import json
 import os
 import shutil
@@ -14,6 +13,7 @@ from confluent_kafka import Producer
 
 from clients import Client, clusters
 from damage import METADATA_LOG, Log, Replica
+from free_space import MIB, leave_free
 from repairs import CLIENT, LARGE, SEGMENT_SIZE, soak_only
 from server import eventually
 from test_disk import make_volume  # noqa: F401
@@ -21,7 +21,6 @@ from test_remedies import SECONDS, restart, site  # noqa: F401
 
 pytestmark = soak_only
 
-MIB = 1 << 20
 # A copy of the topic of `fill` is then behind for about 15 s, in which the status can be seen.
 THROTTLED = {"leader.replication.throttled.rate": "1MiB"}
 
@@ -208,15 +207,6 @@ def test_a_replica_that_contradicts_its_leader_is_moved_away(site):
 # Disks
 
 
-def leave_free(volume, size):
-    """Fills a volume with the file `ballast`."""
-    assert volume.is_mount(), "the ballast would fill a file system of the machine"
-    with open(volume / "ballast", "ab") as file, contextlib.suppress(OSError):
-        # The server may take the last bytes meanwhile.
-        while (excess := shutil.disk_usage(volume).free - size) > 0:
-            os.posix_fallocate(file.fileno(), file.seek(0, os.SEEK_END), min(excess, MIB))
-
-
 def start_on_small_disk(site, make_volume):
     server = site.make({"disk.low": "128MiB", "disk.critical": "64MiB"})
     make_volume(server.directory, "size=256m")
@@ -225,7 +215,7 @@ def start_on_small_disk(site, make_volume):
 
 @pytest.mark.parametrize("free, remedy", [
     (124, "Free disk space, or shorten topic retention."),
-    (60, "lower disk.critical and shorten topic retention"),
+    (60, "delete records or topics, or shorten topic retention"),
 ], ids=["low", "full"])
 def test_a_shorter_retention_makes_room(site, make_volume, free, remedy):
     server = start_on_small_disk(site, make_volume)
@@ -233,10 +223,6 @@ def test_a_shorter_retention_makes_room(site, make_volume, free, remedy):
     produce(server, log, 150)
     leave_free(server.directory, free * MIB)
     site.expect(remedy)
-    if "disk.critical" in remedy:
-        assert server.stop(SECONDS) == 0
-        server.settings["disk.critical"] = "8MiB"
-        server.start(SECONDS)
     changed = site.run("topic", "config", log.topic, "--set", "retention.bytes=1MiB")
     assert changed.returncode == 0, changed.stderr
     site.wait_until_healthy(without=[remedy])
