@@ -95,6 +95,7 @@ struct WALRunner {
     func look() {
         guard let log = node.writeAheadLog else { return }
         log.isShortOfSpace = disk.state != .ok
+        log.isDiskFull = disk.state.isCritical
         // Its paths may lead into another directory by now.
         if disk.loss != nil { log.isClosing = true }
         disk.walStats = log.stats(at: node.now.milliseconds)

@@ -409,6 +409,7 @@ final class ShardThread {
     private func look(at loop: Loop) {
         let (host, isFull) = (loop.host, process.machine.isDiskFull)
         host.node.writeAheadLog?.isShortOfSpace = isFull
+        host.node.writeAheadLog?.isDiskFull = isFull
         host.archiver.evictor.isShortOfSpace = isFull
         if process.machine.isDamaged, process.random.happens(percent: 30) { scrub(host) }
         _ = loop.tick()

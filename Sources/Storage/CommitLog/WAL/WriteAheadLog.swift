@@ -38,6 +38,11 @@ package final class WriteAheadLog {
         get { writer.sequencer.with { $0.files.isShortOfSpace } }
         set { writer.sequencer.with { $0.files.isShortOfSpace = newValue } }
     }
+    /// Whether to create no file, since it would use up the disk's reserve.
+    package var isDiskFull: Bool {
+        get { writer.sequencer.with { $0.files.isDiskFull } }
+        set { writer.sequencer.with { $0.files.isDiskFull = newValue } }
+    }
 
     package let writer: WALWriter
     private let shard: Int

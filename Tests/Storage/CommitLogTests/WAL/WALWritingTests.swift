@@ -42,6 +42,16 @@ struct WALWritingTests {
         #expect(try isDurable(harness) && !harness.folder.exists)
     }
 
+    @Test("make no files on a full disk, and are synced individually")
+    func fullDisk() throws {
+        let harness = try WALHarness()
+        harness.wal.isDiskFull = true
+        for name in WALHarness.names { try harness.open(name) }
+        for number in 0..<10 { try harness.appendToAll(number) }
+        #expect(isDurable(harness))
+        #expect(harness.wal.stats(at: harness.now).fileBytes == 0)
+    }
+
     @Test("do not bring back entries that a truncation has removed")
     func truncation() throws {
         let harness = try WALHarness.busy()

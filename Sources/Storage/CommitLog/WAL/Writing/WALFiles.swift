@@ -42,6 +42,8 @@ struct WALFiles {
     private var nextCheck = Int64.min
     /// Whether to keep at most four files, since the disk is nearly full.
     var isShortOfSpace = false
+    /// Whether to create no file, since it would use up the disk's reserve.
+    var isDiskFull = false
 
     init(_ settings: WALSettings, seed: UInt64) {
         self.settings = settings
@@ -146,7 +148,7 @@ struct WALFiles {
         if let index = free.firstIndex(where: { hasTooMany || isObsolete($0) }) {
             return .delete(number: free.remove(at: index).number)
         }
-        if lacksFile, now >= retryTime, let number = unusedNumber {
+        if lacksFile, !isDiskFull, now >= retryTime, let number = unusedNumber {
             return .fill(number: number, size: settings.fileSize)
         }
         guard needed < nextSequence, now >= nextCheck else { return nil }
