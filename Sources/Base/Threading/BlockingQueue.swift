@@ -66,6 +66,8 @@ package final class BlockingQueue<Element: Sendable>: @unchecked Sendable {
     /// Takes all elements, waiting for the first one if the queue is empty; none after a timeout.
     @inlinable
     package func takeAll(waiting milliseconds: Int) -> Deque<Element> {
+        Pulse.beginWait()
+        defer { Pulse.endWait() }
         pthread_mutex_lock(mutex)
         defer { pthread_mutex_unlock(mutex) }
         if elements.isEmpty, !isClosed, milliseconds > 0 {
@@ -88,6 +90,8 @@ package final class BlockingQueue<Element: Sendable>: @unchecked Sendable {
     /// Waits for one element and takes it; `nil` once the queue is closed and empty.
     @inlinable
     package func takeOne() -> Element? {
+        Pulse.beginWait()
+        defer { Pulse.endWait() }
         pthread_mutex_lock(mutex)
         defer { pthread_mutex_unlock(mutex) }
         waiting += 1

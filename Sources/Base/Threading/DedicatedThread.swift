@@ -37,6 +37,7 @@ package final class DedicatedThread: Sendable {
         guard let argument else { return nil }
         let start = Unmanaged<Start>.fromOpaque(argument).takeRetainedValue()
         start.body()
+        Pulse.end()
         return nil
     }
 
@@ -48,6 +49,8 @@ package final class DedicatedThread: Sendable {
             defer { handle = nil }
             return handle
         }
+        Pulse.beginWait()
+        defer { Pulse.endWait() }
         if let thread { pthread_join(thread, nil) }
     }
 }

@@ -7,10 +7,12 @@ package final class JobPool: Sendable {
     private let queue = BlockingQueue<@Sendable () -> Void>()
     private let threads: [DedicatedThread]
 
-    package init(threadCount: Int) {
+    /// Starts the threads, each of which calls `onStart` first.
+    package init(threadCount: Int, onStart: @escaping @Sendable () -> Void = {}) {
         let queue = queue
         threads = (0..<threadCount).map { _ in
             DedicatedThread {
+                onStart()
                 while let job = queue.takeOne() { job() }
             }
         }

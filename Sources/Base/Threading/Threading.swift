@@ -7,3 +7,5 @@
 // A `DedicatedThread` owns state and takes its commands from a `BlockingQueue`. A `JobPool` runs
 // independent jobs on a few such threads. A `Waiter` suspends a task until a thread has its result.
 // A `NodeThread` combines them to run a pure node in turns.
+//
+// Each of a server's `WatchedThreads` has a `Pulse`, from whose readings the `HangDetector` finds hangs.
