@@ -159,7 +159,9 @@ extension ClusterSurvey {
     }
 
     private func remedy(forLackOf servers: [UInt32]) -> String {
-        servers.isEmpty
+        let hung = servers.filter { hangs[$0] != nil }
+        guard hung.isEmpty else { return "Fix the hang of \(Self.list(hung)) first." }
+        return servers.isEmpty
             ? "Wait a few seconds for a leader election. If none succeeds, check the server logs."
             : "Start \(Self.list(servers)) again. If the disks are permanently lost: cordwood "
                 + "cluster recover"

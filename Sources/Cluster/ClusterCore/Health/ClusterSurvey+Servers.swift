@@ -7,10 +7,16 @@ extension ClusterSurvey {
     /// A report takes up to a second, so a smaller difference may be one of the survey.
     private static let clockLeadMax: Int64 = 5000
 
+    /// Names hung servers; before the other problems, which they may cause.
+    func judgeHangs(_ health: inout ClusterHealth) {
+        health.problems += numbers.compactMap { hangs[$0]?.problem(of: $0, named: name($0)) }
+    }
+
     func judgeServers(_ health: inout ClusterHealth) {
         for server in numbers {
             guard let report = report(of: server) else {
                 if !isEmptied(server) { health.allowsRestart = false }
+                guard hangs[server] == nil else { continue }
                 // Without a majority, its replicas cannot move to other servers.
                 let isNeeded = health.problems.contains {
                     [.noController, .noLeader].contains($0.kind) && $0.servers.contains(server)

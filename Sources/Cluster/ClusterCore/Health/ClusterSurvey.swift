@@ -26,6 +26,8 @@ public struct ClusterSurvey: Sendable, Equatable {
     public var connected: Set<UInt32>
     /// The servers that have answered in time.
     public var answers: [UInt32: Answer]
+    /// The servers that have named a hang in place of an answer.
+    package var hangs: [UInt32: Hang] = [:]
     /// The members that gossip shows.
     public var members: [ClusterMember]
     /// `cluster.name`.
@@ -48,6 +50,7 @@ public struct ClusterSurvey: Sendable, Equatable {
     public var health: ClusterHealth {
         var health = ClusterHealth()
         judgeLinks(&health)
+        judgeHangs(&health)
         judgeGroups(&health)
         judgeServers(&health)
         judgeModes(&health)

@@ -7,7 +7,7 @@
 package struct Readiness: Sendable {
     /// A reason why a server is not ready, named by the word that probes see.
     package enum Obstacle: String, Sendable, CaseIterable {
-        case removed, stopping, isolated, starting
+        case removed, stopping, hung, isolated, starting
         case catchingUp = "catching-up"
         case full
 
@@ -19,6 +19,7 @@ package struct Readiness: Sendable {
             switch self {
             case .removed: "the server was removed from its cluster"
             case .stopping: "the server is shutting down"
+            case .hung: "the disk or a thread of the server is hung"
             case .isolated: "the server cannot reach a majority of its cluster"
             case .starting: "the server is recovering its logs or waiting for cluster metadata"
             case .catchingUp: "replicas on the server are catching up or are not voters yet"
@@ -35,6 +36,7 @@ package struct Readiness: Sendable {
     /// See ``CatchUp``.
     package var hasCaughtUp = false
     package var isDiskFull = false
+    package var isHung = false
     package var isStopping = false
     package var isRemoved = false
 
@@ -48,6 +50,7 @@ package struct Readiness: Sendable {
             switch obstacle {
             case .removed: isRemoved
             case .stopping: isStopping
+            case .hung: isHung
             case .isolated: acceptsClients && !reachesCluster
             case .starting: !acceptsClients || !isStartRecorded && !isDiskFull
             case .catchingUp: isStartRecorded && !hasCaughtUp && !isDiskFull

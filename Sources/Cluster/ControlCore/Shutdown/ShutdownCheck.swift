@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ClusterCore
+internal import Faults
 internal import HostCore
 internal import Replication
 
@@ -10,7 +11,9 @@ struct ShutdownCheck {
     /// The shutdown phase of each other server that has responded.
     private let phases: [UInt32: ShutdownPhase]
     /// The servers that have sent a status report.
-    private let reportingServers: Set<UInt32>
+    private var reportingServers: Set<UInt32> = []
+    /// The servers that have named a hang in place of a status report.
+    private var hangs: [UInt32: Hang] = [:]
     /// For each Raft group, the leader that has reported the highest term, and that leader's
     /// report.
     private var leaders: [RaftGroupID: (server: UInt32, report: ServerReport.Leadership)] = [:]
@@ -20,19 +23,29 @@ struct ShutdownCheck {
     /// Creates the check from the servers' shutdown phases and status reports.
     ///
     /// A server that has not sent its shutdown phase counts as unavailable.
-    init(_ view: ClusterView, phases: [UInt32: ShutdownPhase], reports: [UInt32: ServerReport]) {
+    init(
+        _ view: ClusterView, phases: [UInt32: ShutdownPhase],
+        reports: [UInt32: Result<ServerReport, Fault>]
+    ) {
         self.view = view
         self.phases = phases
-        reportingServers = Set(reports.keys)
-        for (server, report) in reports.sorted(by: { $0.key < $1.key }) {
-            for led in report.leaderships {
-                let group = RaftGroupID(topic: led.topic, partition: Int(led.partition))
-                if led.term >= leaders[group]?.report.term ?? 0 { leaders[group] = (server, led) }
+        for (server, result) in reports.sorted(by: { $0.key < $1.key }) {
+            switch result {
+            case .success(let report): add(report, of: server)
+            case .failure(let fault): hangs[server] = Hang(refusal: fault)
             }
-            for failure in report.failures {
-                let group = RaftGroupID(topic: failure.topic, partition: Int(failure.partition))
-                failures[group, default: []].insert(server)
-            }
+        }
+    }
+
+    private mutating func add(_ report: ServerReport, of server: UInt32) {
+        reportingServers.insert(server)
+        for led in report.leaderships {
+            let group = RaftGroupID(topic: led.topic, partition: Int(led.partition))
+            if led.term >= leaders[group]?.report.term ?? 0 { leaders[group] = (server, led) }
+        }
+        for failure in report.failures {
+            let group = RaftGroupID(topic: failure.topic, partition: Int(failure.partition))
+            failures[group, default: []].insert(server)
         }
     }
 
@@ -70,6 +83,8 @@ struct ShutdownCheck {
             let followers = leader.report.followers.filter(\.isVoter)
             voters = Set(followers.map(\.server) + [leader.server])
             inSync = Set(followers.filter(\.isInSync).map(\.server) + [leader.server])
+            // The leader of an idle group does not notice that a follower's disk hangs.
+            inSync.subtract(hangs.keys)
         }
         guard voters.contains(view.localServer) else { return nil }
         // If a third voter is planned, wait for it: with three voters, the group keeps its majority
@@ -97,6 +112,7 @@ struct ShutdownCheck {
 
     /// The reason why a Raft group cannot rely on the voter on another server; `nil` if it can.
     private func unavailabilityReason(of server: UInt32, isInSync: Bool) -> String? {
+        if let hang = hangs[server] { return "server \(server) has a hung \(hang.cause.rawValue)" }
         let reason: String? =
             switch phases[server] {
             case nil: isRunning(server) ? "is not responding" : "is down"
@@ -106,7 +122,8 @@ struct ShutdownCheck {
         return reason.map { "server \(server) \($0)" }
     }
 
+    /// Whether a server can be reached and is not hung.
     private func isRunning(_ server: UInt32) -> Bool {
-        view.isConnected(server) || view.isReachableIndirectly(server)
+        (view.isConnected(server) || view.isReachableIndirectly(server)) && hangs[server] == nil
     }
 }

@@ -98,9 +98,9 @@ package final class ShutdownGate {
             // Fetch the status reports after the shutdown phases: an older report could show a
             // server as in sync although it has restarted since.
             let servers = phases.keys.sorted() + [view.localServer]
-            context.gather(StatusReportCall(), from: servers, atMost: Self.responseTimeout) {
+            context.gatherResults(StatusReportCall(), from: servers, atMost: Self.responseTimeout) {
                 [self] answers in
-                let reports = answers.mapValues { $0.report }
+                let reports = answers.mapValues { $0.map(\.report) }
                 handleCheck(
                     ShutdownCheck(context.view, phases: phases, reports: reports), begun: start)
             }

@@ -101,6 +101,21 @@ struct ClusterSurveyTests {
         #expect(health.leaderlessCount == 0 && health.underReplicatedCount == 2)
     }
 
+    @Test("names a hung disk before its consequences, and does not advise to wait or to start it")
+    func hungDisk() {
+        var survey = survey(voters: [3])
+        survey.answers[1]?.report.leaderships.removeAll { $0.topic == Self.topic }
+        survey.answers[3] = nil
+        survey.hangs[3] = Hang(.disk, detail: "for 5 s")
+        let health = survey.health
+        let errors = health.problems.prefix(2)
+        #expect(!kinds(survey).dropFirst().contains(.serverSilent))
+        #expect(errors.map(\.name) == ["disk-hung", "no-leader"])
+        #expect(errors.first?.message == "the disk of server 3 (c) is hung: for 5 s")
+        #expect(errors.last?.remedy == "Fix the hang of server 3 first.")
+        #expect(!health.isHealthy && !health.allowsRestart)
+    }
+
     @Test("tells a stopped server, a dead one and a cut connection apart by gossip")
     func causes() {
         var survey = survey()

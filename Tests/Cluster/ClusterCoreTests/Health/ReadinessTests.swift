@@ -21,6 +21,7 @@ struct ReadinessTests {
         #expect(obstacles { $0.hasCaughtUp = false } == [.catchingUp])
         #expect(
             obstacles { ($0.isStopping, $0.isRemoved) = (true, true) } == [.removed, .stopping])
+        #expect(obstacles { ($0.isHung, $0.hasCaughtUp) = (true, false) } == [.hung, .catchingUp])
         let alone = obstacles { ($0.reachesCluster, $0.isStartRecorded) = (false, false) }
         #expect(alone == [.isolated, .starting])
     }

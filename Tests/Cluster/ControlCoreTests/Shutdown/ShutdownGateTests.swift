@@ -46,6 +46,24 @@ struct ShutdownGateTests {
         #expect(server.pass() == .safe)
     }
 
+    @Test("a shutdown counts a hung server as absent, although its replica is in sync")
+    func hungVoter() throws {
+        let server = try StoppingServer()
+        server.hung = [3]
+        #expect(server.stop() == nil)
+        #expect(server.reasons == ["logs-0 would lose its majority: server 3 has a hung disk"])
+        server.hung = []
+        #expect(server.pass() == .safe)
+    }
+
+    @Test("a hung server shuts down without waiting for a lagging replica")
+    func ownHang() throws {
+        let server = try StoppingServer()
+        server.lagging = [3]
+        server.hung = [1]
+        #expect(server.stop() == .safe)
+    }
+
     @Test("a shutdown waits for a lagging replica even if the other servers run an older release")
     func earlierRelease() throws {
         let server = try StoppingServer()

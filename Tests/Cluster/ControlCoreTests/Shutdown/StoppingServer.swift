@@ -27,6 +27,7 @@ final class StoppingServer {
     var lagging: Set<UInt32> = []
     /// The servers whose replicas of the partition have failed.
     var failed: Set<UInt32> = []
+    var hung: Set<UInt32> = []
     private(set) var outcome: ShutdownGate.Outcome?
     /// The logged reasons for delaying the shutdown.
     private(set) var reasons: [String] = []
@@ -93,6 +94,7 @@ final class StoppingServer {
         guard kind == .report else {
             return phases[server, default: .success(.serving)].map { $0.encoded }
         }
+        if hung.contains(server) { return .failure(Hang(.disk, detail: "for 5 s").refusal) }
         var report = ServerReport(time: 0)
         func lead(_ topic: TopicID, _ voters: [UInt32], lagging: Set<UInt32>) {
             let followers = voters.filter { $0 != server }.map {
