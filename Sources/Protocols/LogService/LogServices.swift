@@ -2,6 +2,7 @@
 
 internal import AccessCore
 public import BrokerRuntime
+internal import ClusterCore
 internal import Faults
 public import GRPCCore
 internal import LogAPI
@@ -66,6 +67,7 @@ public struct LogServices: Sendable {
         let index = DescriptorIndex(
             services: (served + [health]).map(\.fullyQualifiedService) + ReflectionService.names)
         let streams = StreamInterceptor(serviceContext: serviceContext)
+        let hangs = HangInterceptor(broker: guarded)
         return LogServices(
             services: [
                 BookLogService(serviceContext),
@@ -83,6 +85,7 @@ public struct LogServices: Sendable {
                     services: served.map(\.fullyQualifiedService), drain: drain,
                     checkInterval: settings.healthCheckInterval, obstacles: settings.obstacles,
                     isServing: { service in
+                        guard !guarded.hangState.preventsReadiness else { return false }
                         // Without gossip only the member service is down; records are still stored
                         // and served.
                         if service
@@ -102,8 +105,8 @@ public struct LogServices: Sendable {
                 AuthenticationInterceptor(
                     broker: guarded, callers: callers, login: login,
                     isRequired: settings.requiresAuthentication),
-                RequestInterceptor(serviceContext: serviceContext), streams,
-            ], inProcessInterceptors: [InProcessInterceptor(callers: callers), streams],
+                RequestInterceptor(serviceContext: serviceContext), hangs, streams,
+            ], inProcessInterceptors: [InProcessInterceptor(callers: callers), hangs, streams],
             callers: callers)
     }
 }

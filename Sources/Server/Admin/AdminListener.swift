@@ -17,11 +17,14 @@ package struct AdminListener: Sendable {
     let prepare: @Sendable (any Channel) throws -> Void
     /// The reasons why the server is not ready.
     let obstacles: @Sendable () -> [Readiness.Obstacle]
+    /// Whether a restart would help the server.
+    let needsRestart: @Sendable () -> Bool
 
     package init(
         host: String, port: Int, tls: TLSPort?, isOwnName: @escaping @Sendable (String) -> Bool,
         prepare: @escaping @Sendable (any Channel) throws -> Void,
-        obstacles: @escaping @Sendable () -> [Readiness.Obstacle]
+        obstacles: @escaping @Sendable () -> [Readiness.Obstacle],
+        needsRestart: @escaping @Sendable () -> Bool
     ) {
         self.host = host
         self.port = port
@@ -29,5 +32,6 @@ package struct AdminListener: Sendable {
         self.isOwnName = isOwnName
         self.prepare = prepare
         self.obstacles = obstacles
+        self.needsRestart = needsRestart
     }
 }

@@ -16,7 +16,7 @@ enum AdminRouter {
         let router = Router(context: AdminContext.self)
         router.add(middleware: PortGuard(isOwnName: listener.isOwnName))
         router.add(middleware: StartGate())
-        Probes(obstacles: listener.obstacles) { _ in throw StartGate.refusal }.add(to: router)
+        Probes(listener: listener) { _ in throw StartGate.refusal }.add(to: router)
         return router
     }
 
@@ -29,7 +29,7 @@ enum AdminRouter {
             middleware: Identity(
                 hasTLS: listener.tls != nil, broker: parts.broker, login: parts.login)
         )
-        let probes = Probes(obstacles: listener.obstacles) { context in
+        let probes = Probes(listener: listener) { context in
             if parts.requiresAuthentication() { try context.requireAuthentication() }
             try parts.broker.scope(of: context.caller, request: "readyz").require(
                 .describe, on: .cluster)

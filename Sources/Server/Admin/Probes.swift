@@ -8,7 +8,7 @@ internal import NIOCore
 
 /// `/livez` and `/readyz`, for orchestrators and load balancers.
 struct Probes: Sendable {
-    let obstacles: @Sendable () -> [Readiness.Obstacle]
+    let listener: AdminListener
     /// Throws unless the caller may ask for `?verbose`.
     let authorize: @Sendable (AdminContext) throws -> Void
 
@@ -22,15 +22,20 @@ struct Probes: Sendable {
 
     func add(to router: Router<AdminContext>) {
         for method in Self.methods {
-            // The event loops turn, or nobody would answer.
-            router.on("/livez", method: method) { _, _ in Self.response(.ok, "ok") }
+            router.on("/livez", method: method) { _, _ in liveness() }
             router.on("/readyz", method: method) { try readiness($0, $1) }
         }
     }
 
+    /// Any answer shows that the event loops turn.
+    private func liveness() -> Response {
+        listener.needsRestart()
+            ? Self.response(.serviceUnavailable, "hung") : Self.response(.ok, "ok")
+    }
+
     private func readiness(_ request: Request, _ context: AdminContext) throws -> Response {
         let excluded = try Self.excluded(by: request)
-        let found = obstacles().filter { !excluded.contains($0) }
+        let found = listener.obstacles().filter { !excluded.contains($0) }
         var text = found.first?.rawValue ?? "ok"
         if !Self.values(of: "verbose", in: request).isEmpty {
             try authorize(context)

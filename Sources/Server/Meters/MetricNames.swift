@@ -279,6 +279,10 @@ extension MetricDefinition {
         "cordwood_disk_size_bytes", .gauge, "Total size of the data directory's disk.")
     public static let diskState = MetricDefinition(
         "cordwood_disk_state", .gauge, "Disk state: 0 ok, 1 low, 2 full (writes are rejected).")
+    package static let hung = MetricDefinition(
+        "cordwood_hung", .gauge,
+        "1 while the server is hung, by cause: disk or thread. Many other metrics are then absent.",
+        "cause")
     public static let certificateEnd = MetricDefinition(
         "cordwood_certificate_expiry_timestamp_seconds", .gauge,
         "Expiry time of the server's certificate, in seconds since the Unix epoch.")
@@ -356,7 +360,7 @@ extension MetricDefinition {
             remoteRequests, remoteFailedAttempts, remoteBytes,
             mirrorLagOffsets, mirrorLagSeconds, mirrorStoppedPartitions, mirrorImportAge,
             memoryLimit, budgetSize, budgetUsed, budgetWaiters, limitUsage,
-            diskFree, diskSize, diskState,
+            diskFree, diskSize, diskState, hung,
             certificateEnd, buildInfo, droppedSeries, exportedSpans, droppedSpans, residentMemory,
             processorTime, startTime, openFiles, openFilesMax,
         ] + gossip

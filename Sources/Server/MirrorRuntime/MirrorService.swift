@@ -49,7 +49,8 @@ package final class MirrorService: BrokerMirrors {
         let disk = broker.replicas.disk
         readers.withLock { $0 = disk.readers }
         thread.start(clock: disk.clock.monotonic) { [self, settings] in
-            BrokerMirrorHost(self, settings: settings, on: broker)
+            disk.threads.addCurrent(as: .sole("mirror"))
+            return BrokerMirrorHost(self, settings: settings, on: broker)
         }
     }
 

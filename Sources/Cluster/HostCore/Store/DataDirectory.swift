@@ -47,6 +47,9 @@ package struct DataDirectory: Sendable {
 
     package var startReserve: StartReserve { StartReserve(in: path, on: fileSystem) }
 
+    /// The path of the file that the running server locks.
+    package static func lockPath(in directory: String) -> String { directory + "/lock" }
+
     /// Locks a data directory against other servers, and creates the directory if needed.
     ///
     /// The directory stays locked for the lifetime of the returned value.
@@ -58,7 +61,7 @@ package struct DataDirectory: Sendable {
             try fileSystem.createDirectory(path)
             // Without this sync, a power cut could remove the directory with all its synced content.
             if isNew { try fileSystem.syncDirectory(parent(of: path)) }
-            if let lock = try fileSystem.lock(path + "/lock") { return lock }
+            if let lock = try fileSystem.lock(lockPath(in: path)) { return lock }
         } catch {
             throw unusable(error)
         }

@@ -16,7 +16,8 @@ final class AdminConnections: Sendable {
     /// For probes while clients use all other connections: a refused probe gets the server killed.
     private let reserve = ConnectionLimits(
         perAddressMax: AdminConnections.reserveCount / 2, totalMax: AdminConnections.reserveCount)
-    private let broker = Mutex((clients: ClientTable(), memory: ServerMemory()))
+    private let broker = Mutex(
+        (clients: ClientTable(), memory: ServerMemory(), hangState: SharedHangState()))
     private let logger: Logger
 
     init(_ limits: ConnectionLimits, logger: Logger) {
@@ -24,17 +25,20 @@ final class AdminConnections: Sendable {
         self.logger = logger
     }
 
-    /// Uses the broker's list of clients and its budgets, once it is open.
-    func follow(_ opened: Broker) { broker.withLock { $0 = (opened.clients, opened.memory) } }
+    /// Uses the broker's list of clients, its budgets and its state, once it is open.
+    func follow(_ opened: Broker) {
+        broker.withLock { $0 = (opened.clients, opened.memory, opened.hangState) }
+    }
 
     /// Adds the handlers to a new connection.
-    func prepare(_ channel: any Channel) throws {
-        let (table, memory) = broker.withLock { $0 }
+    func prepare(_ channel: any Channel, whileHung: HangGuard.NewConnections) throws {
+        let (table, memory, hangState) = broker.withLock { $0 }
         let hasRoom = limits.hasRoom(for: ConnectionLimits.Peer(channel.remoteAddress))
         try channel.pipeline.syncOperations.addHandlers(
             memory.stallWatch(logger), UnsentCount(in: memory.httpBudgets),
             HandshakeFailureLog(remote: channel.remoteAddress, clients: table, logger: logger),
-            ConnectionCount(connections: hasRoom ? limits : reserve, clients: table, logger: logger)
-        )
+            ConnectionCount(
+                connections: hasRoom ? limits : reserve, clients: table, logger: logger),
+            HangGuard(hangState, newConnections: whileHung))
     }
 }

@@ -26,6 +26,9 @@ final class NodeReadiness: Sendable {
     /// The reasons why the node is not ready.
     var obstacles: [Readiness.Obstacle] { current.obstacles }
 
+    /// Whether a restart would help the node.
+    var needsRestart: Bool { sources.withLock { $0 }?.broker.hangState.value.needsRestart ?? false }
+
     /// Follows a node that listens on all its ports.
     func follow(_ parts: NodeParts) {
         let found = Sources(
@@ -44,6 +47,7 @@ final class NodeReadiness: Sendable {
         let broker = sources.broker
         facts.acceptsClients = sources.gate.isOpen
         facts.reachesCluster = broker.reachesCluster
+        facts.isHung = broker.hangState.value.preventsReadiness
         facts.isStopping = broker.isAwaitingStop
         if case .critical = broker.diskState { facts.isDiskFull = true }
         if let membership = sources.membership {

@@ -72,9 +72,10 @@ struct KafkaListeners: Sendable {
                 logger: logger, sharingWith: all.first, on: loops,
                 guardListener: parts.gate.guardListener,
                 prepare: { channel in
-                    try channel.pipeline.syncOperations.addHandler(
+                    try channel.pipeline.syncOperations.addHandlers(
                         ConnectionCount(
-                            connections: connections, clients: broker.clients, logger: logger))
+                            connections: connections, clients: broker.clients, logger: logger),
+                        HangGuard(broker.hangState, newConnections: .close))
                     try tls?.secure(channel)
                 })
         } catch {

@@ -28,7 +28,8 @@ struct LocalServer: Sendable {
             // Its own, so that clients of the ports cannot keep the administrator out.
             connections: ConnectionLimits(
                 perAddressMax: limits.connectionsPerAddress, totalMax: limits.connectionsPerAddress),
-            callers: services.callers, clients: parts.broker.clients, tls: nil, isLocal: true,
+            callers: services.callers, clients: parts.broker.clients,
+            hangState: parts.broker.hangState, tls: nil, isLocal: true,
             logger: parts.logger)
         let server = Node.Server(
             transport: Node.Transport(

@@ -111,7 +111,8 @@ extension Node {
         let tls = parts.tlsPort(for: .grpc)
         let config = TransportSettings.make(
             settings.limits, connections: connections, callers: services.callers,
-            clients: parts.broker.clients, tls: tls, logger: parts.logger)
+            clients: parts.broker.clients, hangState: parts.broker.hangState, tls: tls,
+            logger: parts.logger)
         let (server, serving, port) = try await serve(
             services, config: config, on: parts.addresses.grpc, tls: tls, loops: loops,
             gate: parts.gate)

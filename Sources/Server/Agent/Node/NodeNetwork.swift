@@ -35,19 +35,23 @@ struct NodeNetwork: Sendable {
         self.readiness = readiness
         self.logger = logger
         loops = MultiThreadedEventLoopGroup(numberOfThreads: ThreadCounts(settings).eventLoops)
-        func http(_ address: ListenAddress?, named name: String) -> AdminListener? {
+        func http(
+            _ address: ListenAddress?, named name: String, whileHung: HangGuard.NewConnections
+        ) -> AdminListener? {
             address.map { address in
                 AdminListener(
                     host: address.host, port: address.port,
                     tls: tls.flatMap { settings.tlsPort($0, for: .admin) },
                     isOwnName: { $0 == name.lowercased() || tls?.isForHost($0) == true },
-                    prepare: { try adminConnections.prepare($0) },
-                    obstacles: { readiness.obstacles })
+                    prepare: { try adminConnections.prepare($0, whileHung: whileHung) },
+                    obstacles: { readiness.obstacles }, needsRestart: { readiness.needsRestart })
             }
         }
-        listener = http(preparation.addresses.admin, named: settings.listen.adminAdvertise)
+        listener = http(
+            preparation.addresses.admin, named: settings.listen.adminAdvertise, whileHung: .accept)
         registryListener = http(
-            preparation.addresses.schemas, named: settings.listen.schemasAdvertise)
+            preparation.addresses.schemas, named: settings.listen.schemasAdvertise,
+            whileHung: .close)
         // `NodeAdmin` tries again and reports the error, unless the start fails for a graver one.
         admin = try? await adminServer()
     }

@@ -41,10 +41,12 @@ struct NodePreparation: Sendable {
         tls = try inputs.tls.get()
         collectorHeaders = try inputs.collectorHeaders.get()
         sources = try inputs.sources.get()
-        store = try ServerStore(settings.dataDirectory, on: fileSystem)
+        // Simulated disks are not in the machine's file system, and a probe would shift their faults.
+        let isSimulated = !(fileSystem is PosixFileSystem)
+        store = try ServerStore(
+            settings.dataDirectory, on: isSimulated ? fileSystem : WatchedFileSystem(fileSystem))
         if store.membership != nil { try NodeInputs.checkMember(settings) }
-        // The data directories of simulated disks are not in the machine's file system.
-        if fileSystem is PosixFileSystem {
+        if !isSimulated {
             let socket = LocalSocket(in: settings.dataDirectory)
             localSocket = socket.prepare(logger: logger) ? socket : nil
         }

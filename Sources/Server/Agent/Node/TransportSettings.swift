@@ -18,12 +18,14 @@ enum TransportSettings {
     ///   - connections: Counts the connections.
     ///   - callers: Receives the caller behind each connection.
     ///   - clients: Receives the connections, and why some are refused.
+    ///   - hangState: Closes the connections when the server stands aside.
     ///   - tls: TLS of the port; `nil` for none.
     ///   - isLocal: Whether the clients come over the socket in the data directory.
     ///   - logger: Receives a line for each connection that is refused or closed.
     static func make(
         _ limits: LimitSettings, connections: ConnectionLimits, callers: CallerTable,
-        clients: ClientTable, tls: TLSPort?, isLocal: Bool = false, logger: Logger
+        clients: ClientTable, hangState: SharedHangState = SharedHangState(), tls: TLSPort?,
+        isLocal: Bool = false, logger: Logger
     ) -> Node.Transport.Config {
         typealias Config = HTTP2ServerTransport.Config
         var connection = Config.Connection(
@@ -67,6 +69,7 @@ enum TransportSettings {
                             ControlFrameGuard(),
                             ConnectionCaller(
                                 callers, clients: clients, tls: tls, isLocal: isLocal),
+                            HangGuard(hangState, newConnections: .accept),
                             position: .first)
                     }
                 },

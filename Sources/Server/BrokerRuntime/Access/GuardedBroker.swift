@@ -165,6 +165,9 @@ public struct GuardedBroker: Sendable {
     /// Whether this server reaches the rest of its cluster.
     public var reachesCluster: Bool { broker.reachesCluster }
 
+    /// Whether this server is hung.
+    package var hangState: HangState { broker.hangState.value }
+
     /// Whether this server can reach another one, or could within the last 10 s.
     public func isExpected(_ server: ServerDescription) -> Bool { broker.isExpected(server) }
 

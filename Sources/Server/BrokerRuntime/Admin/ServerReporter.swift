@@ -32,6 +32,7 @@ final class ServerReporter: Sendable {
     private let shares: ShareService
     private let mirrors: (any BrokerMirrors)?
     private let limits: ServerLimits
+    private let hangState: SharedHangState
     /// The server's gossip, and the members that it shows; `nil` where there is none.
     private let gossip: (any ServerGossip)?
     private let members: ServerRegistry?
@@ -44,7 +45,7 @@ final class ServerReporter: Sendable {
     init(
         _ settings: BrokerSettings, queries: PartitionQueries, access: AccessDirectory,
         groups: GroupCoordinator, shares: ShareService, mirrors: (any BrokerMirrors)?,
-        clients: ClientTable, limits: ServerLimits,
+        clients: ClientTable, limits: ServerLimits, hangState: SharedHangState,
         gossip: (any ServerGossip)?,
         members: ServerRegistry?
     ) {
@@ -55,6 +56,7 @@ final class ServerReporter: Sendable {
         self.shares = shares
         self.mirrors = mirrors
         self.limits = limits
+        self.hangState = hangState
         self.gossip = gossip
         self.members = members
         started = queries.view.now()
@@ -68,7 +70,8 @@ final class ServerReporter: Sendable {
     /// Asks the servers of the cluster for their reports; returns within a second.
     func survey() async -> ClusterSurvey {
         let (connected, state) = view.read { ($0.callableServers + [$0.localServer], $0.state) }
-        let (answers, continuation) = AsyncStream<(UInt32, ClusterSurvey.Answer?)>.makeStream()
+        let (answers, continuation) = AsyncStream<(UInt32, Result<ClusterSurvey.Answer, Fault>)>
+            .makeStream()
         for server in connected {
             // Unstructured: a log thread that waits for its disk may answer much later.
             Task { continuation.yield((server, await self.answer(of: server))) }
@@ -84,23 +87,28 @@ final class ServerReporter: Sendable {
             members: members?.directory.members ?? [], clusterName: gossip?.status.cluster ?? "")
         var waiting = Set(connected)
         for await (server, answer) in answers {
-            survey.answers[server] = answer
+            switch answer {
+            case .success(let answer): survey.answers[server] = answer
+            case .failure(let fault): survey.hangs[server] = Hang(refusal: fault)
+            }
             waiting.remove(server)
             if waiting.isEmpty { break }
         }
         return survey
     }
 
-    /// A server's report; `nil` if there is none in time.
-    private func answer(of server: UInt32) async -> ClusterSurvey.Answer? {
+    /// A server's report, or why there is none in time.
+    private func answer(of server: UInt32) async -> Result<ClusterSurvey.Answer, Fault> {
         let asked = disk.clock.machine.now.rawValue
-        // The survey names servers without an answer.
-        guard let report = try? await queries.peers.call(server, StatusReportCall()).report else {
-            return nil
+        let report: ServerReport
+        do throws(Fault) {
+            report = try await queries.peers.call(server, StatusReportCall()).report
+        } catch {
+            return .failure(error)
         }
         // Its clock was read in the middle, as far as is known.
         let middle = asked + (disk.clock.machine.now.rawValue - asked) / 2
-        return ClusterSurvey.Answer(report, clockLead: report.time - middle)
+        return .success(ClusterSurvey.Answer(report, clockLead: report.time - middle))
     }
 
     /// Asks all servers of the cluster for their clients; returns within a second.
@@ -128,7 +136,10 @@ final class ServerReporter: Sendable {
     }
 
     /// This server's report on itself.
+    ///
+    /// - Throws: ``ClusterCore/Hang/refusal`` while the server is hung.
     func report() async throws(Fault) -> ServerReport {
+        if let hang = hangState.value.hang { throw hang.refusal }
         let replicas = try await queries.replicas.request(.listLeaderships)
         // The disk guardian reports a disk that cannot be measured.
         let space = try? await self.space()

@@ -53,6 +53,7 @@ public final class Broker: Sendable {
     package let limits: ServerLimits
     /// The mirrors of a server; `nil` for an embedded broker.
     package let mirrors: (any BrokerMirrors)?
+    package let hangState: SharedHangState
 
     let layout: StoreLayout
     let control: ControlPlane
@@ -75,6 +76,8 @@ public final class Broker: Sendable {
     let stopRequest = Mutex(false)
     let hasAwaitedClocks = Atomic(false)
     private let controlThread: DedicatedThread
+    /// `nil` unless the data directory is on a ``PartitionRuntime/WatchedFileSystem``.
+    private let hangWatch: Task<Void, Never>?
     /// Keeps other servers out of the directory; `nil` once the broker is closed.
     private let store: Mutex<ServerStore?>
 
@@ -144,7 +147,8 @@ public final class Broker: Sendable {
             layout: layout.hasPeers ? .topic : .folder, settings: settings.groups,
             transactions: settings.transactions, snapshotSizeMin: settings.groupSnapshotBytes,
             memory: settings.memory, logger: logger)
-        var hooks = hooks(store, peers.link, view, groups)
+        let hangState = SharedHangState()
+        var hooks = hooks(store, peers.link, view, groups, hangState)
         hooks.judgeSchema = SchemaValidator(control, view, hasPeers: layout.hasPeers).judge
         // The next turn of the control plane tells the other servers.
         hooks.onClockStep = { control.queue.push(.request { _ in }) }
@@ -161,7 +165,8 @@ public final class Broker: Sendable {
                 metadata: try replicas.openInternal(spec, batchSizeMax: 64 << 20),
                 catalog: Catalog(view: view, hasPeers: layout.hasPeers),
                 access: AccessDirectory(settings, usage: ClientUsage(clock: clock), logger: logger),
-                groups: groups, peers: peers, mirrors: mirrors, logger: logger)
+                groups: groups, peers: peers, mirrors: mirrors, hangState: hangState, logger: logger
+            )
             let broker = try Broker(
                 parts, settings, controlSettings, gossip: gossip, members: members)
             mirrors?.start(on: BrokerPort(broker))
@@ -174,11 +179,12 @@ public final class Broker: Sendable {
 
     private static func hooks(
         _ store: ServerStore, _ link: any ClusterLink, _ view: SharedView,
-        _ groups: GroupCoordinator
+        _ groups: GroupCoordinator, _ hangState: SharedHangState
     ) -> ReplicaHooks {
         var hooks = ReplicaHooks()
         hooks.send = { message in
-            link.send(message)
+            // The other servers then elect new leaders, also for idle groups and sound shards.
+            if !hangState.value.isStandingAside { link.send(message) }
             return link.waitingSize(for: UInt32(truncatingIfNeeded: message.to))
         }
         hooks.report = { view.observe($0.map(ViewChange.report)) }
@@ -203,6 +209,7 @@ public final class Broker: Sendable {
         )
         store = Mutex(parts.store)
         mirrors = parts.mirrors
+        hangState = parts.hangState
         usage = access.usage
         clients = ClientTable(clock: disk.clock.machine)
         requests = RequestWatch(disk.meters, disk.traces, logger: logger)
@@ -220,7 +227,7 @@ public final class Broker: Sendable {
         reporter = ServerReporter(
             settings, queries: queries, access: access, groups: groups, shares: shares,
             mirrors: mirrors, clients: clients,
-            limits: limits, gossip: gossip, members: members)
+            limits: limits, hangState: hangState, gossip: gossip, members: members)
         topicAdmin = TopicAdmin(control: control, catalog: catalog)
         accessAdmin = AccessAdmin(
             control: control, access: access, reporter: reporter, logger: logger)
@@ -241,6 +248,9 @@ public final class Broker: Sendable {
         }
         coordinators.start(areMoving: controlSettings.postponesGroupLogMoves, shares: shares)
         controlThread = DedicatedThread { thread.run() }
+        hangWatch =
+            disk.directory.fileSystem is WatchedFileSystem
+            ? HangWatch.start(hangState, disk: disk, reporter: reporter, logger: logger) : nil
         for missing in BatchContent.missingLibraries {
             logger.warning("\(missing)", metadata: ["restart_needed": "false"])
         }
@@ -269,6 +279,8 @@ public final class Broker: Sendable {
     public func close() async {
         guard catalog.close() else { return }
         release()
+        hangWatch?.cancel()
+        await hangWatch?.value
         await mirrors?.stop()
         await shares.stop()
         await groups.stop()

@@ -34,6 +34,7 @@ final class ControlThread: @unchecked Sendable {
         var groups: GroupCoordinator
         var peers: PeerRouter
         var mirrors: (any BrokerMirrors)?
+        var hangState: SharedHangState
         var logger: Logger
     }
 
@@ -63,6 +64,7 @@ final class ControlThread: @unchecked Sendable {
 
     /// Works until ``ControlPlane/Command/stop``.
     func run() {
+        parts.replicas.disk.threads.addCurrent(as: .sole("control"))
         var isStopping = false
         while !isStopping {
             let idle = node.idleMilliseconds - (clock.monotonic() - node.now.milliseconds)

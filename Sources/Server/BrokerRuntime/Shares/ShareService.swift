@@ -35,7 +35,10 @@ final class ShareService: Sendable {
             thread.submit { $0.node.loadOrVerifyState(of: call.key) }
             return NoContent()
         }
-        thread.start(clock: disk.clock.monotonic) { [self] in BrokerShareHost(self) }
+        thread.start(clock: disk.clock.monotonic) { [self] in
+            disk.threads.addCurrent(as: .sole("share"))
+            return BrokerShareHost(self)
+        }
     }
 
     /// Handles a client's request, and responds once, on any thread.

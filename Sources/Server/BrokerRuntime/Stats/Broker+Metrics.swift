@@ -20,6 +20,12 @@ extension Broker {
     public func add(to page: inout MetricPage) async {
         meters.registry.add(to: &page)
         addPartitions(to: &page)
+        let hang = hangState.value.hang
+        for cause in Hang.Cause.allCases {
+            page.add(.hung, hang?.cause == cause ? 1 : 0, [cause.rawValue])
+        }
+        // The other metrics may need the thread that hangs.
+        guard hang == nil else { return }
         await addReplicas(to: &page)
         mirrors?.add(to: &page)
         limits.add(to: &page)

@@ -106,6 +106,7 @@ final class PartitionCoordinator: Sendable {
             }
             guard isWanted else { return false }
             thread = DedicatedThread {
+                self.storage.replicas.disk.threads.addCurrent(as: .sole("group"))
                 var thread = GroupThread(self)
                 thread.run()
                 self.storage.replicas.disk.syncers.submit { self.join() }

@@ -15,8 +15,10 @@ package import Traces
 /// Any thread may call.
 package final class DiskContext: Sendable {
     package let directory: DataDirectory
+    /// The threads of the server that can block, on this disk or on each other.
+    package let threads = WatchedThreads()
     /// The threads for blocking reads.
-    package let readers = JobPool(threadCount: readerCount)
+    package let readers: JobPool
     /// The threads that sync and remove files.
     package let syncers: JobPool
     /// `nil` for a server without a bucket.
@@ -62,7 +64,12 @@ package final class DiskContext: Sendable {
         self.traces = traces
         self.isInPlace = isInPlace
         self.observe = observe
-        syncers = JobPool(threadCount: Self.syncerCount * (settings.shardCount + 1) / 2)
+        readers = JobPool(threadCount: Self.readerCount) { [threads] in
+            threads.addCurrent(as: .pooled("reader"))
+        }
+        syncers = JobPool(threadCount: Self.syncerCount * (settings.shardCount + 1) / 2) {
+            [threads] in threads.addCurrent(as: .pooled("sync"))
+        }
         appendGate = DecompressionGate(settings.memory)
         lookupGate = DecompressionGate(settings.memory)
         remoteLookupGate = DecompressionGate(settings.memory)

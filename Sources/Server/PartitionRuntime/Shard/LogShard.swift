@@ -65,7 +65,8 @@ final class LogShard: Sendable {
     /// Starts the thread, which waits for ``endHold()``.
     func start(_ thread: LogThread) {
         let luggage = Luggage(thread: thread)
-        let started = DedicatedThread { [hold] in
+        let started = DedicatedThread { [hold, threads = disk.threads] in
+            threads.addCurrent(as: .sole("log"))
             var thread = luggage.thread
             if hold.takeOne() == nil { thread.run() } else { thread.close() }
         }

@@ -61,7 +61,7 @@ struct WALRunner {
     /// Starts the work that the node's turn has begun.
     mutating func startWork() {
         for work in node.takeWALWork() {
-            let threads = threads ?? (JobPool(threadCount: 1), JobPool(threadCount: 1))
+            let threads = threads ?? (makeThread(), makeThread())
             self.threads = threads
             let pool: JobPool
             switch work {
@@ -74,6 +74,12 @@ struct WALRunner {
             case .upkeep: pool = threads.keeper
             }
             pool.submit { [queue] in queue.push(.walWorkEnded(work.run())) }
+        }
+    }
+
+    private func makeThread() -> JobPool {
+        JobPool(threadCount: 1) { [threads = disk.threads] in
+            threads.addCurrent(as: .pooled("write-ahead-log"))
         }
     }
 
