@@ -47,6 +47,18 @@ groups:
             disconnected. Restart the servers that `cordwood cluster status` reports as down. If their disks are lost,
             see `cordwood cluster recover`.
 
+      - alert: CordwoodServerHung
+        expr: cordwood_hung == 1
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: Cordwood server {{ $labels.instance }} has a hung {{ $labels.cause }}
+          description: >-
+            The server makes no progress, so do not restart any other server. `cordwood cluster status` names the
+            operation that hangs. For a disk, check the volume and the kernel log; the server resumes when the disk
+            responds. For a thread, keep the server's log for a bug report, and restart the server.
+
       - alert: CordwoodDiskFull
         expr: cordwood_disk_state == 2
         for: 1m

@@ -123,6 +123,26 @@ tests:
                 disconnected. Restart the servers that `cordwood cluster status` reports as down.
                 If their disks are lost, see `cordwood cluster recover`.
 
+  - name: a disk hangs for a moment, then for minutes
+    interval: 1m
+    input_series:
+      - series: cordwood_hung{job="cordwood", instance="one", cause="disk"}
+        values: 0 1 0 0 1+0x4 0+0x3
+      - series: cordwood_hung{job="cordwood", instance="one", cause="thread"}
+        values: 0+0x12
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 1m
+        exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 5m
+        exp_samples:
+          - labels: ALERTS{alertname="CordwoodServerHung", alertstate="firing", severity="critical", job="cordwood", instance="one", cause="disk"}
+            value: 1
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 10m
+        exp_samples: []
+
   - name: a disk is low, then full
     interval: 1m
     input_series:
