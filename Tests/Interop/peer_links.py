@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A proxy in front of each server's peer port, which can cut the link between two servers."""
+"""A proxy in front of each server's peer port, which can cut links or lose large packets."""
 
 import contextlib
 import socket
@@ -10,6 +10,7 @@ from transaction_proxy import hang_up
 
 # A connection begins with the header of a frame and a hello, which has the dialler's number.
 DIALLER = struct.Struct(">9x25xI")
+MTU = 1500
 
 
 class PeerLinks:
@@ -18,6 +19,7 @@ class PeerLinks:
     def __init__(self, servers):
         self.lock = threading.Lock()
         self.cuts = set()  # (dialler, receiver)
+        self.small_mtu = None  # The server whose links lose packets above MTU.
         self.sockets = []  # ((dialler, receiver), socket)
         self.listeners, self.acceptors, self.threads = [], [], []
         for number, server in servers.items():
@@ -61,22 +63,27 @@ class PeerLinks:
                         return
                     self.sockets.append((pair, dialler))
                 receiver.sendall(hello)
-                answers = spawn(copy, receiver, dialler)
-                copy(dialler, receiver)
+                answers = spawn(self._copy, receiver, dialler, pair)
+                self._copy(dialler, receiver, pair)
                 answers.join()
+
+    def _copy(self, source, target, pair):
+        """Copies until either side closes, and then ends both.
+
+        TCP delivers nothing after a packet that never arrives.
+        """
+        is_stuck = False
+        with contextlib.suppress(OSError):
+            target.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while data := source.recv(1 << 16):
+                is_stuck = is_stuck or (self.small_mtu in pair and len(data) > MTU)
+                if not is_stuck:
+                    target.sendall(data)
+        hang_up(source)
+        hang_up(target)
 
 
 def spawn(function, *arguments):
     thread = threading.Thread(target=function, args=arguments, daemon=True)
     thread.start()
     return thread
-
-
-def copy(source, target):
-    """Copies until either side closes, and then ends both."""
-    with contextlib.suppress(OSError):
-        target.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        while data := source.recv(1 << 16):
-            target.sendall(data)
-    hang_up(source)
-    hang_up(target)

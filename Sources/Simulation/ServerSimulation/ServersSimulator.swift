@@ -74,8 +74,6 @@ public enum ServersMark: UInt8, CaseIterable, Sendable {
     case bucketEmptied, writeDropped, lastCopyDestroyed, lossReported, lostRecordsGivenUp
     case restoreRefused, restoreHalted, restoreSkipped, recoveredWithoutBucket
     case identityPutBack
-    case servedWithSlowDisks, servedWithHungDisk, servedWithHungShard, servedWithFullDisk
-    case servedWithCutLink, servedWithSmallMTU
 }
 
 /// The result of a run.

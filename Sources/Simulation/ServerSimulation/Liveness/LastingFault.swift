@@ -62,17 +62,6 @@ enum LastingFault {
         if case .slowDisks(let syncTime, _) = self { syncTime } else { 0 }
     }
 
-    var mark: ServersMark {
-        switch self {
-        case .slowDisks: .servedWithSlowDisks
-        case .hungDisk: .servedWithHungDisk
-        case .hungShard: .servedWithHungShard
-        case .fullDisk: .servedWithFullDisk
-        case .cutLink: .servedWithCutLink
-        case .smallMTU: .servedWithSmallMTU
-        }
-    }
-
     /// The fault in words, for messages.
     var text: String {
         switch self {

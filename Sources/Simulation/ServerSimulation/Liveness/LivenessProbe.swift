@@ -52,7 +52,6 @@ final class LivenessProbe {
         runRound(1)
         timeline.run(until: timeline.now + Self.roundPause)
         runRound(2)
-        timeline.mark(fault.mark)
     }
 
     private func runRound(_ round: Int) {
@@ -83,10 +82,8 @@ final class LivenessProbe {
                 try node.topics.create(
                     name, partitionCount: 1, settings: [], replicas: .auto, then: done)
             } reply: { result in
-                if case .failure(let fault) = result, fault.code != .topicExists {
-                    return reply(nil)
-                }
-                reply(())
+                guard case .failure(let fault) = result else { return reply(true) }
+                reply(fault.code == .topicExists)
             }
         }
     }
@@ -99,10 +96,8 @@ final class LivenessProbe {
         let log = CoordinatorHost.log(of: MemberSession.group, hasPeers: true)
         requests.send("a join", toLeaderOf: log) { process, reply in
             process.groups.handle(.consumerHeartbeat(heartbeat)) { response in
-                guard case .consumerHeartbeat(let answer)? = response, answer.error == nil else {
-                    return reply(nil)
-                }
-                reply(())
+                guard case .consumerHeartbeat(let answer)? = response else { return reply(false) }
+                reply(answer.error == nil)
             }
         }
     }
@@ -115,10 +110,8 @@ final class LivenessProbe {
         let log = CoordinatorHost.log(of: Self.group, hasPeers: true)
         requests.send("an offset commit", toLeaderOf: log) { process, reply in
             process.coordinators.request(request, of: log) { response, _ in
-                guard case .offsetCommit(let answer)? = response, answer.errors == [nil] else {
-                    return reply(nil)
-                }
-                reply(())
+                guard case .offsetCommit(let answer)? = response else { return reply(false) }
+                reply(answer.errors == [nil])
             }
         }
     }
@@ -127,7 +120,7 @@ final class LivenessProbe {
     private func drainShareGroup() {
         let shares = ShareWorkload(in: world)
         requests.send("a share group", toLeaderOf: nil) { _, reply in
-            reply(try? shares.checkDrained())
+            reply((try? shares.checkDrained()) != nil)
         }
         awaitReplies()
         // The sick server may keep the memory of its sessions.
@@ -162,10 +155,10 @@ final class LivenessProbe {
     private func fetch(through end: Offset, at log: RaftGroupID) {
         requests.send("a read_committed fetch", toLeaderOf: log) { process, reply in
             process.shards.thread(of: log).confirmLeadership(of: log) { result in
-                guard case .success = result, let replica = process.shards.replica(of: log),
-                    replica.log.snapshot.lastStableOffset >= end
-                else { return reply(nil) }
-                reply(())
+                guard case .success = result, let replica = process.shards.replica(of: log) else {
+                    return reply(false)
+                }
+                reply(replica.log.snapshot.lastStableOffset >= end)
             }
         }
     }

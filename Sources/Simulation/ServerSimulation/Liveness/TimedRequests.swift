@@ -48,11 +48,22 @@ final class TimedRequests {
     /// - Parameter log: The log whose leader gets the request; `nil` for any healthy server.
     func send<Reply>(
         _ name: String, toLeaderOf log: RaftGroupID?, _ attempt: @escaping Attempt<Reply>,
-        then finish: @escaping (Reply) -> Void = { (_: Reply) in }
+        then finish: @escaping (Reply) -> Void
     ) {
         let limit = Self.promise + Self.syncsMax * fault.syncTime
         openCount += 1
         retry(Request(name, deadline: world.timeline.now + limit), log, attempt, finish)
+    }
+
+    /// Repeats a request without a result until an attempt replies `true`.
+    func send(
+        _ name: String, toLeaderOf log: RaftGroupID?,
+        until attempt: @escaping (ServerProcess, @escaping (Bool) -> Void) -> Void
+    ) {
+        send(name, toLeaderOf: log) { process, reply in
+            attempt(process) { isServed in reply(isServed ? true : nil) }
+        } then: { (_: Bool) in
+        }
     }
 
     private func retry<Reply>(
