@@ -37,6 +37,8 @@ final class RecordLedger {
     private var periods: [TopicID: [Period]] = [:]
     /// The partitions that may have lost acknowledged records.
     private var damaged: Set<RaftGroupID> = []
+    /// By machine, the partitions whose log start has passed records that were not synced there.
+    private var deletedUnsynced: [Int: Set<RaftGroupID>] = [:]
     /// The highest offset before which an operator has asked to delete each partition's records.
     private(set) var trims: [RaftGroupID: Offset] = [:]
     /// The highest durable log start of each partition, and the term in which it was seen first.
@@ -101,6 +103,8 @@ final class RecordLedger {
 
     func notePowerCut(of machine: Int) {
         for group in entries.keys.sorted() { forgive(group) { $0.unsyncedAt == machine } }
+        // The producers' sequence numbers are lost with such records, although nobody misses them.
+        damaged.formUnion(deletedUnsynced.removeValue(forKey: machine) ?? [])
     }
 
     /// Allows the loss of a partition's records from an offset on.
@@ -122,6 +126,9 @@ final class RecordLedger {
     func checkStart(of replica: Replica) {
         let (group, start) = (replica.group, replica.log.logStartOffset)
         for entry in entries[group]?.prefix(while: { $0.offset < start }) ?? [] {
+            if let machine = entry.unsyncedAt {
+                deletedUnsynced[machine, default: []].insert(group)
+            }
             guard entry.offset >= trims[group] ?? .zero else {
                 timeline.mark(.recordsTrimmed)
                 continue
