@@ -87,6 +87,11 @@ package final class WriteAheadLog {
     package func detach(_ log: Log) {
         guard let redo = log.redo.take() else { return }
         logCount -= 1
+        // A later log may get the same address, and would pass for this one.
+        if let index = activeLogs.firstIndex(of: ObjectIdentifier(redo)) {
+            activeLogs.remove(at: index)
+            activeTimes.remove(at: index)
+        }
         redo.dropCopy()
         if log.failure == nil { pins.noteDeparture(of: redo) } else { pins.noteFailure(of: redo) }
     }
