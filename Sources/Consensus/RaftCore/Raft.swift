@@ -139,6 +139,11 @@ public struct Raft: Sendable {
         pinnedIndex = start.pinnedIndex
         mayHaveLostEntries = start.mayHaveLostEntries || start.isRebuilding
         if pinnedIndex > lastIndex, mayAbstain { mayHaveLostEntries = true }
+        // Damage can take the term of the last entry from a log that retention has emptied. Every
+        // candidate would then seem to be up to date.
+        if lastIndex > .zero, entries.lastTerm == .zero, mayAbstain, !isAlone {
+            mayHaveLostEntries = true
+        }
         // The log may have been synced before the journal. This replica cast no vote in a term that
         // only the log knows; save that term before sending any message in it.
         if entries.lastTerm > hardState.term {
