@@ -8,6 +8,8 @@ struct ElectionClock: Sendable {
     var elapsed = 0
     /// The current election timeout.
     var timeout = 0
+    /// The ticks that slow saves have added to the timeout, beyond their own time.
+    var backoff = 0
     /// Consecutive campaigns without success.
     var failedRounds = 0
     /// The voters in the order in which they campaign, after the leader's node was lost.
@@ -30,6 +32,7 @@ extension Raft {
     /// well before the others (Raft 9.3). A reluctant replica waits longer in the first round only.
     mutating func resetClock() {
         clock.elapsed = 0
+        clock.backoff = 0
         clock.refusedForLease = nil
         if !clock.heirs.isEmpty { clock.heirs = [] }
         let base = max(2, settings.electionTicks)
@@ -45,11 +48,13 @@ extension Raft {
 
     /// Lengthens the election timeout for one tick in which a term or a vote waits for the disk.
     ///
-    /// The other voters' disks may be as slow. Each voter may have to finish a running sync before
-    /// it saves its vote, so after its own save this replica waits three times as long for a leader.
-    /// The limit keeps a disk that has hung for long from delaying the next election as long.
+    /// The other voters' disks may be as slow, and each may have to finish a running sync before it
+    /// saves its vote. So the timer stands still during the save, and then runs twice as long in
+    /// addition. The limit keeps a disk that has hung for long from delaying the next election as long.
     mutating func backOffForSlowSave() {
-        let remaining = clock.timeout - clock.elapsed
-        clock.timeout = clock.elapsed + min(remaining + 4, 16 * settings.electionTicks)
+        clock.timeout += 1
+        guard clock.backoff < 12 * settings.electionTicks else { return }
+        clock.backoff += 2
+        clock.timeout += 2
     }
 }

@@ -17,6 +17,9 @@ enum LastingFault {
 
     /// In bytes.
     static let smallMTU = 1500
+    /// The most milliseconds until an idle server notices a hang: the pause of its disk probe, the
+    /// limit for a file operation, and the interval of the watch.
+    private static let hangNoticeTime: Int64 = 2000 + 5000 + 500
     /// Milliseconds that outlast every run.
     private static let forever: Int64 = 1 << 40
 
@@ -37,13 +40,21 @@ enum LastingFault {
         case .slowDisks(let syncTime, let killed):
             for machine in world.machines { machine.lastingDiskTime = syncTime }
             if let killed { world.switchOff(killed) }
-        case .hungDisk(let machine): machine.lastingDiskTime = Self.forever
+        case .hungDisk(let machine):
+            machine.lastingDiskTime = Self.forever
+            Self.standAside(machine, in: world)
         case .hungShard(let machine):
             machine.process?.shards.stall(for: Self.forever, &world.random)
+            Self.standAside(machine, in: world)
         case .fullDisk(let machine): machine.setFreeSpace(0)
         case .cutLink(let one, let other): world.network.cut(one, other)
         case .smallMTU(let machine): machine.hasSmallMTU = true
         }
+    }
+
+    /// Acts as the watch of a real server, which runs outside the simulated threads.
+    private static func standAside(_ machine: Machine, in world: World) {
+        world.timeline.after(hangNoticeTime) { machine.isStandingAside = true }
     }
 
     /// The machine that is no part of the healthy majority, if there is one.

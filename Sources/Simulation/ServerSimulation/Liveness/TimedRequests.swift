@@ -33,9 +33,9 @@ final class TimedRequests {
     private static let retryPause: Int64 = 200
     /// Milliseconds within which a request is served if syncs take no time.
     private static let promise: Int64 = 10_000
-    /// The syncs that a request may wait for: those of an election, of the new leader's first entry
-    /// and of three writes, each behind a running sync.
-    private static let syncsMax: Int64 = 12
+    /// The syncs that a request may wait for, each behind a running sync: four for an election with
+    /// a split vote, one for the new leader's first entry, and three writes.
+    private static let syncsMax: Int64 = 2 * (4 + 1 + 3)
 
     init(in world: World, under fault: LastingFault) {
         self.world = world

@@ -58,7 +58,8 @@ final class PeerPort {
     func end() { (connections, calls) = ([:], []) }
 
     func send(_ message: NodeMessage) {
-        guard let connection = connections[UInt32(message.to)] else { return }
+        guard let connection = connections[UInt32(message.to)], !process.machine.isStandingAside
+        else { return }
         let bytes = message.encoded
         process.timeline.report.digest.mix(UInt64(bytes.count))
         let ends = [process.machine, connection.peer(of: process).machine]

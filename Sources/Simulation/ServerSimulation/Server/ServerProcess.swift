@@ -93,8 +93,8 @@ final class ServerProcess {
 
     /// The time that a sync, or other work of the disk, takes.
     func diskTime() -> Int64 {
-        (machine.lastingDiskTime ?? 0)
-            + random.exponential(mean: world.plan.syncTime * machine.slowness)
+        if let time = machine.lastingDiskTime { return random.time((time - time / 10)...time) }
+        return random.exponential(mean: world.plan.syncTime * machine.slowness)
     }
 
     /// The time that a thread takes to wake.

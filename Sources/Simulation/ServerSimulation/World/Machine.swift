@@ -45,6 +45,8 @@ final class Machine {
     var slowness: Int64 = 1
     /// The milliseconds that each piece of background work takes on a disk that is slow for good.
     var lastingDiskTime: Int64?
+    /// Whether the server has noticed a hang, and sends no messages between replicas.
+    var isStandingAside = false
     /// Whether the machine's links lose messages that are larger than an Ethernet frame.
     var hasSmallMTU = false
     /// The number of log shards at the last start.

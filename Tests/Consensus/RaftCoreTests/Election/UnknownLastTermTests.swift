@@ -27,7 +27,9 @@ struct UnknownLastTermTests {
         let message = Message(from: ids[1], to: ids[0], term: Term(9), body: .voteRequest(request))
         raft.receive(.message(message), into: &effects)
         let grant = Message.Body.voteReply(VoteReply(isPreVote: true, isGranted: true))
-        return effects.contains { if case .send(let sent) = $0 { sent.body == grant } else { false } }
+        return effects.contains {
+            if case .send(let sent) = $0 { sent.body == grant } else { false }
+        }
     }
 
     @Test("votes only for a candidate that has its last entry")
