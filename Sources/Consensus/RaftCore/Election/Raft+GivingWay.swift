@@ -20,12 +20,11 @@ extension Raft {
     }
 
     mutating func measureFollowerLatency() {
-        guard let sample = leadership.followerLatency.sample else { return }
-        if followersHaveMajority(for: sample) {
+        if let sample = leadership.followerLatency.sample, followersHaveMajority(for: sample) {
             leadership.followerLatency.endSample()
-        } else {
-            leadership.followerLatency.tick()
         }
+        guard !followersHaveMajority(for: lastIndex) else { return }
+        leadership.followerLatency.tick(lastIndex: lastIndex)
     }
 
     /// Whether an entry is durable on a majority of the voters without the leader.

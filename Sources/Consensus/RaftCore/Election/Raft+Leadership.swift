@@ -51,9 +51,7 @@ extension Raft {
         }
         verified = leads ? lastIndex : verified
         trimTail()
-        guard leads else { return }
-        leadership.idleTicks = 0
-        leadership.followerLatency.noteAppend(of: lastIndex)
+        if leads { leadership.idleTicks = 0 }
     }
 
     /// Drops the sizes of old entries.
