@@ -13,8 +13,9 @@ import Testing
 /// Compares objects byte for byte, because existing buckets must stay readable.
 @Suite("The formats of archive objects")
 struct ArchiveGoldenTests {
-    /// Compares the encoding with its golden file, and checks that truncated bytes are refused and
-    /// that no flipped bit traps.
+    /// Compares the encoding with its golden file.
+    ///
+    /// Also checks that the decoder rejects truncated bytes, and does not trap on any flipped bit.
     private func check(_ name: String, _ bytes: [UInt8], recode: ([UInt8]) -> [UInt8]?) throws {
         let golden = try GoldenFiles("Golden").text(name, orRewrite: bytes)
         #expect(GoldenFiles.text(bytes) == golden)
@@ -82,7 +83,7 @@ struct ArchiveGoldenTests {
         try check("point", point.encoded) { read($0)?.encoded }
         for var bytes in flips(of: point.encoded) {
             #expect(read(bytes) == nil)
-            // With a matching checksum, the decoder gets to the flipped bit.
+            // Correct the checksum, so that decoding goes on and reaches the flipped bit.
             bytes.removeLast(4)
             bytes.appendBigEndian(CRC32C.checksum(bytes))
             if let other = read(bytes) { #expect(read(other.encoded) == other) }

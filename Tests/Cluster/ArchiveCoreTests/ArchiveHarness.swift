@@ -73,13 +73,14 @@ final class ArchiveHarness {
         if let failure = log.append([builder.finish()], now: Self.now).failure { throw failure }
     }
 
-    /// Commits batches of one record, whose timestamp is its offset.
+    /// Commits `count` batches with one record each; a record's timestamp equals its offset.
     func fill(_ count: Int) throws {
         for _ in 0..<count { try append(times: [log.nextOffset.rawValue]) }
         try settle()
     }
 
-    /// Appends a record of the only transaction, without adding it to the expected records.
+    /// Appends a record to the harness's single transaction, without adding the record to
+    /// `history`.
     func appendInTransaction(sequence: Int32) throws {
         var builder = BatchBuilder()
         builder.append(key: nil, value: [0xab], timestamp: Self.now)
@@ -123,7 +124,7 @@ final class ArchiveHarness {
         try settle()
     }
 
-    /// Commits and syncs all entries, and deletes the files that are due.
+    /// Commits and syncs all entries, and deletes the files that the log no longer needs.
     func settle() throws {
         log.commit(upTo: log.lastIndex)
         try log.sync()
@@ -133,7 +134,7 @@ final class ArchiveHarness {
 
     // MARK: Archiving
 
-    /// Writes the objects of an upload, and returns the state that would commit them.
+    /// Writes the objects of an upload, and returns the new archive state without committing it.
     func put(withTail: Bool = false, seed: UInt64? = nil) throws -> ArchiveState {
         let plan = try #require(log.planUpload(withTail: withTail, now: Self.now))
         return try #require(try run(plan, for: .newEntries, seed: seed))
@@ -194,7 +195,7 @@ final class ArchiveHarness {
     /// The appended records that are not deleted.
     var retained: [Record] { history.map(\.record).filter { $0.offset >= log.logStartOffset } }
 
-    /// The records that a consumer gets; only its first batch may begin before its position.
+    /// Reads the records from `start` to the high watermark, as a consumer would.
     func records(
         from start: Offset? = nil, bytesMax: Int = 500, _ isolation: Isolation = .uncommitted
     ) throws -> [Record] {

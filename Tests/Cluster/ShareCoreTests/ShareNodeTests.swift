@@ -14,7 +14,7 @@ struct ShareNodeTests {
         .deadLetterTopic: "dlq.t", .deadLetterCopies: "true",
     ]
 
-    @Test("acknowledgements succeed only once durable, and concurrent ones share a state write")
+    @Test("acknowledgements succeed only once durable, and concurrent ones are stored together")
     func groupCommit() throws {
         let server = try ShareServer(records: 3)
         for member: UInt64 in 0...2 {

@@ -110,8 +110,8 @@ struct SharePartitionTests {
         check(ShareStateCall(key: key, step: .write(state)), "000167", partition, "02", stored)
         check(ShareStateRequest.Answer(error: nil, state: state), "0000", stored)
         check(ShareStateRequest.Answer(error: .fencedState), "0016")
-        // A state has no term after a reset. Only the coordinator sets the epoch and the leader's
-        // term.
+        // After a reset of the offsets, the state has no term. This case begins with bytes, because
+        // only the coordinator can set `epoch` and `leaderTerm`.
         let reset = """
             0000 0000000000000001 0000000000000002 0000000000000003 0000000000000000 0000000000000009
             0000000000000005 0000000000000006 0000000000000007 0000

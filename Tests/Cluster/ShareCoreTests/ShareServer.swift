@@ -71,7 +71,8 @@ final class ShareServer: ShareHost {
     var holdsLetters = false
     var letterFault: Fault?
     var letterSizeMax = 1 << 20
-    /// The number of completions that the server still runs; a test lowers it to simulate a crash.
+    /// The number of further completions that the server will run; a test lowers it to simulate a
+    /// crash.
     var stepsLeft = Int.max
     private(set) var held: [() -> Void] = []
     private(set) var letters: [Record] = []
@@ -83,7 +84,7 @@ final class ShareServer: ShareHost {
     private var steps: [() -> Void] = []
     private var epochs: [UInt64: Int32] = [:]
 
-    /// Creates a partition leader whose log has one batch of term 1.
+    /// Creates a partition's leader in `term`; its log has one batch, which was written in term 1.
     init(
         records count: Int, term: UInt64 = 1, _ coordinator: TestCoordinator = TestCoordinator(),
         settings: [GroupConfigKey: String] = [:]

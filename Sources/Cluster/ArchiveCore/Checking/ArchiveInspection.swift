@@ -103,8 +103,8 @@ package struct ArchiveInspection: Sendable {
 
     /// Returns the ranges of log entries that no intact object contains, ascending.
     ///
-    /// These entries are in a lost object, or the manifest lists no object for them. Offsets before
-    /// `start` are left out.
+    /// The result covers the `lost` objects, and the `holes`, for which the manifest lists no
+    /// object. Offsets before `start` are left out.
     private func gaps(
         in rows: [Manifest.Row], _ lost: [LostRow], _ holes: [Range<LogPosition>],
         from start: Offset
@@ -164,8 +164,8 @@ package struct ArchiveInspection: Sendable {
             }
             let isRead = admitToVerification(of: row, &inventory) || damagedBlock != nil
             // Always open the oldest object, and keep opening objects until one is intact.
-            // Lifecycle rules and retired KMS keys make the oldest objects unreadable first, and a
-            // bucket listing does not show that.
+            // Lifecycle rules and retired KMS keys make the oldest objects unreadable first, and an
+            // unreadable object looks normal in a bucket listing.
             guard isRead || mustOpenNext || !listing.hasObject(of: row) else { continue }
             mustOpenNext = false
             do throws(BucketError) {

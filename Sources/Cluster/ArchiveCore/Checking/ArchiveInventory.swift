@@ -24,7 +24,9 @@ package struct ArchiveInventory: Sendable {
     ///
     /// This manifest is flat: it has no pages, and lists each segment object directly.
     package internal(set) var manifest = Manifest()
-    /// The reason why the stored manifest has to be replaced, whether or not any records are lost.
+    /// The reason why the manifest in the bucket has to be replaced; `nil` if it can stay.
+    ///
+    /// A defect of the manifest does not imply that any records are lost.
     package internal(set) var manifestDefect: String?
     /// The ranges of retained records that no intact segment object contains, ascending.
     package internal(set) var segmentGaps: [Gap] = []

@@ -13,14 +13,17 @@ internal import Records
 /// the manifest lacks. A ``BucketSweep`` deletes no object of a log while the log's manifest has
 /// holes.
 struct ObjectSalvage {
-    /// The numbers of bytes to read from the end of an object, in turn, until its footer is found.
+    /// The read sizes, in bytes, that are tried one after another to find the footer at the end of
+    /// an object.
     private static let footerSizes = [1 << 17, 1 << 22, ObjectReference.sizeMax]
     /// The number of Raft terms that a restore or a recovery skips.
     ///
     /// If two terms are at least this far apart, a restore or a recovery is assumed to lie between
     /// them.
     private static let termGap: UInt64 = 1000
-    /// The largest clock error in milliseconds; object stores reject requests with a larger error.
+    /// The most milliseconds by which this server's clock can be wrong.
+    ///
+    /// An object store would reject the requests of a server whose clock is further off.
     private static let clockErrorMax: Int64 = 86_400_000
 
     private let log: LogID
@@ -40,8 +43,8 @@ struct ObjectSalvage {
         self.now = now
     }
 
-    /// Completes a manifest with objects from the bucket that hold the log entries it lacks;
-    /// blocks.
+    /// Finds objects in the bucket for the log entries that a manifest lacks, and adds them to the
+    /// manifest; blocks.
     func fillHoles(of manifest: inout Manifest) throws(BucketError) {
         try fillHoles(of: &manifest.rows, as: .segment) {
             Manifest(rows: $0).segmentHoles(in: state)
@@ -86,8 +89,8 @@ struct ObjectSalvage {
     /// Finds objects in the bucket that can replace lost segment objects; blocks.
     ///
     /// There are two kinds of replacement. A follower may have uploaded its own copy of the lost
-    /// records. Or a failed attempt of the original upload may have left an object with the same
-    /// footer.
+    /// records. Or a failed attempt of the original upload may have left a duplicate of the lost
+    /// object, which is recognized by its footer's checksum.
     func substitutes(for lost: [Manifest.Row], among rows: [Manifest.Row]) throws(BucketError)
         -> [Manifest.Row]
     {

@@ -67,7 +67,7 @@ package final class Download: @unchecked Sendable {
         }
     }
 
-    /// Finds the objects that come just before the start of the local log, ascending.
+    /// Finds the objects whose entries come just before the start of the local log, ascending.
     ///
     /// The search goes backwards, and ends with the first object that has records.
     private func findObjects() throws(BucketError) -> [Manifest.Row] {

@@ -10,9 +10,9 @@ package import Records
 /// A segment object holds entries of a closed segment. A tail object holds entries that come after
 /// the last segment object.
 ///
-/// The rows of older segments move to pages. A page is stored separately, in the same format, and
-/// has no tail rows. So uploads and readers handle only a few hundred rows, however long the log
-/// is.
+/// The rows of older segments move to pages, so that uploads and readers handle only a few hundred
+/// rows, however long the log is. A page is a separate object in the format of a manifest, but
+/// without tail rows.
 ///
 /// ```
 /// position  size  field of the manifest
@@ -204,7 +204,8 @@ extension [Manifest.Row] {
 
     /// Returns the rows for the part of the log from `start` up to `end`.
     ///
-    /// Leading objects that hold no records are kept only if `start` is offset 0.
+    /// Unless `start` is offset 0, the result leaves out objects without records at the beginning
+    /// of that part.
     func clipped(from start: Offset, to end: LogPosition) -> [Manifest.Row] {
         var rows = filter { ($0.end.offset > start || start == .zero) && $0.first < end }
         if let last = rows.indices.last { rows[last].end = Swift.min(rows[last].end, end) }

@@ -14,7 +14,7 @@ extension SliceFooter: ObjectMetadata {}
 /// Only one thread uses the file at a time.
 package final class ObjectFile: File {
     private struct State {
-        /// The block that was read last, which is cached.
+        /// A cached copy of the block that was read last.
         var last: (number: Int, bytes: [UInt8])?
         var failure: BucketError?
     }

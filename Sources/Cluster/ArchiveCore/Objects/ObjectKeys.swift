@@ -35,7 +35,7 @@ package struct ObjectKeys: Sendable {
     package var claims: String { "\(cluster.text)/claims/" }
     /// The key prefix of the restore points.
     package var points: String { "\(cluster.text)/points/" }
-    /// The key prefix of the marker objects of dependent clusters, which need this cluster's
+    /// The key prefix of the markers by which dependent clusters say that they need this cluster's
     /// objects.
     package var dependentMarkers: String { "\(cluster.text)/heirs/" }
     /// The key prefix of the objects of all logs.
@@ -69,7 +69,7 @@ package struct ObjectKeys: Sendable {
         return self.key(of: claim) == key ? claim : nil
     }
 
-    /// The key of the marker object of a cluster that needs this cluster's objects.
+    /// The key of the marker by which `cluster` says that it needs the objects in this folder.
     package func marker(ofDependent cluster: StoreID) -> String { dependentMarkers + cluster.text }
 
     /// The key of a restore point.

@@ -16,7 +16,7 @@ package struct ObjectPart: Sendable, Hashable {
         try checked(bucket.get(key, range: range))
     }
 
-    /// Reads and verifies consecutive parts of an object with one blocking request.
+    /// Reads consecutive parts of an object in one request, and verifies each part; blocks.
     package static func read(_ parts: [ObjectPart], from bucket: any Bucket) -> [Result<
         [UInt8], BucketError
     >] {

@@ -7,12 +7,12 @@ internal import Records
 
 /// One run of the bucket's garbage collection.
 ///
-/// It deletes the objects that no retained restore point references, and that no later restore
+/// It deletes the objects that no retained restore point references, and that no future restore
 /// point can reference.
 ///
-/// A missing object never causes a deletion. The list of restore points comes from the metadata
-/// log, not from the bucket. An unreadable restore point or manifest stops the deletions that
-/// depend on it.
+/// A missing object never causes a deletion. That is because the list of restore points comes from
+/// the metadata log, not from the bucket, and because an unreadable restore point or manifest stops
+/// the deletions that depend on it.
 ///
 /// Invariants, which are asserted before each deletion:
 ///
@@ -53,13 +53,14 @@ package struct BucketSweep: Sendable {
 
     /// The clusters in whose bucket folders the sweep deletes objects.
     ///
-    /// This cluster is first. The clusters that it was restored from follow, if it has taken over
-    /// their folders.
+    /// This cluster is first. Next come the clusters that it was restored from, if it has taken
+    /// over their folders.
     package let clusters: [StoreID]
     /// This cluster and all clusters that it was restored from.
     ///
     /// A cluster that needs a folder's objects writes a marker object there, which stops the sweep.
-    /// The sweep ignores the markers that these clusters have left in each other's folders.
+    /// The sweep ignores the markers that the clusters in this list have left in each other's
+    /// folders.
     private let lineage: [StoreID]
     /// The retained restore points, oldest first.
     private let points: [PointName]
@@ -81,7 +82,7 @@ package struct BucketSweep: Sendable {
         !remote.isDisputed && !remote.isHolding && (remote.ownsAncestors || clusters.count == 1)
     }
 
-    /// Whether the sweep knows a retained restore point with a higher number.
+    /// Whether the sweep knows a retained restore point whose number is higher than `number`.
     package func knowsPoint(after number: UInt64) -> Bool {
         points.last.map { $0.number > number } ?? false
     }
@@ -106,8 +107,10 @@ package struct BucketSweep: Sendable {
         return dependents
     }
 
-    /// Deletes the expired restore points of this cluster, or all restore points of a cluster that
-    /// it was restored from.
+    /// Deletes the expired restore points in the folder of `cluster`.
+    ///
+    /// In the folder of a cluster that this cluster was restored from, all restore points count as
+    /// expired.
     private func deleteExpiredPoints(of cluster: StoreID, in bucket: any Bucket) throws(BucketError)
     {
         let folder = ClusterFolder(of: cluster, in: bucket)
@@ -135,8 +138,8 @@ package struct BucketSweep: Sendable {
             let folder = ClusterFolder(of: cluster, in: bucket)
             found.formUnion(
                 try folder.dependentClusters().filter { $0 == cluster || !lineage.contains($0) })
-            // If a cluster that this cluster was restored from is running again, it needs its own
-            // objects.
+            // This cluster was restored from `cluster`. If `cluster` is running again, it needs its
+            // own objects.
             if cluster != clusters[0], try !folder.isInactive(sinceClaimBy: clusters[0]) {
                 found.insert(cluster)
             }

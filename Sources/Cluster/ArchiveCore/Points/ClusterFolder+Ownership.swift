@@ -13,7 +13,8 @@ extension ClusterFolder {
         package var owner: StoreID
         /// The number of the folder's newest restore point when the claim was written.
         ///
-        /// A later restore point shows that the folder's cluster still runs, and voids the claim.
+        /// A later restore point voids the claim, because it shows that the folder's cluster still
+        /// runs.
         package var lastNumber: UInt64
 
         package init(owner: StoreID, lastNumber: UInt64) {
@@ -49,8 +50,8 @@ extension ClusterFolder {
 
     /// Claims ownership of a stopped cluster's folder.
     ///
-    /// The stopped cluster may have contested an earlier claim with a marker object. That marker is
-    /// removed.
+    /// If the stopped cluster has contested an earlier claim with a marker object, this method
+    /// removes that marker.
     package func add(_ claim: Claim) throws(BucketError) {
         try bucket.put(keys.key(of: claim), ObjectContent(Array("cordwood-claim-1\n".utf8)))
         try removeMarker(ofDependent: keys.cluster)
@@ -63,17 +64,17 @@ extension ClusterFolder {
 
     /// Whether the folder's cluster has been inactive since the cluster `owner` claimed the folder.
     ///
-    /// There are two signs of activity. A running cluster contests a claim: it writes a marker
-    /// object that says that it needs its own objects. An earlier Cordwood version ignores claims,
-    /// but keeps writing restore points.
+    /// There are two signs of activity. One is a marker object, by which a running cluster contests
+    /// the claim and says that it needs its own objects. The other is a new restore point, from an
+    /// earlier Cordwood version that ignores claims.
     package func isInactive(sinceClaimBy owner: StoreID) throws(BucketError) -> Bool {
         let lastNumber = try claims().last { $0.owner == owner }?.lastNumber ?? 0
         guard try points().allSatisfy({ $0.number <= lastNumber }) else { return false }
         return try !dependentClusters().contains(keys.cluster)
     }
 
-    /// Writes a marker object that forbids the deletion of the folder's objects while another
-    /// cluster needs them.
+    /// Writes a marker which says that `dependent` needs the folder's objects, so that they are not
+    /// deleted.
     ///
     /// Does nothing if the marker exists, or if the folder has been deleted.
     package func protectObjects(for dependent: StoreID) throws(BucketError) {

@@ -64,7 +64,8 @@ package struct ClusterFolder: Sendable {
     /// ascending.
     ///
     /// These are usually clusters that were restored from the folder. The folder's own cluster
-    /// writes a marker too, if another cluster or a copy of itself has used or claimed the folder.
+    /// writes a marker too, if it finds that the folder was used or claimed by another cluster, or
+    /// by a copy of itself.
     package func dependentClusters() throws(BucketError) -> [StoreID] {
         try bucket.names(in: keys.dependentMarkers, folders: false) {
             StoreID(text: String($0.dropFirst(keys.dependentMarkers.count)))

@@ -43,10 +43,10 @@ package struct RestorePointRow: Sendable, Equatable {
 }
 
 extension RestorePointRow.Coverage {
-    /// The time as the restore point's header and a restore's preview state it; `nil` if the log is
-    /// not tiered.
+    /// The time up to which the log is complete; `nil` if the log is not tiered.
     ///
-    /// Both formats give the start of 1970 for a log that awaits its first upload.
+    /// For a log that awaits its first upload, this is the start of 1970. A restore point's header
+    /// and the preview of a restore both use this encoding.
     package var encodedTime: Timestamp? {
         switch self {
         case .notTiered: nil

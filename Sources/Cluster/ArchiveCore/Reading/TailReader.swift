@@ -50,8 +50,8 @@ package struct TailReader {
         }
     }
 
-    /// Returns entries without records to cover any lost entries before the object of a manifest
-    /// row.
+    /// Returns skip entries that stand in for any lost entries between the current position and the
+    /// start of `row`.
     private mutating func skipEntries(before row: Manifest.Row) throws(BucketError) -> [LogEntry] {
         guard position < row.first else { return [] }
         guard let slice = EmptySlice(over: position..<row.first, term: term) else {

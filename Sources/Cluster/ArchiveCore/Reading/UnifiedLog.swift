@@ -59,7 +59,8 @@ package struct UnifiedLog: Sendable {
                 // verified these bytes.
                 return try part.read(from: next, bytesMax: bytesMax, verifying: false).batches
             }
-            // Go on to the next object if compaction or a repair has left no records here.
+            // Go on to the next object if compaction or an accepted data loss has left no records
+            // here.
             guard found.isEmpty, found.nextOffset > next else { return found }
             next = found.nextOffset
         }
@@ -183,7 +184,7 @@ package struct UnifiedLog: Sendable {
 
     // MARK: Objects
 
-    /// The segment objects whose retained records exist only in the bucket, ascending.
+    /// The segment objects with retained records that are no longer on the disk, ascending.
     func evictedObjects() throws(UnifiedLogError) -> [Manifest.Row] {
         guard snapshot.isArchived(logStartOffset) else { return [] }
         let isEvicted = { (row: Manifest.Row) in
@@ -195,7 +196,9 @@ package struct UnifiedLog: Sendable {
         return objects
     }
 
-    /// The manifest row of the object that contains an offset which is no longer on the disk.
+    /// Returns the manifest row of the object that contains `offset`.
+    ///
+    /// Call this only for an offset that is no longer on the disk.
     private func row(of offset: Offset) throws(UnifiedLogError) -> Manifest.Row {
         let row = try firstListedRow(from: offset) { _ in true }
         if let row, row.first.offset <= offset { return row }
@@ -204,8 +207,8 @@ package struct UnifiedLog: Sendable {
             at: offset..<min(row?.first.offset ?? snapshot.localStart, snapshot.localStart))
     }
 
-    /// The first segment object that has evicted records at or after an offset and satisfies a
-    /// condition.
+    /// Like `firstListedRow(from:where:)`, but returns `nil` if the object's records from `offset`
+    /// on are all still on the disk.
     private func firstEvictedRow(from offset: Offset, where matches: (Manifest.Row) -> Bool)
         throws(UnifiedLogError) -> Manifest.Row?
     {
@@ -214,7 +217,8 @@ package struct UnifiedLog: Sendable {
         return row.flatMap { $0.first.offset < end ? $0 : nil }
     }
 
-    /// The first segment object that has records at or after an offset and satisfies a condition.
+    /// Returns the row of the first segment object that has records at or after `offset`, and that
+    /// satisfies `matches`.
     ///
     /// - Parameter matches: Must hold for a manifest page if it holds for any object that the page
     ///   lists.

@@ -15,7 +15,7 @@ package enum UnifiedLogError: Error, Equatable {
     case bucketUnavailable(reason: String)
     /// An object is missing or damaged; the associated value names the offsets that cannot be read.
     case objectLost(Damage)
-    /// The object store refuses to read an object; a retry succeeds once an operator has restored
+    /// The object store refuses to return an object; a retry succeeds once an operator has restored
     /// the object or its KMS key.
     case objectUnreadable(Damage)
 

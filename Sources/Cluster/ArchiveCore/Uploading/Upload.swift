@@ -14,8 +14,9 @@ internal import Records
 /// ```
 ///
 /// Invariant: the new manifest lists only objects of the previous manifest, objects of this upload,
-/// and replacements for lost objects. This makes deletion safe. If a committed manifest has no lost
-/// objects and omits an older object, no later manifest lists that object.
+/// and replacements for lost objects. This makes it safe to delete an older object that a committed
+/// manifest omits: no later manifest will list that object, unless the committed manifest refers to
+/// lost objects.
 package struct Upload: Sendable {
     /// The reason for a failed step.
     package enum Failure: Error {
@@ -143,7 +144,7 @@ package struct Upload: Sendable {
         }
     }
 
-    /// Starts the new manifest from `base`, and queues the plan's parts of the log for upload.
+    /// Starts the new manifest from `base`, and queues the plan's slices of the log for upload.
     private mutating func beginManifest(from base: Manifest) {
         let kept = base.tail.filter {
             plan.keepsTail && $0.end > plan.end && $0.first < plan.tailEnd
@@ -189,17 +190,18 @@ package struct Upload: Sendable {
         do throws(BucketError) {
             rows = try LogArchive(of: log, state, from: UncachedSource(bucket)).rows(of: first)
         } catch  where error.isLoss {
-            // The oldest manifest page is lost, so treat the objects that it lists as a single
+            // The oldest manifest page is lost, so treat all objects of that page as a single
             // object. Retention then deletes all these objects at once.
         }
         state.prefixes = Self.prefixes(of: rows + manifest.rows.dropFirst())
         return state
     }
 
-    /// Sums up the size and the age of the oldest 1, 4, 16… objects, and of all objects.
+    /// Computes the total size and the newest time of the oldest 1, 4, 16… objects, and of all
+    /// objects.
     ///
-    /// Retention uses these sums instead of reading the manifest. The sums let retention advance
-    /// the log start to any offset within a few uploads.
+    /// Retention uses these totals instead of reading the manifest. Each upload computes them anew,
+    /// so retention needs only a few uploads to reach the end of any object.
     private static func prefixes(of rows: [Manifest.Row]) -> [ArchiveState.Prefix] {
         var prefixes: [ArchiveState.Prefix] = []
         var sum = ArchiveState.Prefix(end: .zero, newestTime: .none, size: 0)

@@ -97,7 +97,7 @@ package final class MirrorCommands {
             switch result {
             case .success(let response): completion(.success(response.clusterID))
             case .failure(let cause):
-                // Report a permanent error: a client would retry the request after a temporary one.
+                // Report a permanent error, because a temporary error would make the client retry.
                 let fault = Fault(
                     .invalidSetting,
                     "server \(server) cannot connect to the source: \(cause.message)",
@@ -318,7 +318,8 @@ package final class MirrorCommands {
     ///
     /// - Parameters:
     ///   - isForced: Whether to promote without comparing the topics with the source.
-    ///   - gap: The number of offsets that each partition skips; requires `isForced`.
+    ///   - gap: The number of offsets that each partition skips before the first record from a
+    ///     producer; requires `isForced`.
     ///   - isDryRun: Whether to read the status and change nothing.
     package func promote(
         _ patterns: [String], isForced: Bool, gap: Int64, isDryRun: Bool,

@@ -22,7 +22,8 @@ final class PromotionRequest {
     private let requested: [ClusterState.Topic]
     private let ids: [TopicID]
     private let isForced: Bool
-    /// The number of offsets that each partition skips in a forced promotion.
+    /// In a forced promotion, the number of offsets that each partition skips before the first
+    /// record from a producer.
     private let gap: Int64
     /// The source's end offsets for the topics that have passed the ``PromotionCheck``.
     private var checkedEnds: PromotionCheck.EndOffsets = [:]
@@ -98,8 +99,8 @@ final class PromotionRequest {
         with report: CombinedMirrorReport, then completion: @escaping Completion<Void>
     ) {
         let actions = copyingTopics.map { topic -> MirrorChange.Action in
-            // A forced promotion does not ask the source, so it uses the end offsets that the local
-            // leaders last saw.
+            // A forced promotion does not ask the source, so it uses the source's end offsets as
+            // the local leaders last saw them.
             let lastSeen = report.progress(of: topic).map {
                 max($0?.sourceEnd ?? 0, $0?.highWatermark ?? 0)
             }

@@ -48,7 +48,8 @@ final class MirrorController {
         return created
     }
 
-    /// Advances the promotions, and starts the topic reads and offset imports that are due.
+    /// Advances the promotions, and starts any due reads of the sources' topic lists and committed
+    /// offsets.
     func tick(_ mirrors: [(mirror: Mirror, topics: [ClusterState.Topic])]) {
         tasks = tasks.filter { name, _ in mirrors.contains { $0.mirror.name == name } }
         promotions.tick(mirrors.flatMap(\.topics))

@@ -14,8 +14,9 @@ internal import Replication
 ///
 /// Invariant: once a coordinator has answered an ``EndImportsCall``, no import of the topic's
 /// offsets takes effect in that coordinator's log. Each import first chooses its coordinator, and
-/// only then catches up with the cluster's state. That leaves three cases:
-/// - The import chose a later coordinator. It sees the promotion, and leaves the topic out.
+/// only then catches up with the cluster's state. Compared with the coordinator that answered the
+/// call, there are three cases:
+/// - The import chose a later coordinator. The import sees the promotion, and omits the topic.
 /// - The import chose an earlier coordinator. That coordinator can no longer commit.
 /// - The import chose the same coordinator. The ``EndImportsCall`` waits for the import.
 final class OffsetImportHandler {
@@ -168,8 +169,8 @@ final class OffsetImportHandler {
         }
     }
 
-    /// Finds, for each partition of a topic, the highest offset imported for any group of a
-    /// coordinator.
+    /// Finds the highest imported offset in each partition of a topic, across all of a
+    /// coordinator's groups.
     private static func findHighestOffsets(
         in topic: ClusterState.Topic, at coordinator: @escaping MirrorHost.Coordinator,
         then completion: @escaping Completion<[Int64]>

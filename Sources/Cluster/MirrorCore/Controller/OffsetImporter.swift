@@ -226,8 +226,8 @@ final class OffsetImporter {
 
     /// Lowers each committed offset to at most the end offset of its partition at the source.
     ///
-    /// The local end offset is not used: while the mirror lags, that would make consumers repeat
-    /// records.
+    /// The local end offset is not the limit, because it is too low while the mirror lags, and
+    /// consumers would then repeat records.
     private func clampOffsets(
         _ groups: [GroupOffsets], in round: ImportRound, _ metadata: SourceMetadata,
         then completion: @escaping Completion<[GroupOffsets]>
@@ -303,9 +303,10 @@ final class OffsetImporter {
         for entry in group.entries {
             switch entry.error {
             case nil: storedOffsets[OffsetKey(entry, of: group.group)] = entry
-            // The local consumer group keeps its own committed offset.
+            // Not a failure: the local consumer group keeps its own committed offset.
             case .groupSubscribedToTopic: break
-            // A local share group has the same id.
+            // Not a failure: a local share group has the same id, so there is nothing to import
+            // into.
             case .groupIDNotFound: break
             case let error?:
                 round.recordFailure(

@@ -33,8 +33,8 @@ final class PromotionDriver {
 
     /// Performs the first step of a promotion, which ends the import of committed offsets.
     ///
-    /// It then stores in the metadata log, for each partition, the lowest offset that a producer's
-    /// record may get.
+    /// It then commits a lower bound for each partition to the metadata log. Records from producers
+    /// get offsets at or above that bound.
     private func endImportsAndCommitBounds(_ topic: ClusterState.Topic) {
         topicsInProgress.insert(topic.id)
         Steps { [self] next in endImports(of: topic.id, then: next) }

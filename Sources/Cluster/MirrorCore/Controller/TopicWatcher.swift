@@ -150,7 +150,7 @@ final class TopicWatcher {
             }, then: completion)
     }
 
-    /// Finds the promoted topics to which producers still write at the source.
+    /// Finds the promoted topics whose originals at the source still receive records.
     private func findGrowthAfterPromotion(
         in metadata: SourceMetadata, then resume: @escaping ([MirrorReport.Finding]) -> Void
     ) {

@@ -15,7 +15,7 @@ struct AppendQueue {
     }
 
     private(set) var batches: [SourceBatch] = []
-    /// The time since which the log has refused appends, in milliseconds.
+    /// The time at which the log began to refuse appends, in milliseconds.
     ///
     /// It is `nil` while the log accepts appends.
     private(set) var blockedSince: Int64?

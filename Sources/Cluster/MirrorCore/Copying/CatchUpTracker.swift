@@ -26,7 +26,8 @@ struct CatchUpTracker {
     /// The source's high watermark in the last fetch response.
     var sourceEnd: Offset? { latest?.end }
 
-    /// Records a time at which the log had all of the source's records; ignores an earlier time.
+    /// Records a time at which the log had all of the source's records, unless `caughtUpTime` is
+    /// later already.
     mutating func markCaughtUp(at known: Timestamp) {
         caughtUpTime = max(caughtUpTime ?? known, known)
     }

@@ -48,7 +48,8 @@ struct DivergenceCheck {
         {
             let reason =
                 "the source's leader epoch is \(leaderEpoch), and records of epoch \(epoch) were copied"
-            // Equal topic ids rule out a recreated topic, so the broker's metadata is stale.
+            // The topic ids are known and equal, so the topic was not recreated. The lower epoch
+            // then only means that the broker's metadata is stale.
             if sourceTopic.id != nil, copier.topic.sourceTopicID != nil {
                 throw Fault(.unreachable, reason)
             }
@@ -79,10 +80,11 @@ struct DivergenceCheck {
         }
     }
 
-    /// Stops copying the partition if the source's end of a leader epoch shows a divergence.
+    /// Stops copying the partition if the source's answer about the end of `epoch` shows a
+    /// divergence.
     ///
     /// The logs have diverged if the source lacks `epoch`, the last epoch that was copied. They
-    /// have also diverged if that epoch ends at the source before the local log's end.
+    /// have also diverged if the source's end offset of that epoch is below the local log's end.
     private func stopIfDiverged(lastEpoch epoch: Int32, sourceEnd found: SourceClient.EpochEnd?)
         throws(Fault)
     {
@@ -95,7 +97,8 @@ struct DivergenceCheck {
                 + "copied up to \(logEnd)")
     }
 
-    /// Reads the source's log start offsets, and lets the partitions that passed the check fetch.
+    /// Reads the source's log start offsets, and lets fetching begin for the partitions that passed
+    /// the check.
     private static func readLogStartOffsets(
         _ checks: [Self], at source: SourceClient, in context: MirrorContext
     ) {

@@ -4,8 +4,10 @@ internal import Records
 
 /// The leader at the source from which a partition is fetched, and the offset to fetch next.
 struct FetchCursor: Equatable {
-    /// The partition's leader at the source; the ``DivergenceCheck`` found no divergence from its
-    /// log.
+    /// The partition's leader at the source.
+    ///
+    /// The ``DivergenceCheck`` has compared the local log with this leader's log, and found no
+    /// divergence.
     let leader: SourceMetadata.Leader
     /// The source's log start offset, as read during the ``DivergenceCheck``.
     ///

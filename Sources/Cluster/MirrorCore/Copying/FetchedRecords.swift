@@ -13,8 +13,8 @@ struct FetchedRecords {
         case straddlesLogEnd(Range<Offset>)
         /// Compaction at the source has removed records from this offset on.
         ///
-        /// The mirror has lagged for so long that it may have missed tombstones or transaction
-        /// markers.
+        /// This is a reason to reject the batch only if the mirror has lagged for so long that it
+        /// may have missed tombstones or transaction markers.
         case compacted(Offset)
         /// A batch is corrupt, too large or in an unsupported format.
         case invalid(String)

@@ -9,7 +9,7 @@ internal import KafkaProtocol
 internal import Records
 internal import Replication
 
-/// Copies the partitions of one mirror that this server leads.
+/// Copies those partitions of a mirror for which this server is the leader.
 ///
 /// Each partition has a ``PartitionCopier``, and the fetcher batches their requests. Each broker of
 /// the source has at most one fetch in flight. The next fetch from a broker begins while the
@@ -47,7 +47,7 @@ final class MirrorFetcher {
     private static let metadataIntervalMin: Int64 = 100
     /// The longest throttle time in a source's response that the fetcher obeys, in milliseconds.
     private static let throttleTimeMax: Int32 = 60_000
-    /// The longest burst that the rate limit allows after a pause, in milliseconds of bandwidth.
+    /// The most milliseconds of unused bandwidth that the rate limit saves up for a later burst.
     ///
     /// Bursts make up for timers that fire late.
     private static let burstTimeMax: Int64 = 200
@@ -203,7 +203,8 @@ final class MirrorFetcher {
                 attempt.copier.failAttempt(error.message, at: context.now)
             }
         }
-        // Check each broker separately, so that an unresponsive broker delays no other broker.
+        // Ask each broker separately, so that an unresponsive broker delays only the checks of its
+        // own partitions.
         for (_, checks) in checks.sorted(by: { $0.key < $1.key }) {
             DivergenceCheck.run(checks, at: source, in: context)
         }

@@ -17,7 +17,8 @@ extension MirrorPosition {
         return epoch == MirrorMark.noEpoch ? nil : epoch
     }
 
-    /// The time at which the log last had all records of the source; `nil` if it has stored none.
+    /// The time at which the log last had all records of the source; `nil` if the log stores no
+    /// such time.
     var caughtUpTime: Timestamp? { mark.flatMap { $0.caughtUp > .none ? $0.caughtUp : nil } }
 
     /// Whether the local log is new, or is still skipping ahead to the source's first offset.

@@ -86,9 +86,11 @@ final class PartitionCopier {
         case stopProposal(MirrorStop)
     }
 
-    /// The time since which a partition that has never caught up counts as behind: 1970.
+    /// The start of 1970, which stands in for the catch-up time of a partition that has never
+    /// caught up.
     ///
-    /// Only a source that keeps tombstones practically forever cannot have removed any since then.
+    /// Such a partition is therefore assumed to have missed tombstones, unless the source keeps
+    /// them practically forever.
     private static let neverCaughtUpTime = Timestamp(rawValue: 0)
     /// The milliseconds to wait before the local log's offsets are read again.
     private static let positionReadDelay: Int64 = 50
@@ -120,7 +122,7 @@ final class PartitionCopier {
     /// Tracks the time up to which the local log has all records of the source.
     private(set) var catchUpTracker = CatchUpTracker()
 
-    /// The reason of the last failure, and the time of the first failure since the last success.
+    /// The reason for the last failure, and the time at which the current series of failures began.
     private(set) var failure: (reason: String, since: Int64)?
     /// The earliest time of the next ``Write``; `nil` if no write has been delayed yet.
     private(set) var nextWriteTime: Int64?
@@ -157,8 +159,8 @@ final class PartitionCopier {
 
     /// Returns an upper bound of the milliseconds by which the partition is behind its source.
     ///
-    /// - Parameter storedTime: The time at which the log last caught up, as the log stores it. Pass
-    ///   it if `position` may not have been read yet.
+    /// - Parameter storedTime: The last catch-up time that is stored in the log. Pass it if
+    ///   `position` may not have been read yet.
     func lag(at now: Timestamp, storedTime: Timestamp? = nil) -> Int64 {
         let caughtUpTime = [catchUpTracker.caughtUpTime, storedTime].compactMap(\.self).max()
         let lag = max(0, now.milliseconds(since: caughtUpTime ?? creationTime))
@@ -415,7 +417,8 @@ final class PartitionCopier {
     ///
     /// - Parameters:
     ///   - bounds: The source's log start offset and high watermark.
-    ///   - sendTime: When the fetch was sent; the response may be much older than its arrival.
+    ///   - sendTime: When the fetch was sent. The arrival time is not used, because a response may
+    ///     be delayed long after the source has built it.
     /// - Returns: The number of queued batches.
     func enqueueRecords(
         _ records: UnsafeRawBufferPointer, bounds: Range<Offset>,
@@ -461,7 +464,7 @@ final class PartitionCopier {
     /// Copying of the partition stops instead, except in three cases:
     /// - the local log is new;
     /// - an operator has accepted the loss;
-    /// - the topic is configured to delete the records that the source deletes.
+    /// - the local topic is configured to follow the source's log start offset.
     private func skipDeletedOffsets(to offset: Offset, at now: Int64) {
         var cursor = cursor
         let next = cursor.nextOffset

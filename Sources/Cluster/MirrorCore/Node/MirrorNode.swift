@@ -13,8 +13,8 @@ internal import Replication
 /// Runs all mirror work of one server: copying, imports of committed offsets, and operators'
 /// commands.
 ///
-/// One thread makes all calls. It calls ``endTurn()`` after each iteration of its event loop, and
-/// at ``nextDeadline`` at the latest.
+/// One thread makes all calls. That thread calls ``endTurn()`` after each iteration of its event
+/// loop, and at ``nextDeadline`` at the latest.
 package final class MirrorNode {
     /// The kinds of calls between servers that ``answer(kind:payload:then:)`` handles.
     package static let callKinds: [PeerCallKind] = [
@@ -152,8 +152,8 @@ package final class MirrorNode {
     private func handleRefresh(
         _ call: RefreshMirrorCall, then completion: @escaping Completion<RefreshMirrorCall.Response>
     ) {
-        // Confirm leadership first. That proves that no newer controller had begun an offset import
-        // before this request arrived.
+        // Confirm first that this server is still the controller. Then no newer controller can have
+        // begun an offset import before this request arrived.
         Steps(context.catchUpWithMetadata)
             .then { [context] _, next in context.host.confirmLeadership(of: .metadata, then: next) }
             .map { [self] _ throws(Fault) -> MirrorController in

@@ -7,7 +7,7 @@ internal import Records
 
 /// The state of the mirrors on one server, for its metrics and its health report.
 package struct MirrorStats: Sendable {
-    /// The totals over a topic's partitions that this server leads.
+    /// The totals for one topic, over the partitions that this server leads.
     package struct Topic: Sendable {
         package var mirror: String
         package var name: String
@@ -18,8 +18,8 @@ package struct MirrorStats: Sendable {
         package var lagMilliseconds: Int64 = 0
         /// The number of partitions that are not being copied because of a problem.
         ///
-        /// Such a partition has stopped until an operator acts, or has been failing for some
-        /// seconds.
+        /// Such a partition either is stopped and waits for an operator, or has been failing for
+        /// some seconds.
         package var stoppedCount = 0
     }
 

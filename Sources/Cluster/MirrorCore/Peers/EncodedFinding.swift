@@ -13,7 +13,8 @@ internal import ClusterCore
 /// - the reason (string)
 /// - a count or a duration, depending on the kind (i64)
 ///
-/// Every kind has all fields, so that a server can skip the kinds of a later release.
+/// Every kind of finding has all fields, so that a server can skip a kind that a later release has
+/// added.
 struct EncodedFinding: ByteCodable {
     private enum Kind: UInt8 {
         case failure, notCopied, refusedSetting, grownAfterPromotion, importAge, groupCount

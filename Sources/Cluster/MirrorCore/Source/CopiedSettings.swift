@@ -5,7 +5,7 @@ internal import Completions
 internal import Faults
 internal import KafkaProtocol
 
-/// The settings that a mirror takes from a topic's effective configuration at the source.
+/// The settings that a mirror copies from a topic's effective configuration at the source.
 struct CopiedSettings {
     typealias Config = DescribeConfigsResponse.DescribeConfigsResourceResult
 

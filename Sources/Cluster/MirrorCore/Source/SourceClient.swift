@@ -9,7 +9,7 @@ internal import Records
 
 /// The client that sends Kafka requests to a source cluster.
 ///
-/// Every request has a version that Kafka 2.1 supports.
+/// Every request can fall back to a version that Kafka 2.1 supports.
 final class SourceClient {
     /// The timestamps with which ListOffsets asks for a partition's earliest and latest offsets.
     enum OffsetSpec: Int64 {

@@ -40,7 +40,8 @@ struct SourceGroupReader {
         gather(metadata.brokers) { address, done in
             listGroups(at: address, matching: patterns, then: done)
         } then: { results in
-            // Compare ids by their bytes: `String` treats some different ids as equal.
+            // Compare ids by their bytes: `String` treats canonically equivalent Unicode as equal,
+            // but Kafka does not.
             var seen: Set<[UInt8]> = []
             let groups = results.compactMap(\.value).joined().filter {
                 seen.insert(Array($0.id.utf8)).inserted

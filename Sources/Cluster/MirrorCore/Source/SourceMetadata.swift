@@ -27,7 +27,7 @@ struct SourceMetadata {
         var isUnreadable: Bool
     }
 
-    /// The maximum number of a source's brokers that are used, which limits the connections.
+    /// At most this many of a source's brokers are used, to limit the number of connections.
     private static let brokersMax = 1024
 
     let clusterID: String
@@ -135,7 +135,7 @@ extension ClusterState.Topic {
     /// The id of the source's topic that this topic copies; `nil` if that topic had no id.
     var sourceTopicID: UInt128? { mirror?.sourceID }
 
-    /// The id of the source's topic in a fetch, where Kafka writes a missing id as 0.
+    /// The id of the source's topic as a fetch request carries it: 0 if that topic has no id.
     var fetchTopicID: UInt128 { sourceTopicID ?? 0 }
 }
 

@@ -29,7 +29,7 @@ package struct DeadLetters: Sendable {
         package var end: Int64
     }
 
-    /// Returns the bytes of memory that building and sending one batch of dead letters needs.
+    /// Estimates the memory needed to build and send one batch of dead letters, in bytes.
     ///
     /// The estimate covers the log read, the copied records, the batch and its request.
     package func footprint(sizeMax: Int) -> Int {

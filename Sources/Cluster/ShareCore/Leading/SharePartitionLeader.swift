@@ -237,7 +237,8 @@ final class SharePartitionLeader {
         updateFootprint()
     }
 
-    /// Sends the share partition's state to the coordinator; ends this leader if it is fenced.
+    /// Sends the share partition's state to the coordinator; ends this leader if the coordinator
+    /// fences the write.
     private func writeState(_ state: ShareState) {
         context.host.callCoordinator(ShareStateCall(key: key, step: .write(state))) {
             [self] result in
@@ -456,8 +457,8 @@ final class SharePartitionLeader {
             let isWanted = acquisition.hasRoom(forBatchOf: slice.count)
             let whole = header.baseOffset.rawValue..<header.endOffset.rawValue
             let isCompacted = isWanted && header.recordCount < whole.count
-            // Leave out offsets that compaction has removed. librdkafka never acknowledges acquired
-            // offsets that come without any record.
+            // Leave out offsets that compaction has removed. If they were acquired, librdkafka
+            // might never acknowledge them, because they come without any record.
             let ranges = isCompacted ? found.keeping([slice]).recordOffsetRanges : nil
             for index in ranges?.indices ?? 0..<1 {
                 let range = (ranges?[index] ?? whole).clamped(to: next..<Int64.max)

@@ -37,7 +37,8 @@ struct ShareStateLoader {
             .run(then: completion)
     }
 
-    /// Finds the offset at which the share partition starts if the coordinator has no state for it.
+    /// Finds the share partition's initial offset, which is used only if the coordinator has no
+    /// stored state.
     private func findStartOffset(then completion: @escaping Completion<Offset>) {
         context.refreshSettings()
         let settings = context.settings(of: key.group)

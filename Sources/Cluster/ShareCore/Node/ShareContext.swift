@@ -82,7 +82,7 @@ final class ShareContext {
 
     /// Returns the leader of a share partition, and creates it if necessary.
     ///
-    /// A new leader begins to load its state at once.
+    /// A newly created ``SharePartitionLeader`` begins to load its state at once.
     func openLeader(of key: ShareKey) throws(Fault) -> SharePartitionLeader {
         if let leader = leader(of: key) { return leader }
         let log = try host.logState(of: key.partition)

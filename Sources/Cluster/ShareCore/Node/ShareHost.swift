@@ -10,8 +10,8 @@ package import Records
 
 /// The interface through which a ``ShareNode`` uses its server's clocks, metadata, logs and peers.
 ///
-/// The host runs each completion once, on the share node's thread, after the call has returned. It
-/// calls ``ShareNode/endTurn()`` afterwards.
+/// The host runs each completion once, on the share node's thread, and never before the method has
+/// returned. After running completions, the host calls ``ShareNode/endTurn()``.
 package protocol ShareHost: AnyObject {
     var time: GroupTime { get }
     /// The settings of all groups, according to the metadata that this server has applied.
@@ -34,7 +34,7 @@ package protocol ShareHost: AnyObject {
 
     /// Reads batches from logs, including transaction markers and aborted batches.
     ///
-    /// If memory is short, all reads but one may return no batches.
+    /// If memory is short, some reads may come back empty, but at least one is served.
     func readLogs(
         _ reads: [ShareLogRead],
         then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void)

@@ -7,7 +7,7 @@ package import GroupCore
 
 /// The share sessions of a server, and the share partitions that it leads.
 ///
-/// One thread owns the node. It calls ``endTurn()`` after inputs and completions, and at
+/// One thread owns the node. That thread calls ``endTurn()`` after inputs and completions, and at
 /// ``nextDeadline`` at the latest.
 package final class ShareNode {
     /// Identifies a share session by its share group, member id and principal.

@@ -12,7 +12,7 @@ extension FetchedBatches {
     /// It is `nil` if a batch is too large to decompress.
     var recordOffsetRanges: [Range<Int64>]? {
         var ranges: [Range<Int64>] = []
-        /// Adds a record's offset to the ranges; returns `false`, since the record is not needed.
+        /// Adds a record's offset to the ranges; returns `false` to skip the record's content.
         func extendRanges(_ offset: Offset, size: Int) -> Bool {
             let continues = ranges.last?.upperBound == offset.rawValue
             let first = continues ? ranges.removeLast().lowerBound : offset.rawValue

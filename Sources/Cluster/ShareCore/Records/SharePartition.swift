@@ -34,7 +34,7 @@ struct SharePartition: Sendable {
     private(set) var endOffset: Int64
     /// The records in flight, with their states.
     private(set) var inFlight = InFlightRecords()
-    /// The numbers of rejected records, of records that reached the delivery limit, and of dead
+    /// Counts the rejected records, the records that reached the delivery limit, and the dead
     /// letters.
     private(set) var counts: ShareState.Counts
 
@@ -259,7 +259,7 @@ struct SharePartition: Sendable {
 
     /// Finishes the records in a range that are waiting for their dead letters.
     ///
-    /// - Parameter hasDeadLetters: Whether the dead letters were written; if so, they are counted.
+    /// - Parameter hasDeadLetters: Whether dead letters were written, and so add to `counts`.
     mutating func archiveRecords(_ offsets: Range<Int64>, hasDeadLetters: Bool) {
         let before = inFlight.recordCount
         inFlight.update(offsets) { $0.state.status.isArchiving ? nil : $0.state }

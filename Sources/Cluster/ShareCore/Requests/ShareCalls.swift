@@ -57,7 +57,7 @@ extension ShareStateCall {
 
 /// The coordinator's response to a ``ShareStateCall``.
 ///
-/// It is encoded as Kafka's error code (i16), followed by the state if the call has loaded it.
+/// It is encoded as Kafka's error code (i16). After a successful load, the state follows.
 extension ShareStateRequest.Answer: ByteCodable {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         let code = try reader.read(Int16.self)

@@ -28,8 +28,8 @@ struct ReadPlan {
 
     /// Adds a read for a partition's deliverable records.
     ///
-    /// - Returns: `false` if no read was added, because the deliverable record must be delivered
-    ///   alone.
+    /// - Returns: `false` if no read was added, because the record must be delivered alone and the
+    ///   plan already has other reads.
     mutating func add(
         _ deliverable: SharePartition.DeliverableRange, of leader: SharePartitionLeader
     ) -> Bool {

@@ -14,9 +14,8 @@ internal import Records
 ///   ─▶ confirm leadership ─▶ read the logs ─▶ acquire the records ─▶ response
 /// ```
 ///
-/// A fetch acquires records only after its acknowledgements are durable. If it acquired them
-/// earlier, they would stay locked and unprocessed during the state write, while another member
-/// could process them.
+/// A fetch acquires records only after its acknowledgements are durable. Otherwise the new records
+/// would sit locked during the state write, although another member could be processing them.
 final class ShareSession {
     /// A partition of the session, with its share partition leader.
     private struct SessionPartition {
@@ -28,8 +27,8 @@ final class ShareSession {
         var epochSequence: UInt64 = 0
         /// Whether the last fetch reported an error for the partition.
         ///
-        /// The first error makes a fetch respond at once. Repeated errors do not, or clients would
-        /// retry in a busy loop.
+        /// The first error makes a fetch respond at once. After a repeated error the fetch waits as
+        /// usual, so that clients do not retry in a busy loop.
         var hasReportedFault = false
     }
 
@@ -79,7 +78,8 @@ final class ShareSession {
     private var sessionPartitions: [SessionPartition] = []
     /// The same partitions, for look-ups.
     private var partitionSet: Set<GroupPartition> = []
-    /// The partitions that the client has removed from the session while it held locks in them.
+    /// The partitions that the client has removed from the session while their records were still
+    /// locked by the session.
     private var forgottenPartitions: [GroupPartition] = []
     /// The index of the partition that the next fetch tries first, so that partitions are served in
     /// turn.
@@ -237,7 +237,8 @@ final class ShareSession {
 
     /// Tells a waiting fetch that a partition has deliverable records.
     ///
-    /// Normally the fetch reserves the records at once, before the caller tells another session.
+    /// Normally the fetch reserves the records at once, so that the caller does not offer them to
+    /// the next session.
     func notifyOfRecords() {
         // If the fetch is waiting for its minimum number of bytes, schedule it instead of running
         // it now. Several notifications then cause only one scan of its partitions.
@@ -317,7 +318,8 @@ final class ShareSession {
         }
     }
 
-    /// Returns a partition's share partition leader, with this session registered at that leader.
+    /// Returns the ``SharePartitionLeader`` for a partition, and registers this session with it if
+    /// necessary.
     private func registeredLeader(at index: Int, _ pending: PendingRequest) throws(Fault)
         -> SharePartitionLeader
     {

@@ -3,7 +3,8 @@
 internal import Bytes
 package import Records
 
-/// The state of a log that copies a partition of another cluster, as a state entry states it.
+/// The state of a log that copies a partition of another cluster, as stored in a state entry of
+/// that log.
 ///
 /// ```
 ///  0   1  tag = 2             18  1  1 to forget producers    35  8  caught up (ms)
@@ -14,9 +15,10 @@ package import Records
 package struct MirrorMark: Sendable, Equatable {
     package enum Phase: UInt8, Sendable {
         case copying
-        /// No more records are copied; the log is padded, and its open transactions are aborted.
+        /// No more records are copied. The log skips ahead to `padEnd`, and then aborts its open
+        /// transactions.
         case sealing
-        /// The log takes the records of producers.
+        /// The mirroring has ended, and the log accepts records from producers.
         case sealed
     }
 
@@ -24,7 +26,11 @@ package struct MirrorMark: Sendable, Equatable {
     package static let noEpoch: Int32 = -1
 
     package var phase = Phase.copying
-    /// Whether the entry ends all sequence numbers and open transactions: their ids are the source's.
+    /// Whether this entry makes the log forget all producers and abort all open transactions.
+    ///
+    /// This is needed when the mirroring ends, because the copied producer ids belong to the source
+    /// cluster. It is also needed if the log has skipped offsets that may have held the marker of
+    /// an open transaction.
     package var forgetsProducers = false
     /// The source's leader epoch of the offsets from ``epochStart`` on.
     package private(set) var epoch = noEpoch
@@ -32,17 +38,22 @@ package struct MirrorMark: Sendable, Equatable {
     private var earlierEpoch = noEpoch
     /// The log has all records that the source had at this time.
     package var caughtUp: Timestamp
-    /// The offset up to which the log is filled with gaps before it takes anything else.
+    /// The offset to which the log must skip before it accepts more records.
+    ///
+    /// The log covers the skipped offsets with gap entries, which hold no records.
     package var padEnd = Offset.zero
-    /// The last offsets that the source deleted before they were copied.
+    /// The latest range of offsets that the source deleted before they were copied.
     package var missed = Offset.zero..<Offset.zero
 
     package init(caughtUp: Timestamp) { self.caughtUp = caughtUp }
 
-    /// The source's epoch of the last offset of a log; a truncation may keep a mark without its records.
+    /// Returns the source's leader epoch of the last offset in a log that ends at `end`.
+    ///
+    /// That may be the earlier epoch, because a truncation can keep this mark and remove all
+    /// records after it.
     package func lastEpoch(before end: Offset) -> Int32 { end > epochStart ? epoch : earlierEpoch }
 
-    /// Notes that the offsets from a log's end on have another epoch.
+    /// Records that a new leader epoch of the source begins at `end`, the log's end offset.
     package mutating func begin(epoch: Int32, at end: Offset) {
         (earlierEpoch, self.epoch, epochStart) = (lastEpoch(before: end), epoch, end)
     }

@@ -79,7 +79,7 @@ struct ArchiveInspectionTests {
         }
     }
 
-    @Test("a new leader refills an emptied bucket, even if its segment boundaries are different")
+    @Test("an emptied bucket is refilled even by a new leader with different segment boundaries")
     func emptied() throws {
         let leader = try uploaded()
         let follower = try ArchiveHarness(leader.bucket, segmentSize: 700)
@@ -110,7 +110,7 @@ struct ArchiveInspectionTests {
         #expect(try leader.records() == leader.retained)
     }
 
-    @Test("a follower can re-upload each record before its first open transaction")
+    @Test("a follower can re-upload all records that precede the first open transaction")
     func beforeOpenTransaction() throws {
         let leader = try ArchiveHarness(segmentSize: 1 << 20)
         try leader.lead()
@@ -164,10 +164,11 @@ struct ArchiveInspectionTests {
         #expect(rows.count > 2 && rows.allSatisfy { $0.newestTime >= $0.maxTimestamp })
     }
 
-    @Test("repairing an archive drops a lost object from the manifest if it held no records")
+    @Test("repairing an archive removes a lost object without records from the manifest")
     func withoutRecords() throws {
         let harness = try ArchiveHarness.evicted()
-        // A leader whose segment ends one control entry after its predecessor's uploads such an object.
+        // A new leader uploads such an object if its segment ends just one control entry later than
+        // the previous leader's segment.
         var rows = try harness.segments()
         var empty = rows[2]
         empty.object.random += 1

@@ -104,7 +104,7 @@ struct BucketSweepTests {
         #expect(try harness.records() == harness.retained)
     }
 
-    @Test("a bucket sweep keeps the needed objects if stray keys reuse their random numbers")
+    @Test("a bucket sweep keeps a needed object even if a stray key has the same random number")
     func strayKeys() throws {
         let needed = try keys(of: archives[2]).union(keys(of: archives[3]))
         for key in needed.sorted() {

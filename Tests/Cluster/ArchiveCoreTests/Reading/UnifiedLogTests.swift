@@ -10,7 +10,7 @@ import Testing
 
 @Suite("A log together with its archive")
 struct UnifiedLogTests {
-    /// Compares records and lookups with the history of the appends.
+    /// Checks that reads and offset lookups agree with the records that the harness has appended.
     private func expectHistory(of harness: ArchiveHarness) throws {
         let whole = harness.whole
         let retained = harness.retained
@@ -121,7 +121,8 @@ struct UnifiedLogTests {
                 let expected = harness.retained.filter { $0.offset >= start }
                 #expect(try harness.records(from: start, .committed) == expected)
             }
-            // Then the log forgets the transaction.
+            // Evict more segments, so that the local log no longer knows the transaction in the
+            // second round.
             try harness.fill(20)
             try harness.tier()
         }

@@ -28,7 +28,7 @@ struct UploadTests {
     }
 
     @Test(
-        "uploads continue after retention has deleted records during an upload",
+        "if retention deletes records during an upload, later uploads still succeed",
         arguments: [70, 85, 95] as [Int64])
     func overtaken(start: Int64) throws {
         let harness = try ArchiveHarness.evicted()
@@ -109,7 +109,8 @@ struct UploadTests {
         #expect(written.compactMap { harness.bucket[$0]?.count }.reduce(0, +) < 80 << 10)
         #expect(try harness.records(from: end.offset) == harness.retained)
 
-        // Only the pages exist, so the read ends at the right segment object.
+        // The segment objects of these rows do not exist. So the read fails, and its error shows
+        // that the right object was looked up.
         let source = CountingSource(harness.bucket)
         let whole = UnifiedLog(harness.log.snapshot, of: ArchiveHarness.id, from: source)
         let error = #expect(throws: UnifiedLogError.self) {

@@ -31,8 +31,8 @@ final class CopierFixture {
     private(set) var now: Int64 = 0
     private let topic: ClusterState.Topic
 
-    /// Creates the copier for a compacted topic, which may not skip offsets that the source
-    /// deletes.
+    /// Creates the copier for a compacted topic, so the copier is not allowed to skip offsets that
+    /// the source deletes.
     init(_ inputs: [Input] = []) {
         let mirror = Mirror(name: "m", clusterID: "c", topics: ["*"], groups: [])
         let creation = TopicChange.create(

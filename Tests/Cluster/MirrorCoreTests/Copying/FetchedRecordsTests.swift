@@ -41,7 +41,7 @@ struct FetchedRecordsTests {
             read(TestBatch(base: 9).bytes).rejection == .straddlesLogEnd(Offset(9)..<Offset(11)))
     }
 
-    @Test("a mirror copies empty batches and unknown control batches as gaps in the offsets")
+    @Test("a mirror skips the offsets of empty batches and of unknown control batches")
     func gaps() {
         let batches = [
             TestBatch(base: 9, count: 0),

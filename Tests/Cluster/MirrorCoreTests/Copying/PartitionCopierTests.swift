@@ -75,7 +75,7 @@ struct PartitionCopierTests {
         #expect(after(fetchable, .fetch([TestBatch(base: 9)])).state == "stopping at 10, diverged")
     }
 
-    @Test("mirroring of a compacted topic stops if the source has deleted records not yet copied")
+    @Test("mirroring of a compacted topic stops if the source has deleted uncopied records")
     func overtaken() {
         #expect(
             after(checking, .endCheck(sourceStart: 20), .fetch([TestBatch(base: 20)])).state
@@ -189,7 +189,7 @@ struct PartitionCopierTests {
                 == "propose diverged at 10")
     }
 
-    @Test("mirroring restarts after a failure, even if an append that was in flight then succeeds")
+    @Test("mirroring restarts after a failure, even if an in-flight append succeeds afterwards")
     func lateAppend() {
         let fixture = after(queued)
         _ = fixture.nextWrite()

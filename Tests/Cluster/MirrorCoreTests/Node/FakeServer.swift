@@ -16,7 +16,8 @@ import Testing
 /// A server that leads all logs, checks what its node appends, and never changes the cluster's
 /// state.
 ///
-/// The mirror `m` copies `t1` and the compacted `t2`, has promoted `t3`, and lacks `t4`.
+/// The mirror `m` copies the topic `t1` and the compacted topic `t2`. The topic `t3` is promoted,
+/// and `t4` exists only at the source.
 final class FakeServer: MirrorHost {
     let source: FuzzedSource
     /// Whether the logs accept batches; if so, each append takes a random prefix of its batches.
@@ -54,7 +55,7 @@ final class FakeServer: MirrorHost {
         apply(.seal(last, floors: [3, 3]), .finish(last))
     }
 
-    /// Runs the completions so far in random order, and ends the node's turn.
+    /// Runs the pending completions in random order, and ends the node's turn.
     func turn(after milliseconds: Int64) {
         time.milliseconds += milliseconds
         time.wall = Timestamp(milliseconds: 1000 + time.milliseconds)

@@ -11,7 +11,8 @@ import Testing
 
 @Suite("Mirroring from an untrusted source cluster")
 struct SourceFuzzTests {
-    /// Copies a source that grows for two seconds, then runs all commands; returns their faults.
+    /// Mirrors a source that grows for two seconds, and then runs the operators' commands; returns
+    /// each command's fault.
     private func run(_ server: FakeServer) -> [Fault?] {
         defer { server.stop() }
         for turn in 0..<120 {

@@ -21,7 +21,7 @@ struct CopiedSettingsTests {
         return CopiedSettings(configs, messageBytesLimit: 1 << 20)
     }
 
-    @Test("a mirror copies a setting that the source left at its default only if Cordwood uses it")
+    @Test("a source's default setting is copied only if that setting has an effect in Cordwood")
     func inherited() {
         let copied = copy(
             [
