@@ -195,9 +195,9 @@ final class BucketMonitor {
 
     /// Checks whether another cluster uses this cluster's bucket folder, if that check is due.
     ///
-    /// Normally the controller makes that check before each restore point. The check is also due on
-    /// every server before its first upload. And it is due on the controller while no restore
-    /// points are made, because a restore is running or the folder is disputed.
+    /// Normally the controller makes that check before each restore point. No restore points are
+    /// made while a restore is running or the folder is disputed, so the check is then due here. It
+    /// is also due on every server before that server's first upload.
     private func checkForDisputeIfDue(then completion: @escaping Completion<Void>) {
         recordOutcome(nil, of: .identity)
         let arePointsSuspended = remote.isDisputed || remote.restoration != nil

@@ -116,9 +116,16 @@ final class BucketSweeper {
 
     /// Checks that the sweep may go on, and passes the bucket listing to `completion`.
     ///
-    /// If other clusters need the objects, the sweep deletes nothing. That counts as a failure
-    /// unless the operator has declared those clusters gone. The check also fails if the folder is
-    /// now disputed, or if a new restore point or a restore has begun during the sweep.
+    /// If other clusters need this cluster's objects, the sweep deletes nothing. The check still
+    /// succeeds if the operator has declared all those clusters gone.
+    ///
+    /// The check fails if:
+    ///
+    /// - the objects are needed by a copy of this cluster, or by a cluster that the operator has
+    ///   not declared gone;
+    /// - this server cannot catch up with the metadata log;
+    /// - another cluster now uses or claims this cluster's folder; or
+    /// - a new restore point or a restore has begun during the sweep.
     private func checkMayDelete(
         _ listing: Listing, stateAtStart remote: RemoteState,
         then completion: @escaping Completion<Listing>
@@ -129,8 +136,9 @@ final class BucketSweeper {
             return completion(.success(listing))
         }
         isBlockedByOtherClusters = false
-        // Catch up with the metadata log, so that this server knows every topic in the listing. A
-        // topic that is created after that cannot have objects in the listing.
+        // Catch up with the metadata log, so that no new topic in the listing is mistaken for a
+        // deleted one. A topic that is created after the catch-up cannot have objects in the
+        // listing.
         Steps(proposals.catchUp)
             .map { [context] _ throws(Fault) in
                 let present = context.state.remote

@@ -238,9 +238,9 @@ package final class RestoreChanges {
                 let log = LogID(topic: topic.id, partition: UInt32(number))
                 let known = max(
                     Term(topic.initialTerm), context.view.leader(of: log.group)?.term ?? .zero)
-                // An earlier restore attempt may have chosen an assignment number for the
-                // partition. The partition gets that number when the attempt is aborted, so the new
-                // number must be higher.
+                // Choose an assignment number above the one that an earlier restore attempt has
+                // chosen, because aborting that attempt raises the partition's number to that
+                // value.
                 let last = max(placement.assignment, earlier[log] ?? 0)
                 seeds.append(
                     source.seed(

@@ -22,9 +22,10 @@ internal import Replication
 ///                  ─▶ add the cluster state ─▶ commit the number ─▶ upload ─▶ commit as retained
 /// ```
 ///
-/// Each step sees everything that was committed before the step began. Suppose that a restore
-/// brings back an offset that was committed in a transaction. The restore then also brings back the
-/// transaction's outcome, and the records that were written before the offset commit.
+/// The order matters, because each step sees everything that was committed before the step began.
+/// Suppose that pass 1 sees an offset that was committed in a transaction. Pass 2 then sees the
+/// transaction's outcome, and pass 3 sees the records that were written before the offset commit.
+/// So a restore that brings back the offset also brings back that outcome and those records.
 final class RestorePointCreator {
     private enum Phase {
         case idle
@@ -47,8 +48,9 @@ final class RestorePointCreator {
     /// The number of restore points that a server makes after startup without deleting any
     /// unreferenced objects.
     ///
-    /// This cluster may be a clone of a cluster that still runs. The delay lets the clone notice
-    /// one of the original's restore points before the clone deletes anything.
+    /// This cluster may be a clone of a cluster that still runs and uses the same bucket folder.
+    /// During the delay, the original writes a restore point. The clone notices that restore point,
+    /// and so does not delete the original's objects.
     private static let pointsBeforeSweep = 3
 
     private static let groupsMoving = Fault(.unreachable, "the consumer groups are being moved")
@@ -331,8 +333,9 @@ final class RestorePointCreator {
             ? pass.deadline : pass.began + Self.untieredLogTimeout
         guard !missing.isEmpty, now < deadline || !pass.hasPolled else {
             // If a leader has not responded, its log's state is copied from the previous restore
-            // point. But that restore point has no state for the groups topic if the consumer
-            // groups moved to that topic later. Fail in that case.
+            // point. That restore point may be from when this server was standalone, and kept its
+            // consumer groups in a separate log. It then has no state to copy for the groups topic,
+            // so fail.
             let hasMoved = earlier.contains { $0.log.group == .consumerGroups }
             guard !hasMoved || !missing.contains(where: { $0.log.topic == GroupsTopic.id }) else {
                 return completion(.failure(Self.groupsMoving))

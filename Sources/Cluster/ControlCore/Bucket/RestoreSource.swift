@@ -96,9 +96,9 @@ struct RestoreSource: Sendable {
     /// Whether objects in a replica's latest manifest may already have been deleted from the
     /// bucket.
     ///
-    /// That is possible only if the manifest is older than all of the log's manifests in the
-    /// retained restore points. Garbage collection keeps the objects of the oldest retained
-    /// manifest and of all later manifests.
+    /// Garbage collection keeps the objects of the log's oldest manifest in the retained restore
+    /// points, and of all later manifests. So objects may be gone only if the replica's manifest is
+    /// older than that.
     func mayHaveDeletedObjects(of replica: SurvivingReplica) -> Bool {
         let log = LogID(replica.group)
         guard let upload = replica.latestUpload, let newest = rows[log]?.state?.manifest.serial

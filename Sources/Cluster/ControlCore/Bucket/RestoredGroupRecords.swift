@@ -112,9 +112,9 @@ struct RestoredGroupRecords {
                 [0, topic.id.number].contains(committed.topicID)
             else { return nil }
             let end = endOffset(of: topic.id, partition.partition)
-            // If a mirror has imported this offset, reset its `importRound` to 1, so that later
-            // imports can overwrite the offset. Round numbers derive from the controller's term,
-            // and terms start over in the new cluster.
+            // If a mirror has imported this offset, reset its `importRound` to 1. Round numbers
+            // derive from the controller's term, and terms start over in the new cluster. The old,
+            // higher number would therefore keep later imports from overwriting the offset.
             committed.importRound = committed.importRound.map { min($0, 1) }
             if committed.offset > end, !topic.isMirror {
                 committed.offset = end

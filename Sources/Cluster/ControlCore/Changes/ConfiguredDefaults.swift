@@ -14,10 +14,10 @@ internal import HostCore
 ///
 /// The defaults file, in the data directory, stores the defaults that were last in effect.
 ///
-/// Invariant: if existing topics must keep an old default, the old default stays in effect until
-/// the defaults file has the new value. A server that crashes before then repeats the steps after
-/// its restart. Repeating them is safe, because no topic has been created under the new default
-/// yet.
+/// Invariant: if existing topics must keep an old default, that default stays in effect until they
+/// have overrides and the defaults file has the new value. A server that crashes before then
+/// repeats the steps after its restart. Repeating them is safe, because no topic has been created
+/// under the new default yet.
 final class ConfiguredDefaults {
     private let context: ControlContext
     private let proposals: Proposals

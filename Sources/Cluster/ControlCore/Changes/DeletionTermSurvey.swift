@@ -89,8 +89,9 @@ struct DeletionTermSurvey {
     /// The bound need not cover the terms of known leaders, which the caller adds.
     ///
     /// Reports from a majority of the voters always include the last leader's term. With fewer
-    /// reports, this server may have missed a recovery that raised the term. The bound is then set
-    /// high enough to cover one such recovery.
+    /// reports, the last term is unknown, and a recovery from a lost majority may have raised it
+    /// without this server's knowledge. The bound is then set high enough to cover one such
+    /// recovery.
     private func termBound(of topic: ClusterState.Topic, _ reportedTerms: TermsByGroup) -> Term {
         topic.placements.enumerated().flatMap { number, placement -> [Term] in
             let group = RaftGroupID(topic: topic.id, partition: number)

@@ -7,7 +7,9 @@ internal import Replication
 
 /// Commits changes of the schema registry.
 ///
-/// Request handlers compute each change from their own copy of the registry.
+/// The handlers of schema registry requests compute each change from their own copy of the
+/// registry. That copy may be out of date, so this type checks each change against the cluster
+/// state.
 package final class SchemaChanges {
     /// Milliseconds between two attempts to catch up with the controller, for example during an
     /// election.

@@ -116,8 +116,9 @@ struct BucketRecovery {
         case .election, .damage: return nil
         case .restoration(let id)
         where replicas.contains { $0.survivor.id == id && source.mayHaveDeletedObjects(of: $0) }:
-            // If tiered storage was turned off, the bucket has no records of the partition. The
-            // replica may have downloaded them all, so recover from the replica.
+            // The replica may refer to deleted objects, so restore from the bucket. The exception
+            // is a partition whose tiered storage was turned off, and of which the bucket has no
+            // records. The replica may have downloaded all records, so recover from the replica.
             return !row.isTiered && row.start == row.end ? nil : row
         case .loss, .restoration:
             // A replica is not behind if its last entry has a later term than the restore point,

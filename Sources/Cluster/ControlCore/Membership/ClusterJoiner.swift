@@ -112,9 +112,10 @@ package final class ClusterJoiner {
         _ start: ServerStart, mayRetry: Bool = true, then completion: @escaping Completion<Void>
     ) {
         proposals.submit { [context] state in
-            // The controller raises the cluster's feature level to the lowest level that the
-            // servers announce. If the cluster's level already exceeds this server's configured
-            // limit, announce the cluster's level, so that the limit does not keep the server out.
+            // A server announces at most its configured feature level limit, because the controller
+            // raises the cluster's level to the lowest announced level. But the cluster refuses a
+            // server that announces less than the cluster's current level. So if that level already
+            // exceeds the limit, use it as the limit.
             var start = start
             let limit = max(context.settings.featureLevelMax, state.featureLevel)
             start.featureLevel = min(start.featureLevel, limit)
@@ -188,9 +189,9 @@ package final class ClusterJoiner {
 
     /// Commits the feature level and the topic defaults of a cluster that has only one server.
     ///
-    /// Raising the level at once may exclude servers on older releases. Such servers could not join
-    /// anyway: a former standalone server's metadata log may begin with a snapshot, which they
-    /// cannot read.
+    /// Once the level is raised, servers on older releases may be unable to join. That is
+    /// acceptable, because they could not join anyway: if this server used to be standalone, its
+    /// metadata log may begin with a snapshot, which they cannot read.
     private func initializeSingleServerCluster(then completion: @escaping Completion<Void>) {
         guard context.state.servers.count == 1 else { return completion(.success(())) }
         let defaults = context.settings.topicDefaults.entries

@@ -205,8 +205,8 @@ package final class MajorityRecovery {
     ///
     /// A partition is left out if it has lost no server and only waits for a replica to open.
     ///
-    /// Restoring such a partition would drop that replica from its group, and no reassignment would
-    /// add it back.
+    /// Restoring such a partition would drop the unopened replica from its Raft group, and no
+    /// reassignment would add it back.
     private func restorablePartitions(without lost: Set<UInt32>, _ openReplicas: ReplicasByGroup)
         -> [RaftGroupID]
     {
@@ -272,8 +272,8 @@ package final class MajorityRecovery {
     /// needs to be restored.
     ///
     /// The servers respond one after another, so a Raft group may change its members between two
-    /// responses. Such a group can wrongly appear to have no majority. Restoring it would drop
-    /// records that its leader acknowledges.
+    /// responses. Such a group can wrongly appear to have no majority. It still has a leader that
+    /// acknowledges records, and restoring the group would drop those records.
     private func listReplicasUntilStable(
         without lost: Set<UInt32>, after earlier: ReplicasByGroup, relistings: Int,
         then completion: @escaping Completion<ReplicasByGroup>

@@ -4,9 +4,9 @@ package import ClusterCore
 
 /// Decides which servers to connect to, and at which addresses.
 ///
-/// A server connects to the members that its cluster state lists. It also connects to all servers
-/// that were admitted later, because one of them may be the controller. Only the controller can
-/// supply a newer cluster state.
+/// A server connects to the members that its cluster state lists. That state may be out of date,
+/// and only the controller can supply a newer one. The controller may be a server that was admitted
+/// later, so a server also connects to all such servers that it hears of.
 ///
 /// A server's address is the first known value in this list:
 ///

@@ -6,8 +6,10 @@ internal import HostCore
 internal import Replication
 
 /// Tracks which servers this server connects to or refuses.
-/// The tracker also stores the ids of this server's recent startups. These ids prove to other
-/// servers that the data directory is not an old copy.
+///
+/// The tracker also stores the ids of this server's recent startups. The cluster state records the
+/// id of each server's latest startup, and an old copy of a data directory lacks that id. So the
+/// stored ids prove to other servers that this data directory is not an old copy.
 final class PeerTracker {
     /// Milliseconds for which a removed server stays connected, so that it learns of its removal.
     ///

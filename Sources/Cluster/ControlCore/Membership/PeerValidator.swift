@@ -208,9 +208,9 @@ package struct PeerValidator: Sendable {
     /// Returns the reason why a peer can never connect with its data directory; `nil` if there is
     /// none.
     package func permanentRefusal(of peer: Peer) -> Refusal? {
-        // A peer with another cluster name is never refused permanently, because this server may be
-        // the one that runs on a copied data directory. The local cluster state then says nothing
-        // about the peer.
+        // A peer with another cluster name is never refused permanently. One of the two servers may
+        // run on a copied data directory, and it may be this server. The local cluster state then
+        // says nothing about the peer.
         guard let number = peer.server, !hasAnotherClusterName(peer) else { return nil }
         if lost.contains(number) {
             return Refusal(

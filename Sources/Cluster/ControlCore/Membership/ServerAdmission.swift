@@ -85,8 +85,9 @@ struct ServerAdmission {
     /// Throws if a new server would take the name of an old server that may come back or is still
     /// needed.
     ///
-    /// The controller runs this check, not the member that received the admission request, because
-    /// that member may be the only server that has lost its connection to the old server.
+    /// The controller runs this check, not the member that received the admission request. That
+    /// member may have lost its connection to the old server while all other servers still reach
+    /// the old server.
     static func checkNameTakeover(_ event: ClusterEvent, in context: ControlContext) throws(Fault) {
         guard case .server(.admit(_, let name, let silent?)) = event else { return }
         let view = context.view

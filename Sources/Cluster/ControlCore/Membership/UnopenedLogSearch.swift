@@ -12,8 +12,9 @@ internal import Replication
 ///
 /// The recovery chooses among the open replicas, but the unopened files may have newer records.
 ///
-/// A server reports only open replicas. An unreported replica may have any records, unless its
-/// server confirms that the replica has no files.
+/// When a server lists its replicas for the recovery, it includes only the open ones. The search
+/// therefore asks the server about each assigned replica that is missing from the list. Such a
+/// replica is assumed to have records, unless the server confirms that it has no files.
 ///
 /// The search also covers the old files of a replica that is being rebuilt. A rebuild moves these
 /// files aside and begins a new Raft term. The old files are ignored if the newest open replica has

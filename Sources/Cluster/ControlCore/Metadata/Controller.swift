@@ -84,6 +84,8 @@ final class Controller {
 
     /// Lets local leaders change the members of their Raft groups, once this server has caught up
     /// with the controller.
+    ///
+    /// Without the catch-up, a leader could act on an outdated replica assignment.
     func confirmMemberChanges(_ targets: [UnconfirmedTarget]) {
         // A catch-up that is already running may have begun before these leaders asked, so it could
         // miss a newer assignment. The leaders will ask again.
@@ -219,10 +221,12 @@ extension ClusterView {
     func isReplaced(_ server: ClusterState.Server, at now: Int64) -> Bool {
         guard let silence = disconnectedTime(of: server.number, at: now) else { return false }
         let namesakes = state.servers.filter { $0.name == server.name }
-        // A server that has replaced its damaged data directory never returns with the old one.
+        // A server that replaces its damaged data directory rejoins as a new server, whose data
+        // directory id is the `successor` of the old id. The old server never returns.
         if namesakes.contains(where: { $0.store == server.store.successor }) { return true }
-        // Any other old server may have come back, and may now be restarting under a new name. So
-        // it counts as replaced only if it is draining and has been unreachable for some time.
+        // In all other cases, the old server may have come back, and may be down only because it is
+        // restarting under a new name. So it counts as replaced only if it is draining and has been
+        // unreachable for some time.
         return server.mode == .draining && namesakes.contains { $0.number > server.number }
             && silence >= ServerAdmission.nameTakeoverDelay && !isReachableIndirectly(server.number)
     }

@@ -52,7 +52,7 @@ package final class Proposals {
     static let timeout: Int64 = 10_000
     /// Milliseconds by which a queued proposal may exceed its deadline before it is dropped.
     ///
-    /// The proposal is then dropped because its caller has timed out, and because a topic that
+    /// Such a late proposal is dropped because its caller has timed out, and because a topic that
     /// the proposal names may have been deleted and recreated meanwhile.
     private static let queueTimeout: Int64 = 20_000
     /// Milliseconds that a controller with a full disk needs to transfer its role to another
@@ -447,9 +447,10 @@ package final class Proposals {
         _ call: CommitEventCall, of caller: PeerCaller,
         then completion: @escaping Completion<CommitEventCall.Response>
     ) throws(Fault) {
-        // Only the controller accepts a forwarded change. If other servers forwarded it again, two
-        // servers could wait for each other. The controller also has the latest cluster state, so
-        // it can detect a caller that runs on an old copy of its data directory.
+        // Only the controller accepts a forwarded change. If other servers passed it on, two
+        // servers that each take the other for the controller could wait for each other. The
+        // controller also has the latest cluster state, so it can detect a caller that runs on an
+        // old copy of its data directory.
         guard
             metadata.isActiveController || metadata.changeRefusal != nil && metadata.appendsLocally
         else {

@@ -326,8 +326,9 @@ package final class ControlNode {
 
     /// Begins an event-loop turn by applying the events committed since the previous turn.
     ///
-    /// The runtime performs the returned outputs before it passes in the turn's inputs. This order
-    /// lets the network check callers against the latest list of servers.
+    /// The runtime performs the returned outputs before it passes in the turn's inputs. The outputs
+    /// give the network layer the latest list of servers. The inputs include calls from other
+    /// servers, whose senders are checked against that list.
     ///
     /// Performing the outputs can be slow, so the runtime also passes in the inputs that arrive
     /// during that work. Otherwise a request could time out although its response has arrived.

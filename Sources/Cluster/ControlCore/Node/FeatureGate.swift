@@ -7,7 +7,8 @@ internal import HostCore
 /// Decides whether this server may start writing the data formats of a feature level.
 ///
 /// Invariant: the `store.id` file records a feature level before the server writes a format of that
-/// level. An older release then refuses the data directory.
+/// level. An older release that does not know the level then refuses the data directory, instead of
+/// misreading the new format.
 ///
 /// Decoding is never restricted, since a follower may receive data in a new format before it learns
 /// of the new level.

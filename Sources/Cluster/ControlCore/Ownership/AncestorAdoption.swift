@@ -23,9 +23,9 @@ struct AncestorAdoption {
 
     /// Takes over the bucket folders of the clusters that this cluster was restored from.
     ///
-    /// The takeover first waits until those clusters have stopped. If another cluster uses their
-    /// objects, that cluster must have stopped too, unless the operator has already declared it
-    /// gone.
+    /// The takeover first waits until those ancestors have stopped. A third cluster may have been
+    /// restored from an ancestor too, and still use its objects. The takeover also waits for such a
+    /// cluster to stop, unless the operator has already declared it gone.
     func run(then completion: @escaping Completion<BucketPlan>) {
         let ancestors = remote.ancestors
         let known = ancestors + [context.clusterID] + remote.ownership.releases.map(\.cluster)
@@ -47,7 +47,7 @@ struct AncestorAdoption {
     /// Finds the records that taking over the bucket folders would lose, then calls
     /// `previewOrCommit`.
     ///
-    /// These records exist only in the clusters that this cluster was restored from.
+    /// These records exist only in the folders of this cluster's ancestors.
     private func findLostRecords(
         after observation: ClusterActivityMonitor.Observation,
         then completion: @escaping Completion<BucketPlan>
@@ -70,12 +70,13 @@ struct AncestorAdoption {
     /// Returns the records of this cluster's ancestors that no restore has brought into this
     /// cluster.
     ///
-    /// Each restore used a restore point of an earlier cluster. That cluster's records after the
-    /// restore point were left behind.
+    /// The ancestors form a chain, in which each cluster was restored from a restore point of the
+    /// previous cluster. Each restore left behind the records that were written after its restore
+    /// point.
     ///
-    /// - Parameter ownEnds: The offsets up to which this cluster has uploaded its logs. These
-    ///   offsets are the fallback if the restore point that this cluster was restored from is
-    ///   unknown or gone.
+    /// - Parameter ownEnds: The offsets up to which this cluster has uploaded its logs. If the
+    ///   restore point that this cluster was restored from is unknown or gone, these offsets take
+    ///   the place of its end offsets.
     private static func losses(
         of remote: RemoteState, _ ownEnds: [LogID: Offset], in bucket: any Bucket
     ) throws(BucketError) -> [BucketPlan.Loss] {

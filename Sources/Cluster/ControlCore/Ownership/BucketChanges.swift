@@ -39,8 +39,8 @@ package final class BucketChanges {
 
     /// Replaces the cluster's lost bucket with the empty bucket that is configured on this server.
     ///
-    /// The log start offsets do not change. Records that existed only in the old bucket are
-    /// reported as lost until the caller deletes those records.
+    /// The log start offsets do not change. Records that existed only in the old bucket therefore
+    /// remain part of their logs, and are reported as lost until the caller deletes them.
     package func replace(
         _ consent: OperatorConsent, then completion: @escaping Completion<BucketPlan>
     )

@@ -9,13 +9,22 @@ package import Faults
 /// Handles `cordwood remote adopt` and `cordwood remote release`, which change the ownership of
 /// cluster folders in the bucket.
 ///
-/// ```
-/// wait until the other clusters have stopped ─▶ list the records that would be lost
-///   ─▶ write a claim into their folders ─▶ commit ─▶ wait for some restore points ─▶ delete
-/// ```
+/// Several clusters can share a bucket, each with its own folder (key prefix). Both commands let
+/// this cluster delete objects that belong to, or are kept for, clusters that are gone. For
+/// `adopt`, these are the clusters that this cluster was restored from. For `release`, the operator
+/// names the cluster. The steps are:
 ///
-/// If one of the other clusters restarts before the deletion, it finds the claim and contests it.
-/// The deletion is then canceled, and the restarted cluster loses nothing.
+/// 1. Wait until those clusters have stopped writing restore points.
+/// 2. List the records that would be lost.
+/// 3. Write this cluster's ownership claim into the folders of those clusters.
+/// 4. Commit the change of ownership to the metadata log. The command returns after this step.
+/// 5. Wait until this cluster has made a certain number of further restore points.
+/// 6. Delete the objects that are no longer needed.
+///
+/// If one of those clusters restarts before the last step, it finds the claim and contests it. The
+/// deletion is then canceled, and the restarted cluster loses nothing.
+///
+/// `adopt` can also take back this cluster's own folder; see `OwnFolderTakeover`.
 package final class BucketFolderChanges {
     private let context: ControlContext
     private let monitor: BucketMonitor
@@ -52,8 +61,10 @@ package final class BucketFolderChanges {
             }
             .then { [context] heirs, next in
                 let remote = context.state.remote
-                // A copy of this cluster may have left a marker that forbids deletions. If the copy
-                // wrote no restore point, no dispute is recorded, so check for the marker too.
+                // A copy of this cluster has the same cluster id, and may have written a marker
+                // object that forbids deletions in this cluster's folder. The marker makes this
+                // cluster appear in `heirs`. Check for it too, because no dispute is recorded if
+                // the copy wrote no restore point.
                 if remote.isDisputed || heirs.contains(cluster) {
                     OwnFolderTakeover(request, remote).run(then: next)
                 } else if !remote.ancestors.isEmpty, !remote.ownsAncestors {

@@ -9,8 +9,9 @@ internal import Faults
 /// The controller's background work on the cluster folders in the bucket.
 ///
 /// - It publishes this cluster's name and restore point interval.
-/// - It deletes the empty restore points from before this cluster was restored.
-/// - It protects the objects that this cluster was restored from.
+/// - It deletes the restore points that this cluster made while it was still empty, before it was
+///   restored.
+/// - It keeps other clusters from deleting the objects that this cluster was restored from.
 /// - It carries out each pending `cordwood remote release` once its delay has passed.
 final class BucketFolderMaintenance {
     /// The outcome of an attempt to carry out a pending `cordwood remote release`.

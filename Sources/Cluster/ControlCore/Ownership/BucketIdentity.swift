@@ -14,8 +14,9 @@ internal import HostCore
 /// cases.
 ///
 /// If this server has seen the object at the same bucket location before, the bucket was emptied.
-/// The server then writes a new object with a new token. The new token makes all servers stop
-/// uploading and check their own buckets, so the cluster never uses two buckets.
+/// The server then writes a new object with a new token. Once the new token is committed, each
+/// server stops uploading until it finds the new object in the bucket that it is configured with.
+/// So the cluster never uses two buckets.
 ///
 /// If this server has not seen the object at this location, the settings may be wrong, and an
 /// operator must decide.
@@ -115,8 +116,8 @@ final class BucketIdentity {
     /// The method then commits that the new token replaces the token `old`.
     func replaceToken(_ old: UInt64, then completion: @escaping Completion<Void>) {
         let new = context.random.next()
-        // Delay the deletion of unreferenced objects, because the old objects may reappear: a
-        // storage gateway may have hidden them only temporarily.
+        // Delay the deletion of unreferenced objects, because the bucket may only seem to be empty.
+        // If a storage gateway has hidden the old objects temporarily, they reappear later.
         let hold = UInt32(clamping: context.settings.bucket?.retainedCount ?? 0)
         Steps { [self] next in writeIdentityObject(new, then: next) }
             .then { [ownership] _, next in

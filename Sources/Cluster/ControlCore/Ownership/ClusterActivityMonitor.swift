@@ -137,8 +137,9 @@ final class ClusterActivityMonitor {
 extension ClusterActivityMonitor.Observation {
     /// Returns the number of restore points by which deletions are delayed.
     ///
-    /// The delay is at least `count` restore points. If a watched cluster restarts, the delay also
-    /// gives that cluster enough time to prevent the deletion.
+    /// The delay is at least `count` restore points. It is also at least the longest
+    /// `inactivityTimeout` of the watched clusters, so that a cluster that restarts has time to
+    /// prevent the deletion.
     func deletionDelay(atLeast count: Int, _ settings: RestorePointSettings) -> UInt32 {
         let time = activities.map(\.inactivityTimeout).max() ?? 0
         return UInt32(

@@ -159,8 +159,9 @@ struct ClusterRelease {
         let released = observation.activities[0]
         let isLossless = dependencies.isHeir && losses.isEmpty
         let deletesFolder = isLossless || request.consent == .acceptingLoss
-        // This cluster deletes no unreferenced objects until the release of an heir takes effect.
-        // So use a short delay, unless the release deletes records.
+        // The release takes effect after a delay. If the released cluster is an heir, this cluster
+        // deletes no unreferenced objects during that delay. So keep the delay short, unless the
+        // release deletes records.
         let briefCount = min(settings.retainedCount, Int(clamping: settings.pointsPerSweep))
         let shortHold = observation.deletionDelay(atLeast: briefCount, settings)
         let longHold = observation.deletionDelay(atLeast: settings.retainedCount, settings)

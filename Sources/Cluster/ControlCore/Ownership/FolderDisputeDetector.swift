@@ -9,9 +9,10 @@ internal import Faults
 /// Detects whether another cluster uses this cluster's bucket folder.
 ///
 /// The detector looks for two kinds of object. The first is a restore point that the cluster state
-/// does not list. Such a restore point comes from a clone of this cluster, or from before a
-/// rollback. The second is an ownership claim, which another cluster writes if it considers this
-/// cluster lost. Either object causes a dispute event in the metadata log, which stops uploads.
+/// does not list. Such a restore point was written by a clone of this cluster, or by this cluster
+/// before its data directories were rolled back to an older state. The second is an ownership
+/// claim, which another cluster writes if it considers this cluster lost. Either object causes a
+/// dispute event in the metadata log, which stops uploads.
 struct FolderDisputeDetector {
     /// The restore points and the latest ownership claim in this cluster's bucket folder.
     private struct Listing: Sendable {
@@ -37,8 +38,9 @@ struct FolderDisputeDetector {
                 points: try folder.points(), claimant: try folder.claims().last?.owner)
         }
         .then { listing, next in
-            // Catch up with the metadata log after the listing, because the listing may include a
-            // restore point that a newer controller has written.
+            // Catch up with the metadata log after the listing. The listing may include a restore
+            // point that a newer controller has written, which would otherwise be mistaken for
+            // another cluster's.
             ownership.proposals.catchUp { next($0.map { listing }) }
         }
         .then { listing, next throws(Fault) in
@@ -88,8 +90,9 @@ struct FolderDisputeDetector {
 
     /// Fails a check of the bucket folder that ran at the same time as `cordwood remote adopt`.
     ///
-    /// The check has written a marker that forbids deletions in the cluster's own folder. The
-    /// command may have finished its cleanup before that write, so this method removes the marker.
+    /// The check found a dispute, and so wrote a marker that forbids deletions in the cluster's own
+    /// folder. Meanwhile the command has ended the dispute. The command removes that marker, but
+    /// may have done so before the check wrote it. So this method removes the marker again.
     private func removeMarkerAndFail(then completion: @escaping Completion<Void>) {
         let cluster = context.clusterID
         context.withBucket { bucket throws(BucketError) in

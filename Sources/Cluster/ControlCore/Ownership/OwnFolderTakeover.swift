@@ -112,9 +112,9 @@ struct OwnFolderTakeover {
     /// Removes other clusters' claims on the folder, and commits that this cluster owns the folder
     /// again.
     ///
-    /// During the dispute, a marker in the bucket folder forbids deletions. The marker is removed
-    /// only after the commit, because from then on the committed change delays deletions in its
-    /// place.
+    /// During the dispute, a marker in the bucket folder forbids deletions. The committed change
+    /// delays deletions too. The marker is removed only after the commit, so that the objects are
+    /// protected at all times.
     private func commitTakeover(
         _ change: OwnershipChange, then completion: @escaping Completion<Void>
     ) {

@@ -7,7 +7,8 @@ package import Faults
 
 /// Asks a server to make a call for the sender, whose link to the call's receiver is cut.
 ///
-/// The receiver gets an ordinary call of the server in the middle, so it may run an earlier release.
+/// The receiver gets an ordinary call from the server in the middle. The detour therefore works
+/// even if the receiver runs an earlier release that lacks `DetourCall`.
 ///
 /// ```
 /// 4 number of the receiver │ 2 kind of the call │ 4 timeout in milliseconds │ payload
@@ -15,7 +16,8 @@ package import Faults
 package struct DetourCall: PeerCall, Equatable {
     /// The result of the inner call.
     ///
-    /// An error is part of the response, so that it differs from an error of the detour itself.
+    /// An error of the inner call is encoded in the response, so that the sender can tell it from
+    /// an error of the detour itself.
     ///
     /// ```
     /// succeeded: u8 0 │ payload
@@ -42,8 +44,9 @@ package struct DetourCall: PeerCall, Equatable {
 
     /// Decodes a request, and throws unless this server may make the inner call.
     ///
-    /// The receiver cannot see the sender, so this server refuses a sender that was removed or runs
-    /// on a copy of a data directory.
+    /// The receiver cannot tell who sent the call, and so cannot check the sender. This server,
+    /// which is in the middle, therefore refuses a sender that was removed or runs on a copy of a
+    /// data directory.
     package static func accept(_ bytes: [UInt8], from caller: PeerCaller) throws(Fault) -> Self {
         if let dismissal = caller.dismissal() { throw dismissal }
         let call = try request(bytes)

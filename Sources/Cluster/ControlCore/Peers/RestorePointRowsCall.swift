@@ -13,7 +13,7 @@ package import Completions
 ///
 /// The controller repeats the call until it has an entry for every log. The request has:
 ///
-/// - `round`, the id of the request (u64)
+/// - `round`, an id that all repeats of the request share (u64)
 /// - for each log, its topic id and partition (u32)
 package struct RestorePointRowsCall: PeerCall {
     /// The new restore point's entries for the logs whose uploads have finished, encoded as in the

@@ -22,7 +22,8 @@ package struct RoutedCall: Sendable {
     /// The server that is to carry out the call.
     private let receiver: UInt32
 
-    /// - Parameter detour: The ``ClusterView/detour(to:)`` of the receiver.
+    /// - Parameter detour: The third server through which to reach the receiver; `nil` for a direct
+    ///   call. See ``ClusterView/detour(to:)``.
     package init(
         _ kind: PeerCallKind, _ payload: [UInt8], to receiver: UInt32, timeout: Duration,
         detour: UInt32?
@@ -51,8 +52,10 @@ package struct RoutedCall: Sendable {
         } catch  where error.code == .deadlineExceeded || error.code == .cancelled {
             return .failure(error)
         } catch {
-            // Callers must not take this for the receiver's error. In particular, an earlier release
-            // in the middle answers `invalidArgument`, as if the receiver lacked the inner call.
+            // The detour itself has failed, and callers must not mistake its error for the
+            // receiver's. In particular, the third server answers `invalidArgument` if its release
+            // lacks `DetourCall`. Callers would conclude that the receiver's release lacks the
+            // inner call.
             let message =
                 "server \(receiver) cannot be reached through server \(nextHop): \(error.message)"
             return .failure(Fault(.unreachable, message))

@@ -19,8 +19,12 @@ internal import Records
 /// standalone server's ``HostCore/TopicDeletionCount``.
 ///
 /// Invariant: on a standalone server, no term exceeds the metadata log's term plus the number of
-/// topic deletions. This holds because each restart raises all terms by one. If the server founds a
-/// cluster, the metadata log continues with a term above those of the deleted topics.
+/// topic deletions. This holds because a new partition starts at that sum, and each restart raises
+/// both the partition's term and the metadata log's term by one. `recordDeletion(inTerm:)` handles
+/// the one exception.
+///
+/// If the server founds a cluster, the metadata log continues with a term above those of the
+/// deleted topics.
 struct DeletedTopicTerms {
     private let directory: DataDirectory
     private let isStandalone: Bool

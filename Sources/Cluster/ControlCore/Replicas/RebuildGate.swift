@@ -18,13 +18,14 @@ internal import Replication
 /// each relying on the other's copy.
 ///
 /// A replica stops without permission if its storage fails, or if its server runs an earlier
-/// release. The leader needs time to notice such a stop. So if a Raft group has several damaged
-/// replicas, their servers ask for permission one after another, in the order of their server
-/// numbers.
+/// release. Until the leader notices such a stop, it counts the replica as in sync, and could
+/// permit one stop too many. So if a Raft group has several damaged replicas, their servers ask for
+/// permission one after another, in the order of their server numbers.
 ///
-/// If a leader cannot read a log entry, followers that lack the entry never get in sync. A damaged
-/// leader that cannot commit therefore stops once the healthy replicas form a majority. That
-/// majority has every committed entry.
+/// The damaged replica may be the leader itself. If the leader cannot read a log entry, followers
+/// that lack the entry never get in sync, so the leader would wait forever. A damaged leader that
+/// cannot commit therefore stops once the healthy replicas form a majority, even if they are not in
+/// sync. This is safe because every majority includes a replica with all committed entries.
 final class RebuildGate {
     private let context: ControlContext
     /// Milliseconds after which a damaged replica counts as healthy, unless its damage is reported
@@ -173,8 +174,9 @@ final class RebuildGate {
     /// The delay gives the leader time to notice if another damaged replica of the Raft group stops
     /// without permission.
     ///
-    /// Each server reports its own failure before it asks for the reports of other servers. If two
-    /// replicas are damaged together, at least one of their servers therefore sees both failures.
+    /// A server lists its damaged replica in its own status report before it asks for the reports
+    /// of other servers. If two replicas are damaged together, at least one of their servers
+    /// therefore sees both failures.
     private func stopRequestDelay(of group: RaftGroupID, since: Int64, relyingOn servers: [UInt32])
         -> Int64
     {

@@ -79,8 +79,8 @@ struct ReplicaAssignment {
 
     /// The Raft id of a partition's initial replica on a server.
     private func initialReplicaID(_ server: UInt32) -> ReplicaID {
-        // Do not look this server up in the cluster state, because a server that founds a cluster
-        // opens its partitions before the state lists that server.
+        // Do not look this server up in the cluster state. If this server founds the cluster, it
+        // opens its partitions before the state lists any server.
         if server == identity.server { return identity.replica }
         // A removed server still counts toward the initial quorum size, although it never responds.
         guard let store = state.server(server)?.store else {

@@ -14,10 +14,13 @@ internal import Replication
 /// the topics that new events name. It checks all topics after a snapshot, or after a change of
 /// servers or topic defaults.
 ///
-/// Invariant: a replica's directory is removed in only three cases. Its topic is deleted; or an
-/// aborted restore built the directory; or the partition's replica assignment no longer includes
-/// the replica. In the third case, the current assignment must be at least as new as the assignment
-/// that created the directory.
+/// Invariant: a replica's directory is removed in only three cases:
+///
+/// - Its topic is deleted.
+/// - An aborted restore built the directory.
+/// - The partition's replica assignment no longer includes the replica. That assignment must be at
+///   least as new as the one that created the directory, because an older assignment cannot include
+///   the replica yet.
 final class ReplicaReconciler {
     /// A topic's state at the time when the local replicas were last updated to match it.
     private struct ReconciledTopic {
@@ -44,8 +47,8 @@ final class ReplicaReconciler {
     private var defaults: TopicDefaults?
     /// The replica directories that were found at startup or built by a restore, and are not open.
     ///
-    /// The directories stay on disk because this server's cluster state may be older than the
-    /// directories.
+    /// The directories stay on disk because this server's cluster state may be out of date. A later
+    /// event may still assign these replicas to this server.
     private var unopenedFolders: [ReplicaFolder] = []
     /// Whether reassignments of the consumer groups' internal log are postponed until
     /// ``allowGroupLogMoves()`` is called.
@@ -248,8 +251,9 @@ final class ReplicaReconciler {
             }
             guard entry.folders.indices.contains(folder.partition) else { return false }
             if entry.folders[folder.partition] == folder { return true }
-            // A standalone server keeps the replica directory, because the server may be running on
-            // a cluster member's data directory without knowing that member's number.
+            // A standalone server keeps the replica directory. It may have been started on a
+            // cluster member's data directory. It does not know that member's server number, and so
+            // cannot tell which replicas are its own.
             guard context.settings.layout.hasPeers,
                 folder.assignment <= entry.applied.topic.placements[folder.partition].assignment
             else { return false }

@@ -8,8 +8,9 @@ internal import Records
 /// The bound is used when no replica can be asked for its term.
 ///
 /// The bound grows with the partition's assignment number, which counts the changes of its
-/// replicas. Each recovery from a lost majority raises that number. The term at which the recovered
-/// partition resumes is at most slightly above the bound of its earlier assignments.
+/// replicas. A recovery from a lost majority makes the term jump, at most to slightly above the
+/// previous bound. The recovery also raises the assignment number, so the new bound covers the new
+/// term.
 ///
 /// A restore into a new cluster keeps the terms but resets the assignment number. The bound
 /// therefore does not cover recoveries before such a restore.

@@ -12,7 +12,8 @@ struct ShutdownCheck {
     private let phases: [UInt32: ShutdownPhase]
     /// The servers that have sent a status report.
     private var reportingServers: Set<UInt32> = []
-    /// The servers that have named a hang in place of a status report.
+    /// The servers that have answered the request for a status report by saying that their disk or
+    /// one of their threads hangs.
     private var hangs: [UInt32: Hang] = [:]
     /// For each Raft group, the leader that has reported the highest term, and that leader's
     /// report.

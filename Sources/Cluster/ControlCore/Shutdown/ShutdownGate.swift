@@ -14,10 +14,12 @@ internal import Replication
 ///            waiting
 /// ```
 ///
-/// A server enters `checking` before it asks the others. It treats other servers in `checking` or
-/// `leaving` as already stopped. If two servers check at once, at least one of them therefore sees
-/// that the other is stopping. Each server stores only its own shutdown phase, so a change of
-/// controller loses nothing.
+/// Two servers must not both stop, each relying on the other. So a server enters `checking` before
+/// it asks the others, and it treats other servers in `checking` or `leaving` as already stopped.
+/// If two servers check at once, at least one of them sees that the other is stopping.
+///
+/// Each server stores only its own shutdown phase. The controller keeps no state for shutdowns, so
+/// a change of controller loses nothing.
 package final class ShutdownGate {
     /// The reason why the wait before a shutdown has ended.
     package enum Outcome: Sendable {

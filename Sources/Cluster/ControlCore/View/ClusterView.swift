@@ -205,8 +205,9 @@ package struct ClusterView: Sendable {
     ) {
         let known = leaders[group]
         if let known, known.term > leader.term {
-            // Remember the leader as unconfirmed despite its lower term, because the local replica
-            // may have raised its own term in an election that no other replica noticed.
+            // The reported leader may still lead despite its lower term, because the local replica
+            // may have raised its own term in an election that no other replica noticed. So
+            // remember that leader as unconfirmed.
             if known.server == nil, let server = leader.server, server != localServer,
                 leader.term >= unconfirmedLeaders[group]?.term ?? .zero
             {
@@ -253,8 +254,8 @@ package struct ClusterView: Sendable {
     /// Clients may be able to reach such a server too.
     package func isReachableIndirectly(_ server: UInt32) -> Bool { detours[server] != nil }
 
-    /// The third server through which this server calls a server; `nil` if the two are connected, or
-    /// no server reaches it.
+    /// The third server through which this server calls `server`; `nil` if this server is connected
+    /// to `server`, or no third server reaches it.
     package func detour(to server: UInt32) -> UInt32? { detours[server] }
 
     /// The servers that this server reaches only through a third server, ascending.
@@ -360,7 +361,8 @@ package struct ClusterView: Sendable {
     /// Returns `nil` if the leader's server is disconnected, or the local replica is a voter.
     ///
     /// A non-voting replica may hear nothing although the leader is healthy: the replica was
-    /// removed from its group, or the group is idle. No election follows in that case.
+    /// removed from its group, or the group is idle. No election follows that would announce a
+    /// leader again, so this server keeps using the last known leader.
     private func unconfirmedLeader(of group: RaftGroupID) -> Leader? {
         guard !unconfirmedLeaders.isEmpty, let leader = unconfirmedLeaders[group],
             leader.server.map(isConnected) == true

@@ -28,7 +28,8 @@ final class LeaderRelay {
     /// How many times in a row another metadata voter has reported that it reaches more servers
     /// than this controller.
     private var pollsWithBetterVoter = 0
-    /// For each server with a detour, how many polls in a row have found it.
+    /// For each server that is reachable only through a third server, how many polls in a row have
+    /// found such a detour.
     private var pollsWithDetour: [UInt32: Int] = [:]
 
     /// Milliseconds for which a server must be unreachable before other servers are asked about it.
@@ -41,7 +42,8 @@ final class LeaderRelay {
     private static let pollsBeforeTransfer = 3
     /// How many polls in a row must find a detour before the link is logged as cut.
     ///
-    /// A single poll also finds one if a server has just started, or has just lost its power.
+    /// One poll is not enough. A server that has just started or just lost its power is briefly
+    /// connected to only some servers, which looks like a cut link.
     private static let pollsBeforeWarning = 3
 
     init(_ context: ControlContext, _ metadata: MetadataLog) {
@@ -71,7 +73,8 @@ final class LeaderRelay {
     /// Asks other servers which Raft groups the unreachable servers lead.
     ///
     /// Each poll asks the servers in `relays`, and one more server in rotation. The controller also
-    /// asks all metadata voters, since the rotation of a large cluster would find a successor late.
+    /// asks all metadata voters, because it transfers its role to a voter that reaches more
+    /// servers. In a large cluster, the rotation alone would take long to find that voter.
     func poll() {
         guard !isPolling else { return }
         let view = context.view

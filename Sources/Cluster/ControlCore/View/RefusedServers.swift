@@ -16,8 +16,8 @@ package struct RefusedServers: Sendable {
 
     /// Milliseconds for which a refusal is reported.
     ///
-    /// A server that was refused because its name is taken is excluded from gossip too. That server
-    /// cannot ask again, so its refusal must be remembered for a long time.
+    /// The time is long because some refusals are never repeated. A server whose name is taken is
+    /// also excluded from gossip, and so cannot ask for admission again.
     private static let reportLifetime: Int64 = 600_000
     /// The maximum number of remembered refusals.
     ///

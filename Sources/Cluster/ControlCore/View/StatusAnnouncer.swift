@@ -24,8 +24,8 @@ final class StatusAnnouncer {
 
     /// Milliseconds between two messages that send this server's time to the other servers.
     ///
-    /// Without these messages, a server with a wrong clock would timestamp and expire records
-    /// wrongly.
+    /// Each server checks its clock against the times in these messages. Without them, a server
+    /// with a wrong clock would timestamp and expire records wrongly.
     private static let clockInterval: Int64 = 10_000
 
     init(_ context: ControlContext) {

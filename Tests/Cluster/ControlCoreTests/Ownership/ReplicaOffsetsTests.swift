@@ -37,7 +37,7 @@ struct ReplicaOffsetsTests {
         #expect([false, true].map { BucketUseCall.Response(isInUse: $0).encoded } == [[0], [1]])
     }
 
-    @Test("a record exists only in the bucket if no responding replica has it on disk")
+    @Test("the bucket counts as a record's only copy if no responding replica has it on disk")
     func evicted() throws {
         let offsets = ReplicaOffsets([
             status(start: 1, localStart: 4), status(start: 2, localStart: 6),

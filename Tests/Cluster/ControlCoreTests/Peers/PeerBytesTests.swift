@@ -45,7 +45,7 @@ struct PeerBytesTests {
         #expect(kinds.map(\.rawValue) == [1, 2, 3, 4, 5, 9, 10, 16, 17, 19, 22, 23, 24, 28])
     }
 
-    @Test("the call that a third server passes on keeps its wire format")
+    @Test("the call that asks a third server to forward another call keeps its wire format")
     func detour() {
         #expect(DetourCall.kind.rawValue == 39)
         check(
@@ -317,7 +317,7 @@ struct PeerBytesTests {
         check(TopicDefaultsCall.Response(258), "0000000000000102")
     }
 
-    @Test("the call that asks which partitions unreachable servers lead keeps its wire format")
+    @Test("the call that asks about leaders on unreachable servers keeps its wire format")
     func leaders() {
         check(UnreachableLeadersCall(servers: [1, 4]), "00000002 00000001 00000004")
         let note = LeaderAnnouncement(group: group, term: Term(5), inSync: [1])

@@ -57,7 +57,7 @@ struct RoutedCallTests {
         }
     }
 
-    @Test("a third server that cannot pass a call on makes the receiver unreachable")
+    @Test("the receiver counts as unreachable if the third server cannot forward the call")
     func failedDetour() {
         let call = route()
         // An earlier release has no handler.
@@ -73,7 +73,7 @@ struct RoutedCallTests {
     }
 
     @Test(
-        "neither the sender nor the third server lets these calls take a detour",
+        "a call that needs a direct connection is never sent or forwarded through a third server",
         arguments: [
             PeerCallKind.detour, .admit, .change, .present, .leaders, .remains, .restore, .files,
             .stopPhase, .stopPermit,
@@ -85,7 +85,7 @@ struct RoutedCallTests {
         #expect(throws: Fault.self) { try DetourCall.accept(call.encoded, from: PeerCaller()) }
     }
 
-    @Test("the third server refuses a sender that was removed or is a copy")
+    @Test("the third server refuses a sender that was removed or runs on a copied data directory")
     func dismissedSender() {
         let dismissal = Fault(.dataDirectoryUnusable, "server 1 was removed from the cluster")
         let caller = PeerCaller { dismissal }
