@@ -162,7 +162,7 @@ package struct ArchiveInspection: Sendable {
             let damagedBlock = damaged.first { $0.random == row.object.random }.map {
                 Int($0.block)
             }
-            let isRead = admitToVerification(of: row, &inventory) || damagedBlock != nil
+            let isRead = shouldVerify(row, recordingStopIn: &inventory) || damagedBlock != nil
             // Always open the oldest object, and keep opening objects until one is intact.
             // Lifecycle rules and retired KMS keys make the oldest objects unreadable first, and an
             // unreadable object looks normal in a bucket listing.
@@ -190,7 +190,9 @@ package struct ArchiveInspection: Sendable {
     ///
     /// Once the limit on verified bytes is reached, this method returns `false` and records the
     /// offset at which verification stopped.
-    private func admitToVerification(of row: Manifest.Row, _ inventory: inout ArchiveInventory)
+    private func shouldVerify(
+        _ row: Manifest.Row, recordingStopIn inventory: inout ArchiveInventory
+    )
         -> Bool
     {
         guard let verification, verification.includes(row), inventory.unverifiedStart == nil else {

@@ -214,7 +214,7 @@ final class ReplicaMirrors {
         // The commit or abort markers of open transactions may be among the skipped records. Forget
         // these transactions only once readers cannot reach their records.
         guard log.logStartOffset >= mark.padEnd else { return false }
-        return write(mark, to: replica, forgetting: true)
+        return write(mark, to: replica, forgettingProducers: true)
     }
 
     /// Ends the mirroring: skips to the offset at which producers will start, aborts the open
@@ -236,7 +236,7 @@ final class ReplicaMirrors {
         let markers = log.abortMarkers(at: node.now.wall)
         guard markers.isEmpty || write(markers, to: replica) else { return }
         mark.phase = .sealed
-        _ = write(mark, to: replica, forgetting: true)
+        _ = write(mark, to: replica, forgettingProducers: true)
     }
 
     // MARK: Writing
@@ -252,9 +252,11 @@ final class ReplicaMirrors {
         return true
     }
 
-    private func write(_ mark: MirrorMark, to replica: Replica, forgetting: Bool = false) -> Bool {
+    private func write(_ mark: MirrorMark, to replica: Replica, forgettingProducers: Bool = false)
+        -> Bool
+    {
         var mark = mark
-        mark.forgetsProducers = forgetting
+        mark.forgetsProducers = forgettingProducers
         return replica.log.isMirrorSettled && write([replica.log.entry(for: mark)], to: replica)
     }
 
