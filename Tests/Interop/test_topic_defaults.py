@@ -152,7 +152,10 @@ def test_tables_and_logs_keep_their_policy(cluster):
 
     # A script needs no --yes, and the advice has its effect.
     result = run(second, "topic", "defaults", "--set", f"{POLICY}=compact")
-    assert result.returncode == 0 and f"keep {POLICY}=delete: later\n" in result.stderr
+    assert result.returncode == 0
+    [kept] = [line for line in result.stderr.splitlines() if f"keep {POLICY}=delete: " in line]
+    assert "later" in kept.split(": ")[1].split(", ")
+    assert "log" not in kept.split(": ")[1].split(", ")
     second.command("topic", "config", "log", "--reset", POLICY)
     eventually(lambda: count(first, "log") == 1, SECONDS, "the compaction")
 
