@@ -103,8 +103,8 @@ package struct ArchiveInspection: Sendable {
 
     /// Returns the ranges of log entries that no intact object contains, ascending.
     ///
-    /// The result covers the `lost` objects, and the `holes`, for which the manifest lists no
-    /// object. Offsets before `start` are left out.
+    /// There is one gap for each `lost` object, without its offsets before `start`. There is also
+    /// one for each of the `holes`, which are the ranges that the manifest lists no object for.
     private func gaps(
         in rows: [Manifest.Row], _ lost: [LostRow], _ holes: [Range<LogPosition>],
         from start: Offset

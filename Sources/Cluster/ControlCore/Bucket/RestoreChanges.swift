@@ -238,9 +238,8 @@ package final class RestoreChanges {
                 let log = LogID(topic: topic.id, partition: UInt32(number))
                 let known = max(
                     Term(topic.initialTerm), context.view.leader(of: log.group)?.term ?? .zero)
-                // Choose an assignment number above the one that an earlier restore attempt has
-                // chosen, because aborting that attempt raises the partition's number to that
-                // value.
+                // Aborting an earlier restore attempt raises the partition's assignment number to
+                // the attempt's number. The new number must therefore exceed both.
                 let last = max(placement.assignment, earlier[log] ?? 0)
                 seeds.append(
                     source.seed(

@@ -332,10 +332,9 @@ final class RestorePointCreator {
             missing.contains(where: \.isTiered)
             ? pass.deadline : pass.began + Self.untieredLogTimeout
         guard !missing.isEmpty, now < deadline || !pass.hasPolled else {
-            // If a leader has not responded, its log's state is copied from the previous restore
-            // point. That restore point may be from when this server was standalone, and kept its
-            // consumer groups in a separate log. It then has no state to copy for the groups topic,
-            // so fail.
+            // A log whose leader has not responded gets its state from the previous restore point.
+            // Fail if the groups topic needs this fallback, but that point dates from standalone
+            // mode: a standalone server keeps its consumer groups in a separate log.
             let hasMoved = earlier.contains { $0.log.group == .consumerGroups }
             guard !hasMoved || !missing.contains(where: { $0.log.topic == GroupsTopic.id }) else {
                 return completion(.failure(Self.groupsMoving))

@@ -39,9 +39,12 @@ package final class DefaultsChanges {
     /// Changes topic defaults, for existing topics too, and calls `completion` once this server has
     /// applied the change.
     ///
+    /// If a new default would delete records in a new way or end tiering, existing topics keep the
+    /// old default as an override.
+    ///
     /// - Parameters:
     ///   - reset: Defaults to restore to their built-in values.
-    ///   - completion: Receives the old values that topics have kept as overrides.
+    ///   - completion: Receives the overrides that this change has added.
     package func configure(
         set changes: [TopicOverride], reset: [String],
         then completion: @escaping Completion<[KeptSetting]>

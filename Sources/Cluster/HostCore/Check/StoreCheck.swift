@@ -162,9 +162,9 @@ package final class StoreCheck {
         return unreadable + found.compactMap(\.self).filter { !known.contains($0.name) }
     }
 
-    /// The lower 64 bits of the store id, recovered from the journal of votes.
+    /// An incarnation id from the journal of votes, preferably that of the metadata log.
     ///
-    /// The journal's records use these bits as the incarnation id of an initial replica.
+    /// For a replica with assignment number 1, it equals the lower 64 bits of the store id.
     var recordedIncarnation: UInt64? { (record(of: .metadata) ?? records.first)?.incarnation }
 
     /// The latest record of a Raft group in the journal of votes.

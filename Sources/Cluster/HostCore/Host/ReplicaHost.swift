@@ -97,7 +97,7 @@ package final class ReplicaHost {
     }
 
     /// Returns the replica folders that may be removed now, and keeps the other folders for
-    /// ``takeWithheldFolders()``.
+    /// ``takeFoldersAwaitingRemoval()``.
     package func filterRemovable(_ folders: [ReplicaFolder], by permit: DeletionPermit)
         -> [ReplicaFolder]
     {
@@ -106,8 +106,8 @@ package final class ReplicaHost {
         return []
     }
 
-    /// Removes and returns the replica folders whose removal the caller should retry.
-    package func takeWithheldFolders() -> [ReplicaFolder] {
+    /// Returns the replica folders whose removal the caller should retry, and clears the list.
+    package func takeFoldersAwaitingRemoval() -> [ReplicaFolder] {
         defer { withheldFolders = [] }
         return withheldFolders
     }

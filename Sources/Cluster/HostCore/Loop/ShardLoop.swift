@@ -272,7 +272,7 @@ package final class ShardLoop<Open: ShardReplica> {
             closeLog(of: replica.group, forRebuild: false)
         }
         beginReopenings()
-        let withheld = host.takeWithheldFolders()
+        let withheld = host.takeFoldersAwaitingRemoval()
         if !withheld.isEmpty { submit(.remove(withheld)) }
         performRepairs()
         advanceUploads()

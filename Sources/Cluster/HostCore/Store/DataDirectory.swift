@@ -124,8 +124,7 @@ package struct DataDirectory: Sendable {
         return idFile
     }
 
-    /// Describes the same directory under the new id that it gets when its damaged content is
-    /// replaced.
+    /// Creates the replacement of a damaged data directory, with the same path and a new store id.
     ///
     /// No file is changed.
     init(replacing directory: DataDirectory) {

@@ -85,7 +85,7 @@ struct RoutedCallTests {
         #expect(throws: Fault.self) { try DetourCall.accept(call.encoded, from: PeerCaller()) }
     }
 
-    @Test("the third server refuses a sender that was removed or runs on a copied data directory")
+    @Test("a server relays no call of a sender that was removed or runs on a copied data directory")
     func dismissedSender() {
         let dismissal = Fault(.dataDirectoryUnusable, "server 1 was removed from the cluster")
         let caller = PeerCaller { dismissal }

@@ -161,7 +161,7 @@ struct RebuildGateTests {
     }
 
     @Test(
-        "a damaged leader that cannot commit keeps running if no healthy majority would remain",
+        "a damaged leader that cannot commit stops only if the other healthy voters are a majority",
         arguments: [
             ([[1, 2]], [1], []), ([[1], [1, 2, 3]], [1], []),
             ([[1, 2, 3]], [1, 3], []), ([[1, 2, 3]], [1], [3]),

@@ -43,6 +43,6 @@ struct DeletionBarrierTests {
         host.remove(.metadata)
         let permit = try #require(host.permitDeletion())
         #expect(host.filterRemovable([folder], by: permit).isEmpty)
-        #expect(host.takeWithheldFolders() == [folder])
+        #expect(host.takeFoldersAwaitingRemoval() == [folder])
     }
 }

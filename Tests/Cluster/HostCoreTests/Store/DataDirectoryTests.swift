@@ -212,7 +212,7 @@ struct DataDirectoryTests {
         #expect(try disk.list("/own") == names)
     }
 
-    @Test("reading cluster.id corrects a startup counter that is lower than a listed startup's")
+    @Test("reading cluster.id raises the startup counter to the highest counter in the file")
     func lowerIncarnation() throws {
         let directory = try open()
         var membership = StoreMembership(cluster: StoreID(rawValue: 1), server: 2)

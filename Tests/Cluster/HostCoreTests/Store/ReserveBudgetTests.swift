@@ -29,7 +29,7 @@ struct ReserveBudgetTests {
         #expect(fault?.message == "full")
     }
 
-    @Test("leaves half of the reserve after facts and a quarter after snapshots, but ends all else")
+    @Test("groups must leave half of the reserve free, snapshots a quarter, essential batches none")
     func floors() {
         var budget = makeBudget(free: 16_000)
         let claims: [ReserveClaim] = [.groupFacts, .groupSnapshot(remainingSize: size), .essential]

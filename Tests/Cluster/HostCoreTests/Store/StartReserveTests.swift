@@ -7,7 +7,7 @@ import HostCore
 import SimulatedDisk
 import Testing
 
-@Suite("The start reserve")
+@Suite("The disk space reserved for a server's startup")
 struct StartReserveTests {
     private let disk = SimulatedFileSystem(modelsPowerCuts: false)
     private let directory: DataDirectory
@@ -33,7 +33,7 @@ struct StartReserveTests {
         }
     }
 
-    @Test("lasts for several starts, although others take all space that it releases")
+    @Test("lasts for several startups, even if the disk fills up again after each write")
     func severalStarts() throws {
         for level in UInt16(4)..<9 {
             takeAllSpace()
