@@ -164,8 +164,6 @@ public enum Observation: Sendable, Equatable {
     case sentSnapshot(to: ReplicaID)
     /// The log was reset to begin after this entry.
     case installedSnapshot(lastIndex: LogIndex)
-    /// The leader's entries reach too few voters, so it has told this voter to campaign.
-    case gaveWay(to: ReplicaID)
     case fellQuiet
     case woke
     /// The leader counts on entries that the log does not have: it is an older copy.

@@ -47,8 +47,6 @@ public enum Mark: UInt8, Sendable, CaseIterable {
     case earlyPreVoteGranted
     case heirPassedOver
     case heirYielded
-    case electedAfterTimeout
-    case gaveWayForLostEntries
 }
 
 /// A set of code paths taken.

@@ -192,7 +192,6 @@ extension Raft {
         case .lost: concede(into: &effects)
         case .won:
             guard savedVersion == version else { return }
-            if preVotes != nil { marks.insert(.electedAfterTimeout) }
             becomeLeader(into: &effects)
         }
     }

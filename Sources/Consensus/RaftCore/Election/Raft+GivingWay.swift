@@ -36,6 +36,10 @@ extension Raft {
 
     // MARK: Entries that do not arrive
 
+    /// Whether the replica, when it last led, has told another voter to campaign because its entries
+    /// did not arrive.
+    package var hasGivenWay: Bool { latestLeadership.commitWait.hasGivenWay }
+
     /// The election timeouts without a commit after which a leader asks the voters for the reason.
     private static let timeoutsBeforeCheck = 5
 
@@ -50,8 +54,7 @@ extension Raft {
             dividingBy: max(1, settings.electionTicks))
         guard timeouts >= Self.timeoutsBeforeCheck, rest == 0 else { return }
         if let heir = heirForLostEntries() {
-            marks.insert(.gaveWayForLostEntries)
-            effects.append(.observed(.gaveWay(to: heir)))
+            leadership.commitWait.hasGivenWay = true
             send(.timeoutNow, to: heir, into: &effects)
         }
         askForNeededEntry(into: &effects)

@@ -17,6 +17,8 @@ struct CommitWait: Sendable {
     /// The commit index at which the wait began.
     var commit = LogIndex.zero
     var ticks = 0
+    /// Whether the leader has told another voter to campaign.
+    var hasGivenWay = false
     /// The entry about which the leader has asked the voters; `nil` before it asks.
     private var askedIndex: LogIndex?
     /// The voters that have replied that they lack this entry; never iterated.

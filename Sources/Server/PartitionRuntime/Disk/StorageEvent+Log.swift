@@ -26,7 +26,7 @@ extension StorageEvent {
         case .download(_, .failed): .error
         case .repair(_, .keepsFailing), .objectLost: .critical
         case .repair, .walReplayed: .notice
-        case .walFailed, .walNotRemoved, .replica(_, .gaveWay): .warning
+        case .walFailed, .walNotRemoved, .gaveWay: .warning
         case .replica, .arrivalsNotRead, .arrivalsNotSaved, .compacted: .debug
         case .indexRebuilt: .info
         case .diskHasRoom, .tornTailCut, .reopened, .clockIsWrong(nil): .notice
@@ -105,6 +105,8 @@ extension StorageEvent {
         case .journalRewritten: "the vote journal is damaged; rewriting it from memory"
         case .asideNotRemoved:
             "cannot delete the old files of a rebuilt replica; retrying at the next startup"
+        case .gaveWay:
+            "a leader gave way because its records do not reach the followers; check the network's MTU"
         case .replica(_, let observation): observation.message
         }
     }
@@ -130,7 +132,7 @@ extension StorageEvent {
         case .journalFailed(let error):
             ["error": "\(error)", "err_code": "\(ErrorCode.storageFailed.text)"]
         case .checkpointLost(let partition), .cleaningStateLost(let partition),
-            .reopened(let partition):
+            .reopened(let partition), .gaveWay(let partition):
             ["partition": "\(partition.name)"]
         case .tornTailCut(let partition, let bytes):
             ["partition": "\(partition.name)", "bytes": "\(bytes)"]
@@ -207,8 +209,6 @@ extension Observation {
         case .electionStarted: "replica started an election"
         case .becameLeader: "replica became leader"
         case .steppedDown: "replica lost leadership"
-        case .gaveWay:
-            "a leader gives way because its records do not reach the followers; check the network's MTU"
         case .fellQuiet: "replica became idle"
         case .woke: "replica became active"
         case .lostEntries:

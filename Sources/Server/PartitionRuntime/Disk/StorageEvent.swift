@@ -88,6 +88,8 @@ enum StorageEvent: Sendable {
     case repair(Partition, RepairEvent)
     case asideNotRemoved(Partition, Fault)
     case lossNotMarked(Partition, Fault)
+    /// A leader has given way, because its records did not reach the followers.
+    case gaveWay(Partition)
     /// An event of a replica's Raft core.
     case replica(Partition, Observation)
 }

@@ -74,6 +74,8 @@ extension LogThread {
             if log.isHeldBack, let refusal = disk.refusal { log.refuseWaiting(refusal) }
         case .housekeepingFailed(let error):
             disk.observe(.housekeepingFailed(log.partition, error))
+        case .observed(.steppedDown) where log.replica.raft.hasGivenWay:
+            disk.observe(.gaveWay(log.partition))
         case .observed(let observation): disk.observe(.replica(log.partition, observation))
         case .membersChanged: log.partition.setSole(log.isSole)
         case .committed, .changeEnded, .transferEnded, .failed, .unreadable, .repaired,
