@@ -24,7 +24,7 @@ extension Raft {
             leadership.followerLatency.endSample()
         }
         guard !followersHaveMajority(for: lastIndex) else { return }
-        leadership.followerLatency.tick(lastIndex: lastIndex)
+        leadership.followerLatency.tick(lastIndex: lastIndex, ticksMax: 12 * settings.electionTicks)
     }
 
     /// Whether an entry is durable on a majority of the voters without the leader.

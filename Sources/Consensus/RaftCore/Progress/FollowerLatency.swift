@@ -13,13 +13,15 @@ struct FollowerLatency: Sendable {
     /// The highest of the recent results, which loses a quarter with each later one.
     private var peakTicks = 0
 
-    /// The latency in ticks; at least the time for which the timed entry has waited.
+    /// The latency in ticks; it includes the wait of the timed entry.
     var ticks: Int { max(peakTicks, sampleTicks) }
 
     /// Counts a tick in which the followers lack an entry; times the last entry unless one is timed.
-    mutating func tick(lastIndex: LogIndex) {
+    ///
+    /// - Parameter ticksMax: The highest result; a longer wait means that a follower is down.
+    mutating func tick(lastIndex: LogIndex, ticksMax: Int) {
         if sample == nil { sample = lastIndex }
-        sampleTicks += 1
+        sampleTicks = min(sampleTicks + 1, ticksMax)
     }
 
     /// Takes the result for the timed entry, which the followers have now.

@@ -57,6 +57,7 @@ extension Raft {
         effects.append(.observed(.installedSnapshot(lastIndex: snapshot.lastIndex)))
         effects.append(.membersChanged(configuration))
         durableIndex = snapshot.lastIndex
+        lacksRoom = false
         damaged = RepairQueue([])
         verified = snapshot.lastIndex
         acked = .zero
