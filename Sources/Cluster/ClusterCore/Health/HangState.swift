@@ -16,7 +16,12 @@ package enum HangState: Sendable, Equatable {
     /// A connected server counts as working unless it reports a hang: it may be too busy to answer.
     package init(_ hang: Hang, by survey: ClusterSurvey) {
         let count = survey.connected.count { $0 != survey.asker && survey.hangs[$0] == nil }
-        self = count >= Self.successorsMin ? .standingAside(hang) : .hung(hang)
+        // With a hung thread, the server's replicas may still work, and a majority may need them.
+        let isDispensable =
+            hang.cause == .disk
+            || count >= survey.cluster.servers.count - 1
+                && survey.hangs.keys.allSatisfy { $0 == survey.asker }
+        self = count >= Self.successorsMin && isDispensable ? .standingAside(hang) : .hung(hang)
     }
 
     package var hang: Hang? {

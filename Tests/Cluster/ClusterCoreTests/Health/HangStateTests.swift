@@ -39,6 +39,7 @@ struct HangStateTests {
         #expect(single.preventsReadiness && single.needsRestart)
         let common = state(.thread, connected: [1, 2, 3], alsoHung: [2, 3])
         #expect(!common.preventsReadiness && !common.needsRestart)
+        #expect(!state(.thread, connected: [1, 2, 3, 4, 5], alsoHung: [2]).isStandingAside)
     }
 
     @Test("the refusal of a report names the hang, and no other fault does")
