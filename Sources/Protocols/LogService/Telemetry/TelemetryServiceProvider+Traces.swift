@@ -51,7 +51,9 @@ extension TelemetryServiceProvider {
                 $0.spans = Array(
                     spans.filter { !ids.contains($0.parentSpanID) }.prefix(request.message.count))
                 $0.userAttributes = Set(answers.flatMap(\.userAttributes)).sorted()
-                $0.missingServers = missing.map { Int32(clamping: $0) }
+                $0.missingServers = Set(
+                    missing.map { Int32(clamping: $0) } + answers.flatMap(\.missingServers)
+                ).sorted()
             }
         }
     }

@@ -30,7 +30,9 @@ struct TelemetryServiceProvider: Cordwood_V1_TelemetryService.ServiceProtocol {
             }
             return .with {
                 $0.servers = answers.flatMap(\.servers)
-                $0.missingServers = missing.map { Int32(clamping: $0) }
+                $0.missingServers = Set(
+                    missing.map { Int32(clamping: $0) } + answers.flatMap(\.missingServers)
+                ).sorted()
             }
         }
     }
