@@ -53,6 +53,8 @@ struct ReplicaOpener: Sendable {
         _ opening: Opening, after result: Result<LogThread.Handover, Fault>
     ) -> Result<LogThread.Handover, Fault> {
         guard case .failure(let fault) = result, fault.isOutOfSpace else { return result }
+        // The guardian must know that it has to write the reserves again.
+        disk.noteFull()
         let reserve = disk.directory.startReserve
         return Result { () throws(Fault) in
             try reserve.makingRoom(keeping: StartReserve.essentialSize) { () throws(Fault) in
