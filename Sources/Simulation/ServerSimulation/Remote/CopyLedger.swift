@@ -149,6 +149,18 @@ final class CopyLedger {
         for id in logs.keys { excuse(id) }
     }
 
+    /// Takes the loss of a group's majority, whose recovery gives up the records that neither a
+    /// surviving replica nor the newest restore point has.
+    func noteLostMajority(of group: RaftGroupID, survivingBefore survivorsEnd: Offset) {
+        let id = LogID(group)
+        guard let end = logs[id]?.end, let cluster = world.clusterID else { return }
+        let point = world.history.state.remote.points.last.flatMap {
+            try? RestorePoint($0.name, of: cluster, in: store.bucket)
+        }
+        let kept = max(survivorsEnd, point?.rows.first { $0.log == id }?.end ?? .zero)
+        if kept < end { logs[id]?.destroyed.append(kept..<end) }
+    }
+
     /// Checks all logs after a deletion of objects or a change of the committed state.
     func checkAll() {
         for id in logs.keys.sorted() { checkAll(of: id) }

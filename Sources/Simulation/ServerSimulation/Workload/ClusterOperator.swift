@@ -194,6 +194,7 @@ final class ClusterOperator {
             let kept = survivors.filter { placement.wanted.servers.contains($0.number) }
                 .compactMap { $0.shards.replica(of: group)?.log.highWatermark }
             world.records.noteLoss(of: group, from: kept.max() ?? .zero)
+            world.copies?.noteLostMajority(of: group, survivingBefore: kept.max() ?? .zero)
             world.offsets.noteLoss(of: group)
             if lost.isSuperset(of: placement.wanted.voters) {
                 world.replicas.noteLossOfTerms(of: group.topic)
