@@ -174,6 +174,8 @@ final class LivenessProbe {
             produce(at: log, as: producer, of: id) { [self] end in
                 ask(.endEpoch(id, producer, .commit), of: id) { [self] _ in
                     fetch(through: end, at: log)
+                    // The coordinator replies once it knows that the transaction is complete.
+                    ask(.initialize(id, timeout: 600_000, stated: nil), of: id) { _ in }
                 }
             }
         }

@@ -60,10 +60,15 @@ final class PeerPort {
     func send(_ message: NodeMessage) {
         guard let connection = connections[UInt32(message.to)], !process.machine.isStandingAside
         else { return }
+        var message = message
+        let hasSmallMTU =
+            process.machine.hasSmallMTU || connection.peer(of: process).machine.hasSmallMTU
+        if hasSmallMTU, message.encoded.count > LastingFault.smallMTU {
+            // Real servers send entries over a connection of their own.
+            message.messages.removeAll { !$0.entries.isEmpty }
+        }
         let bytes = message.encoded
         process.timeline.report.digest.mix(UInt64(bytes.count))
-        let ends = [process.machine, connection.peer(of: process).machine]
-        if bytes.count > LastingFault.smallMTU, ends.contains(where: \.hasSmallMTU) { return }
         process.world.network.send(over: connection, from: process, mayBeLost: true) { receiver in
             do throws(PeerMessageError) {
                 receiver.shards.receive(try NodeMessage(decoding: EntryBytes(copying: bytes)))

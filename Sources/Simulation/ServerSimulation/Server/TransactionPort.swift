@@ -59,9 +59,10 @@ final class TransactionPort {
         guard server != process.number else { return serve(call, then: reply) }
         var payload: [UInt8] = []
         call.append(to: &payload)
-        process.peers.call(
-            server, .transactionSteps, payload, timeout: .seconds(2)
-        ) { result in
+        // During the faults calls time out earlier than on real servers, so that it happens often.
+        let timeout = process.world.isCalm ? TransactionCore.waitMax + 1000 : 2000
+        process.peers.call(server, .transactionSteps, payload, timeout: .milliseconds(timeout)) {
+            result in
             var reader = ByteReader((try? result.get()) ?? [])
             reply((try? TransactionReply(&reader)) ?? .refused(.unavailable))
         }
