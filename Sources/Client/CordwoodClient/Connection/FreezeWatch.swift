@@ -17,7 +17,9 @@ final class FreezeWatch: Sendable {
 
     private let configuration: CordwoodClient.Configuration
     private let tls: TLSClient?
-    /// The servers that a call watches. One watch serves all calls to a server.
+    /// The servers that a call watches.
+    ///
+    /// One watch serves all calls to a server.
     private let watched = Mutex<Set<ObjectIdentifier>>([])
 
     init(_ configuration: CordwoodClient.Configuration, tls: TLSClient?) {

@@ -82,7 +82,9 @@ final class ServerConnection: Sendable {
         sockets.closeConnecting()
     }
 
-    /// Closes the sockets, so that all calls in progress fail. The next call connects again.
+    /// Closes the sockets, so that all calls in progress fail.
+    ///
+    /// The next call connects again.
     func disconnect() { sockets.closeAll() }
 
     /// Checks whether any server responds at this address within a time.

@@ -9,7 +9,9 @@ internal import Records
 internal import Replication
 
 /// Schedules the checks that find lost objects: objects that are missing from the bucket or
-/// damaged. The audit also tells the local replicas which losses the metadata log has recorded.
+/// damaged.
+///
+/// The audit also tells the local replicas which losses the metadata log has recorded.
 ///
 /// The controller checks all logs periodically, as often as it deletes unreferenced objects. The
 /// controller also checks all logs after any sign that the bucket has lost many objects. It
@@ -64,8 +66,9 @@ final class ArchiveAudit {
     /// For each log, the description of a loss that the metadata log cannot record, because the
     /// cluster's feature level is too low.
     private var unrecorded: [LogID: String] = [:]
-    /// The logs that wait for a check, which lists their objects but does not read them. The last
-    /// element is checked next.
+    /// The logs that wait for a check, which lists their objects but does not read them.
+    ///
+    /// The last element is checked next.
     private var queue: [LogID] = []
     /// The logs that had no leader, or whose check has failed; they are checked again at
     /// `nextRecheck`.

@@ -159,6 +159,7 @@ final class ArchiveChecks {
     }
 
     /// Confirms that objects are really lost, and were not deleted on purpose during the check.
+    ///
     /// The log's leader is asked for its archive state again. If that state has changed since the
     /// inspection, the log is inspected again.
     private func confirmLoss(

@@ -37,8 +37,9 @@ package final class ArchiveVerifier {
         package var next: Cursor?
     }
 
-    /// The limit on the bytes that one verification request reads. A request that reaches the limit
-    /// still finishes its current object.
+    /// The limit on the bytes that one verification request reads.
+    ///
+    /// A request that reaches the limit still finishes its current object.
     private static let readSizeMax: UInt64 = 256 << 20
 
     private let context: ControlContext

@@ -13,8 +13,9 @@ internal import Replication
 /// Each operation completes once this server has applied its event. To wait for the other servers
 /// as well, use ``Proposals/awaitEffect(then:)``.
 package final class TopicChanges {
-    /// The topic settings that Kafka does not have. A request to replace all settings leaves them
-    /// unchanged.
+    /// The topic settings that Kafka does not have.
+    ///
+    /// A request to replace all settings leaves them unchanged.
     private static let nonKafkaSettings = [ClusterState.Topic.replicasSetting, "durability"]
 
     private let context: ControlContext
@@ -147,8 +148,9 @@ package final class TopicChanges {
         }
     }
 
-    /// Returns the servers of each new partition. A new partition gets as many replicas as the
-    /// topic's first partition.
+    /// Returns the servers of each new partition.
+    ///
+    /// A new partition gets as many replicas as the topic's first partition.
     private func placeNewPartitions(
         _ count: Int, after topic: ClusterState.Topic, assignment: [[UInt32]]?
     ) throws(Fault) -> [ReplicaSet] {

@@ -16,6 +16,7 @@ package final class ClusterJoiner {
     private let gate: FeatureGate
     private let defaults: ConfiguredDefaults
     /// The addresses, named listeners and other properties with which this server has started.
+    ///
     /// The value is `nil` until the metadata log has the `start` event of this process.
     private var joinedStart: ServerStart?
     /// Whether a proposal that registers the named listeners is in progress.

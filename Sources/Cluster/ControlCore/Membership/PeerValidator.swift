@@ -24,8 +24,9 @@ package struct PeerValidator: Sendable {
         package var store: UInt128
         /// The id of the peer's current startup, which changes with each restart.
         package var start: StartID
-        /// The ids of the peer's recent startups. The cluster state may record any one of them as
-        /// the peer's latest startup.
+        /// The ids of the peer's recent startups.
+        ///
+        /// The cluster state may record any one of them as the peer's latest startup.
         ///
         /// The list is empty if the peer runs an earlier release.
         package var lineage: [StartID] = []

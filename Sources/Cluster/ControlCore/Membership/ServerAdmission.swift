@@ -11,6 +11,7 @@ internal import Replication
 /// A new server may send its admission request to any member.
 struct ServerAdmission {
     /// Milliseconds for which a server must be unreachable before a new server may take its name.
+    ///
     /// The delay is longer than most restarts take.
     static let nameTakeoverDelay: Int64 = 30_000
 

@@ -20,8 +20,9 @@ internal import Replication
 /// files aside and begins a new Raft term. The old files are ignored if the newest open replica has
 /// an entry of that term, because that replica then has all their committed entries.
 final class UnopenedLogSearch {
-    /// A server's unopened log directory. Its Raft group is not restored while the directory may
-    /// have files.
+    /// A server's unopened log directory.
+    ///
+    /// Its Raft group is not restored while the directory may have files.
     struct FoundLog: Equatable {
         var server: UInt32
         var log: UnopenedLog

@@ -20,6 +20,7 @@ final class DeletionConfirmer {
     private let metadata: MetadataLog
     /// For each deleted topic that this server has yet to confirm, an offset of the metadata log
     /// after the deletion event.
+    ///
     /// The offset is the end of the applied events when this server first saw the deletion.
     private var firstSeenAt: [TopicID: Offset] = [:]
     /// The offset before which the metadata events are known to be durable on this server.

@@ -84,6 +84,7 @@ package enum ControlInput: Sendable {
 }
 
 /// Work that blocks on the bucket.
+///
 /// The task runs on another thread, and so must share no state with the control node.
 package typealias BucketTask = @Sendable (any Bucket) -> Result<any Sendable, Fault>
 

@@ -5,8 +5,9 @@ package import Bytes
 internal import ClusterCore
 package import Completions
 
-/// Asks the leader of some logs for their entries in a new restore point. An entry says which
-/// records of a log are in the bucket.
+/// Asks the leader of some logs for their entries in a new restore point.
+///
+/// An entry says which records of a log are in the bucket.
 ///
 /// The response has one restore point entry for each log whose upload for the restore point has
 /// finished.

@@ -53,6 +53,7 @@ struct ReplicaAssignment {
     }
 
     /// The Raft term that a partition has before its first election.
+    ///
     /// The value ensures that the first leader's term is above the terms of deleted topics.
     ///
     /// On a standalone server, ``DeletedTopicTerms`` gives a lower bound for this term. If the

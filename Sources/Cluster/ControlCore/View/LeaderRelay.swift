@@ -122,7 +122,9 @@ final class LeaderRelay {
         transferToBetterConnectedVoter(by: responses)
     }
 
-    /// Logs each cut link once. The network logs when the servers are connected again.
+    /// Logs each cut link once.
+    ///
+    /// The network logs when the servers are connected again.
     private func logCutLinks() {
         let earlier = pollsWithDetour
         pollsWithDetour = [:]

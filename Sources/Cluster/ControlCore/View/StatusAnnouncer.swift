@@ -6,6 +6,7 @@ internal import Records
 internal import Replication
 
 /// Tells other servers of this server's leaderships, disk space and clock.
+///
 /// The announcer also tells the local replicas which servers are eligible to lead partitions.
 ///
 /// A new leader announces itself to all servers, since a server without a replica cannot learn the

@@ -63,8 +63,9 @@ package final class ReplicaDownloader {
         return events
     }
 
-    /// Takes the next step for each log whose tiered storage is being turned off. Then finds the
-    /// downloads that are due.
+    /// Takes the next step for each log whose tiered storage is being turned off.
+    ///
+    /// Then finds the downloads that are due.
     func tick() {
         let replicas = node.sortedReplicas.filter {
             $0.log.archiveEnding != .none

@@ -159,8 +159,9 @@ package final class ReplicaRepairs {
         replica.log.recovery.damages.first?.description ?? "entries are lost"
     }
 
-    /// Schedules the rebuild of a replica. The rebuild starts once the leader of the Raft group
-    /// permits it.
+    /// Schedules the rebuild of a replica.
+    ///
+    /// The rebuild starts once the leader of the Raft group permits it.
     func scheduleRebuild(_ group: RaftGroupID, because reason: String) {
         guard states[group]?.rebuildReason == nil else { return }
         states[group, default: RepairState()].rebuildReason = reason

@@ -15,8 +15,9 @@ import Testing
 
 @Suite("Stopping and rebuilding damaged replicas")
 struct RebuildGateTests {
-    /// A server whose replica of the metadata log is damaged. The cluster has three servers, and
-    /// server 1 is the log's leader.
+    /// A server whose replica of the metadata log is damaged.
+    ///
+    /// The cluster has three servers, and server 1 is the log's leader.
     private struct Server {
         enum Command { case stop, rebuild }
 
@@ -25,8 +26,9 @@ struct RebuildGateTests {
         /// The followers that are in sync.
         var inSync: Set<UInt32> = [2, 3]
         var isStopped = false
-        /// If the replica is a leader that cannot commit, the voters of its Raft group. There may
-        /// be two sets during a membership change.
+        /// If the replica is a leader that cannot commit, the voters of its Raft group.
+        ///
+        /// There may be two sets during a membership change.
         var stalled: [[UInt32]] = []
         /// The servers that do not respond.
         var silent: Set<UInt32> = []
