@@ -20,6 +20,10 @@ package struct BucketReport: Sendable, Equatable {
     package static let bucketNeeded =
         "evicted records cannot be read, since remote.bucket is not set"
 
+    /// The failure of a server that has not checked all logs since the identity was missing.
+    package static let checkPending =
+        "the bucket had lost this cluster's identity, and may have lost records too"
+
     var lacksIdentity: Bool {
         failures.contains { $0.hasPrefix(Self.identityMissing) || $0 == Self.bucketNeeded }
     }

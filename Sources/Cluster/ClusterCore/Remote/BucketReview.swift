@@ -23,7 +23,7 @@ struct BucketReview {
     }
 
     var problems: [ClusterProblem] {
-        [restoration, dispute, unusable].compactMap(\.self)
+        [restoration, dispute, unusable ?? unchecked].compactMap(\.self)
             + LossReview(cluster: survey.cluster).problems
             + lostObjects + failures
             + (overduePoint.map { [$0] } ?? [])
@@ -87,6 +87,17 @@ struct BucketReview {
                 + "without one: cordwood remote abandon", servers: servers)
     }
 
+    private var unchecked: ClusterProblem? {
+        let servers = reports.filter { $0.bucket.failures.contains(BucketReport.checkPending) }
+        guard !servers.isEmpty else { return nil }
+        return ClusterProblem(
+            "bucket-unchecked", like: .settingsDiffer,
+            "\(BucketReport.checkPending); the check of the partitions has not ended",
+            remedy: "The check needs the bucket, and a leader for each partition. "
+                + "`cordwood remote verify` runs the same check and prints its result.",
+            servers: servers.map(\.server))
+    }
+
     /// The objects that reads have found lost, as long as no check has recorded them.
     private var lostObjects: [ClusterProblem] {
         let found = reports.flatMap { report in
@@ -108,6 +119,7 @@ struct BucketReview {
 
     private var failures: [ClusterProblem] {
         let found = reports.flatMap { report in report.bucket.failures.map { (report.server, $0) } }
+            .filter { $1 != BucketReport.checkPending }
         return ClusterProblem.grouped(found).map { text, servers in
             ClusterProblem(
                 "bucket-failure", like: .settingsDiffer, isWarning: true,

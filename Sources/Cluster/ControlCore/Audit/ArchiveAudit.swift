@@ -16,7 +16,8 @@ internal import Replication
 /// The controller checks all logs periodically, as often as it deletes unreferenced objects. The
 /// controller also checks all logs after any sign that the bucket has lost many objects. It
 /// rechecks a log with a recorded loss until the loss is repaired. Every server also checks the
-/// logs in which its replicas have found a lost object.
+/// logs in which its replicas have found a lost object, and all logs after the bucket has lost the
+/// cluster's identity.
 final class ArchiveAudit {
     /// The parts of the cluster state that trigger a check of all logs when they change.
     private struct AuditTriggers {
@@ -75,6 +76,8 @@ final class ArchiveAudit {
     private var postponed: Set<LogID> = []
     /// The logs in which a replica has reported a lost object; they are checked before the queue.
     private var suspects: [LogID: LossReport] = [:]
+    /// The logs that were not checked since the bucket last lost the cluster's identity.
+    private var unchecked = UncheckedLogs()
     /// Whether a check is in progress.
     private var isRunning = false
     /// When all logs are checked next, in milliseconds of the monotonic clock.
@@ -108,6 +111,11 @@ final class ArchiveAudit {
         let present = AuditTriggers(remote)
         if let lastTriggers, present.needsAudit(since: lastTriggers) { nextAudit = now }
         lastTriggers = present
+        if unchecked.observe(token: remote.token, absences: monitor.identity.absenceCount) {
+            unchecked.suspect(remote.token == nil ? [] : checks.allLogs)
+            nextRecheck = now
+            sendKnownLosses()
+        }
         guard remote.losses != recordedLosses || remote.ancestors != lastSentLosses.ancestors else {
             return
         }
@@ -147,7 +155,7 @@ final class ArchiveAudit {
             queue = Set(checks.allLogs + recorded).sorted(by: >)
             postponed = []
         } else if now >= nextRecheck {
-            queue = postponed.union(recorded).sorted(by: >)
+            queue = postponed.union(recorded).union(unchecked.logs).sorted(by: >)
             postponed = []
             if !queue.isEmpty { backoff.increase() }
         }
@@ -183,6 +191,7 @@ final class ArchiveAudit {
     /// If the check fails, these logs and all queued logs are postponed.
     private func check(_ logs: [LogID], reading: ArchiveInspection.VerificationScope?) {
         isRunning = true
+        let sign = unchecked.lastSign
         checks.check(logs, reading: reading) { [self] result in
             isRunning = false
             nextRecheck = context.now.milliseconds + backoff.pause
@@ -192,6 +201,7 @@ final class ArchiveAudit {
                 queue = []
                 return
             }
+            unchecked.remove(verdicts.filter(\.isConclusive).map(\.log), checkedAfter: sign)
             handleVerdicts(verdicts)
             checkNext()
         }
@@ -221,6 +231,7 @@ final class ArchiveAudit {
         known.unrecorded = unrecorded.sorted { $0.key < $1.key }.map { log, reason in
             ServerReport.Failure(topic: log.topic, partition: log.partition, reason: reason)
         }
+        known.isIncomplete = !unchecked.logs.isEmpty
         if exchange(&lastSentLosses, with: known) != known {
             context.tellReplicas(.setArchiveLosses(known))
         }

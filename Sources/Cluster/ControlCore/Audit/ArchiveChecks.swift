@@ -36,6 +36,11 @@ final class ArchiveChecks {
         /// The offset at which verification stopped because of its byte limit; `nil` if it was
         /// complete.
         var unverifiedStart: Offset?
+
+        /// Whether the check has inspected the log's objects.
+        var isConclusive: Bool {
+            if case .noLeader = finding { false } else { true }
+        }
     }
 
     /// The maximum number of logs in one check.

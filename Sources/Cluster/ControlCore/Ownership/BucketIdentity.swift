@@ -32,6 +32,8 @@ final class BucketIdentity {
     private let ownership: OwnershipProposals
     /// The result of the last check; `nil` before the first check.
     private var lastCheck: CheckResult?
+    /// The number of checks that have found the identity object missing.
+    private(set) var absenceCount = 0
     /// The bucket location at which this server last found the identity object, and that object's
     /// token.
     private var lastFound: BucketIdentityFile.TokenLocation?
@@ -101,6 +103,7 @@ final class BucketIdentity {
             guard token == self.token else { return verify(then: next) }
             if let absence {
                 lastCheck = .missing(token: token)
+                absenceCount += 1
                 throw Fault(absence)
             }
             lastCheck = .found(token: token)

@@ -20,6 +20,8 @@ package struct KnownArchiveLosses: Sendable, Equatable {
     /// The lost objects that this server has found, but that the metadata log cannot record because
     /// the cluster's feature level is too low.
     package var unrecorded: [ServerReport.Failure] = []
+    /// Whether the bucket has lost the cluster's identity, and some logs are not checked yet.
+    package var isIncomplete = false
 
     package init() {}
 

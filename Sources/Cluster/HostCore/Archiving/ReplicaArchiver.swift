@@ -112,6 +112,7 @@ package final class ReplicaArchiver {
             bucket == nil && !permit.failures.isEmpty
             && node.sortedReplicas.contains(where: \.log.hasEvictedRecords)
         return permit.failures + (lacksNeededBucket ? [BucketReport.bucketNeeded] : [])
+            + (losses.isIncomplete ? [BucketReport.checkPending] : [])
             + texts.sorted().prefix(Self.failuresMax)
     }
 

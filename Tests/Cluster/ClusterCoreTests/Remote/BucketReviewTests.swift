@@ -37,6 +37,13 @@ struct BucketReviewTests {
         #expect(after.allowsRestart == before.allowsRestart)
     }
 
+    @Test("a bucket that had lost the identity is a problem until the logs are checked")
+    mutating func unchecked() {
+        bucket.failures = [BucketReport.checkPending]
+        #expect(names() == ["bucket-unchecked"])
+        #expect(BucketReview(of: survey()).problems.allSatisfy { !$0.isWarning })
+    }
+
     @Test("a point is overdue three intervals after its oldest time")
     mutating func overdue() {
         #expect(names().isEmpty)
