@@ -300,7 +300,8 @@ public struct Raft: Sendable {
         switch state {
         case .leader: tickLeader(into: &effects)
         case .follower, .preCandidate, .candidate:
-            guard clock.elapsed >= clock.timeout else { return }
+            let grace = leader == nil ? 0 : settings.graceTicks
+            guard clock.elapsed >= clock.timeout + grace else { return }
             if mayCampaign {
                 clock.failedRounds += 1
                 campaign(into: &effects)

@@ -6,6 +6,9 @@ public struct RaftSettings: Sendable, Equatable {
     public var heartbeatTicks = 2
     /// The minimum election timeout; the maximum is twice as long.
     public var electionTicks = 12
+    /// The ticks for which a known leader, or a leader's majority, may be silent beyond the election
+    /// timeout.
+    package var graceTicks = 0
     /// The reluctance to lead, from 0 (none) to 3; a higher value lengthens the election timeout.
     ///
     /// Applies only to the first round of an election; after that all replicas are equal.

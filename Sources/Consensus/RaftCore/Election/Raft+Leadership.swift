@@ -79,7 +79,7 @@ extension Raft {
 
     mutating func tickLeader(into effects: inout [Effect]) {
         leadership.tick()
-        if leadership.quorumElapsed >= settings.electionTicks {
+        if leadership.quorumElapsed >= settings.electionTicks + settings.graceTicks {
             leadership.quorumElapsed = 0
             guard hasActiveQuorum() else {
                 marks.insert(.steppedDownWithoutQuorum)

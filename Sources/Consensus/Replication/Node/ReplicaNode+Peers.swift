@@ -118,12 +118,15 @@ extension ReplicaNode {
         tellLosses()
     }
 
+    /// The ticks of silence after which a peer counts as lost.
+    var silenceTicksMax: Int { settings.lossTicks + syncLatency.graceTicks }
+
     /// Counts a tick of silence for each peer.
     func watchPeers() {
         for number in peers.indices {
             peers[number].silentTicks += 1
             peers[number].idleTicks += 1
-            guard !peers[number].isLost, peers[number].silentTicks >= settings.lossTicks else {
+            guard !peers[number].isLost, peers[number].silentTicks >= silenceTicksMax else {
                 continue
             }
             peers[number].isLost = true

@@ -111,6 +111,7 @@ extension ReplicaNode {
     /// - Parameter results: The result of each part, in order.
     public func endSync(_ round: SyncRound, _ results: [Result<Void, FileError>]) {
         precondition(results.count == round.parts.count, "a result for each part")
+        syncLatency.syncEnded()
         for (part, result) in zip(round.parts, results) {
             switch part {
             case .journal(let ticket):

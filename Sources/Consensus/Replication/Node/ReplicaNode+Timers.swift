@@ -48,6 +48,7 @@ extension ReplicaNode {
     private func tick() {
         journalIsFull = false
         while let replica = stalled.popLast() { schedule(replica) }
+        syncLatency.tick(isSyncing: scheduler.isBusy || wal?.recording.isEmpty == false)
         watchPeers()
         introducePeers()
         tellLosses()
@@ -59,7 +60,9 @@ extension ReplicaNode {
         }
         outputs += urgent.map { .read($0) }
         var quiet = false
+        let grace = syncLatency.graceTicks
         for replica in awake {
+            replica.raft.settings.graceTicks = grace
             call(replica) { $0.tick(into: &$1) }
             if replica.isQuiet {
                 replica.isAwake = false

@@ -90,6 +90,7 @@ extension ReplicaNode {
         switch outcome {
         case .batch(let result):
             log.endBatch(result)
+            syncLatency.syncEnded()
             let recorded = recordingReplicas
             wal?.recording = []
             for replica in recorded {

@@ -136,6 +136,7 @@ public final class ReplicaNode {
 
     var scheduler = SyncScheduler()
     var wal: NodeWAL?
+    var syncLatency: SyncLatency
     /// Replicas whose next sync waits for its interval.
     var timed: [Replica] = []
     /// Replicas whose sync could not begin, because the disk was full; the next tick retries.
@@ -194,6 +195,7 @@ public final class ReplicaNode {
         self.now = now
         journal = commons.journal.with { $0 }
         copies = CopyThrottle(commons.copies)
+        syncLatency = SyncLatency(timeout: settings.lossTicks)
         wal = commons.wal.map { NodeWAL(log: WriteAheadLog($0, shard: shard)) }
     }
 
@@ -327,7 +329,7 @@ public final class ReplicaNode {
     /// silent.
     private func watchShards() {
         commons.expectTurn(of: shard, at: now.milliseconds + idleMilliseconds)
-        let limit = now.milliseconds - Int64(settings.lossTicks) * settings.tickMilliseconds
+        let limit = now.milliseconds - Int64(silenceTicksMax) * settings.tickMilliseconds
         guard commons.isOverdue(besides: shard, since: limit) else { return }
         outputs.removeAll { if case .send = $0 { true } else { false } }
     }
