@@ -35,7 +35,7 @@ def test_a_bad_topic_name_is_refused_everywhere(client, shared, name):
     assert files == sorted(path.relative_to(shared.directory) for path in shared.data.rglob("*"))
 
 
-@pytest.mark.parametrize("count", [-1, 1025, 2**31 - 1])
+@pytest.mark.parametrize("count", [-1, 10_001, 2**31 - 1])
 def test_a_bad_number_of_partitions_is_refused(client, count):
     code, reason, _ = status_of(lambda: client.create("many", partitions=count))
     assert (code, reason) == (INVALID, "CW-1005")

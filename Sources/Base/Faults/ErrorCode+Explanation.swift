@@ -55,9 +55,9 @@ extension ErrorCode {
             )
         case .invalidPartitionCount:
             (
-                "The partition count must be between 1 and 1024.",
-                "The requested partition count is out of range.",
-                "Choose a count in this range; one partition is enough for most topics."
+                "The partition count must be between 1 and 10000, and fit the servers' memory.",
+                "The count is out of range, or the partitions exceed a server's memory.partitions.",
+                "Choose fewer partitions, delete unused topics, or raise memory.limit."
             )
         case .partitionNotFound:
             (

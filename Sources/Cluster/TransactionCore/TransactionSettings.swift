@@ -13,8 +13,8 @@ public struct TransactionSettings: Sendable, Equatable {
 
     /// An estimate of the memory of an id, in bytes.
     package static let idSize = 1024
-    /// The most partitions and groups of one transaction.
-    package static let participantsMax = 10_000
+    /// The most partitions and groups of one transaction: the largest topic, and room for others.
+    package static let participantsMax = 11_000
 
     /// The default settings.
     public init() {}

@@ -20,8 +20,8 @@ public struct LogServiceSettings: Sendable {
     ///
     /// Decoding adds to it, and gRPC clients accept 4 MiB by default.
     public var messageBytesMax = 2 << 20
-    /// The limit for partitions in one Consume or ListOffsets request.
-    public var positionsMax = 1024
+    /// The limit for partitions in one Consume or ListOffsets request: the largest topic.
+    public var positionsMax = 10_000
     /// Sets the level of the server's log; `nil` where the log is somebody else's.
     ///
     /// Returns `false` if there is no such level.

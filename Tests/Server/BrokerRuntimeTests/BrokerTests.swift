@@ -69,7 +69,7 @@ struct BrokerTests {
                 try await broker.createTopic(name, partitionCount: 1, settings: [:])
             }
         }
-        for count in [0, -1, 1025, Int.max, Int.min] {
+        for count in [0, -1, 10_001, Int.max, Int.min] {
             await #expect(throws: Fault.self) {
                 try await broker.createTopic("logs", partitionCount: count, settings: [:])
             }

@@ -36,7 +36,7 @@ struct BrokerTopicsTests {
     func growthRefused() async throws {
         let broker = try BrokerFixture.open(SimulatedFileSystem())
         _ = try await broker.createTopic("logs", partitionCount: 3, settings: [:])
-        for count in [-1, 0, 1, 3, 1025, Int.max] {
+        for count in [-1, 0, 1, 3, 10_001, Int.max] {
             let fault = await #expect(throws: Fault.self) {
                 try await broker.createPartitions("logs", count: count)
             }

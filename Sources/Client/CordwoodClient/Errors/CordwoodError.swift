@@ -77,7 +77,7 @@ extension CordwoodError.Code {
     public static let topicExists = Self(.topicExists)
     /// The topic name is invalid.
     public static let invalidTopicName = Self(.invalidTopicName)
-    /// The partition count is not in the range 1 to 1024.
+    /// The partition count is not in the range 1 to 10,000, or a server has no room for the partitions.
     public static let invalidPartitionCount = Self(.invalidPartitionCount)
     /// The topic has no partition with that number.
     public static let partitionNotFound = Self(.partitionNotFound)

@@ -9,7 +9,7 @@ extension CordwoodClient {
     ///
     /// - Parameters:
     ///   - name: 1 to 249 characters out of `A-Z a-z 0-9 . _ -`.
-    ///   - partitions: 1 to 1024; the server's default when `nil`.
+    ///   - partitions: 1 to 10,000; the server's default when `nil`.
     ///   - settings: Settings that differ from the server's defaults, such as `retention.ms`.
     ///   - validateOnly: Only check the request, without creating the topic.
     /// - Throws: ``CordwoodError/Code/topicExists``, ``CordwoodError/Code/invalidTopicName``,
@@ -26,7 +26,7 @@ extension CordwoodClient {
             guard let count = Int32(exactly: partitions), count > 0 else {
                 throw CordwoodError(
                     .invalidPartitionCount,
-                    "the partition count must be 1 to 1024, not \(partitions)")
+                    "the partition count must be 1 to 10000, not \(partitions)")
             }
             request.partitionCount = count
         }
@@ -97,7 +97,7 @@ extension CordwoodClient {
     package func addPartitions(to name: String, total: Int) async throws(CordwoodError) -> Topic {
         guard let count = Int32(exactly: total), count > 0 else {
             throw CordwoodError(
-                .invalidPartitionCount, "the partition count must be 1 to 1024, not \(total)")
+                .invalidPartitionCount, "the partition count must be 1 to 10000, not \(total)")
         }
         var request = Cordwood_V1_ConfigureTopicRequest()
         request.name = name

@@ -12,6 +12,9 @@ public struct TopicDefaults: Sendable, Equatable {
     public static let names = (TopicSettings.names + [partitionsName]).sorted()
 
     private var base: EffectiveSettings
+    /// The highest ``partitionCount``; it holds at every feature level.
+    private static let partitionCountMax = ClusterState.Topic.earlierPartitionCountMax
+
     /// The partitions of a topic that is created without a count.
     public private(set) var partitionCount: Int
 
@@ -148,13 +151,13 @@ public struct TopicDefaults: Sendable, Equatable {
         guard partitionCount(entry.value) == nil else { return }
         throw Fault(
             .invalidSetting,
-            "partitions must be 1…\(ClusterState.Topic.partitionCountMax), "
+            "partitions must be 1…\(partitionCountMax), "
                 + "not \(TopicName.quoted(entry.value))")
     }
 
     private static func partitionCount(_ text: String) -> Int? {
         Quantity.integer(text).flatMap {
-            (1...Int64(ClusterState.Topic.partitionCountMax)).contains($0) ? Int($0) : nil
+            (1...Int64(partitionCountMax)).contains($0) ? Int($0) : nil
         }
     }
 }

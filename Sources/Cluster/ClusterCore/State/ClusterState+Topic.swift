@@ -22,7 +22,9 @@ extension ClusterState {
         /// The most partitions of a topic.
         ///
         /// All servers must decide alike, so another limit needs a new feature level.
-        public static let partitionCountMax = 1024
+        public static let partitionCountMax = 10_000
+        /// The most partitions of a topic below ``ClusterState/largeTopicsLevel``.
+        package static let earlierPartitionCountMax = 1024
         /// The most settings of a topic.
         static let overridesMax = 256
 
@@ -72,6 +74,11 @@ extension ClusterState {
                     .invalidPartitionCount,
                     "a topic must have 1 to \(partitionCountMax) partitions, not \(partitionCount)")
             }
+        }
+
+        /// The feature level that a topic with this number of partitions needs.
+        package static func featureLevel(ofPartitionCount count: Int) -> UInt16 {
+            count > earlierPartitionCountMax ? ClusterState.largeTopicsLevel : 0
         }
 
         static func check(_ overrides: [TopicOverride]) throws(Fault) {

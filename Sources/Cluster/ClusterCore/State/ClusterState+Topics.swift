@@ -84,7 +84,7 @@ extension ClusterState {
         guard !isImporting || TopicName.isInternal(name) else { throw Self.importing }
         guard !topics.contains(where: { $0.id == id }), !deletions.contains(where: { $0.id == id })
         else { throw Fault(.invalidArgument, "topic id \(id.text) is already in use") }
-        try Topic.check(partitionCount: partitions.count)
+        try check(partitionCount: partitions.count)
         try Topic.check(settings)
         try check(partitions)
         var topic = Topic(
@@ -111,7 +111,7 @@ extension ClusterState {
         guard !topics[position].isMirror || topics[position].mirror?.phase == .copying else {
             throw Fault(.overloaded, "\(topics[position].name) is being promoted")
         }
-        try Topic.check(partitionCount: count)
+        try check(partitionCount: count)
         try check(partitions)
         for wanted in partitions.dropFirst(before - first) {
             // As in Kafka, new partitions have as many replicas as the first one.
@@ -149,6 +149,19 @@ extension ClusterState {
             throw Fault(.topicNotFound, "topic id \(id.text) does not exist")
         }
         return position
+    }
+
+    /// Throws for a number of partitions that any server of the cluster would refuse.
+    ///
+    /// A standalone server has no feature level in its state; its proposer checks the level.
+    private func check(partitionCount count: Int) throws(Fault) {
+        try Topic.check(partitionCount: count)
+        let needed = Topic.featureLevel(ofPartitionCount: count)
+        guard clusterID != nil, featureLevel < needed else { return }
+        throw Fault(
+            .invalidPartitionCount,
+            "a topic of \(count) partitions needs feature level \(needed), and the cluster has "
+                + "\(featureLevel)")
     }
 
     private func check(_ partitions: [ReplicaSet]) throws(Fault) {

@@ -54,7 +54,10 @@ package final class RestoreChanges {
         Steps(proposals.catchUp)
             .then { [self] _, next throws(Fault) in try checkClusterIsEmpty(then: next) }
             .then { [self] _, next in buildPreview(request, then: next) }
-            .then { [self] planned, next in
+            .then { [self] planned, next throws(Fault) in
+                for topic in planned.source.point.state.topics {
+                    try gate.check(partitionCount: topic.partitionCount)
+                }
                 guard request.isConfirmed else { return next(.success(planned.plan)) }
                 proposals.submit { [self] state throws(Fault) in
                     try startEvents(planned.source, request, in: state)

@@ -45,7 +45,7 @@ package final class TopicChanges {
         try TopicName.check(name)
         try context.state.checkIsNew(name)
         let count = assignment?.count ?? partitionCount ?? context.topicDefaults.partitionCount
-        try ClusterState.Topic.check(partitionCount: count)
+        try gate.check(partitionCount: count)
         let overrides = try [TopicOverride]().changed(set: settings, reset: [])
         try checks.checkMessageSizeLimit(of: overrides)
         try TopicChecks.checkCompactionLags(in: overrides)
@@ -125,7 +125,7 @@ package final class TopicChanges {
         mirrored: TopicID? = nil,
         then completion: @escaping Completion<AppliedTopic>
     ) throws(Fault) {
-        try ClusterState.Topic.check(partitionCount: count)
+        try gate.check(partitionCount: count)
         propose(validateOnly: validateOnly, then: completion) { [self] _ throws(Fault) in
             var topic = try modifiableTopic(name)
             guard mirrored == (topic.isMirror ? topic.id : nil) else {
@@ -280,7 +280,7 @@ package final class TopicChanges {
         var expected: ClusterState.Topic?
         proposals.submit(isExclusive: isExclusive) { [gate] state throws(Fault) in
             let (topic, change) = try decide(state)
-            if !validateOnly { try gate.recordLevel(for: topic.overrides) }
+            if !validateOnly { try gate.recordLevel(for: topic) }
             expected = topic
             guard !validateOnly, let change else { return [] }
             guard case .create = change, let mirrored = topic.mirror else {

@@ -29,7 +29,8 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
             guard request.partitionCount >= 0 else {
                 throw Fault(
                     .invalidPartitionCount,
-                    "the partition count must be between 1 and 1024, not \(request.partitionCount)")
+                    "the partition count must be between 1 and \(Broker.partitionCountMax), "
+                        + "not \(request.partitionCount)")
             }
             let count = request.partitionCount == 0 ? nil : Int(request.partitionCount)
             let change = AuditChange.createTopic(partitions: count, settings: request.settings)

@@ -31,7 +31,7 @@ function create() {
     name: "partitions",
     type: "number",
     min: 1,
-    max: 1024,
+    max: 10000,
     placeholder: "default",
   });
   const retention = select({ name: "retention" }, {

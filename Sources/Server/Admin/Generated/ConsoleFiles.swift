@@ -5765,7 +5765,7 @@ export function topic(view, { signal, name, tab, query }) {
 """#),
         ConsoleFile(
             path: "/console/topics.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""45b1afbe69b0a29c""#,
+            etag: #""177d21b47a443734""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // All topics: find one, create one.
@@ -5800,7 +5800,7 @@ function create() {
     name: "partitions",
     type: "number",
     min: 1,
-    max: 1024,
+    max: 10000,
     placeholder: "default",
   });
   const retention = select({ name: "retention" }, {

@@ -26,7 +26,7 @@ public struct TopicAdmin: Sendable {
     /// Creates a topic; returns once its partitions can be written.
     ///
     /// - Parameters:
-    ///   - partitionCount: 1 to 1024; the default when `nil`.
+    ///   - partitionCount: 1 to 10,000; the default when `nil`.
     ///   - settings: Overrides of the defaults.
     ///   - replicas: The number of replicas of each partition, unless `settings` has `replicas`.
     ///   - assignment: The servers of each partition, in place of both counts; the first should lead.
@@ -60,7 +60,7 @@ public struct TopicAdmin: Sendable {
     /// Existing records stay in their partitions.
     ///
     /// - Parameters:
-    ///   - count: The new total, up to 1024.
+    ///   - count: The new total, up to 10,000.
     ///   - assignment: The servers of each new partition; the first should lead.
     ///   - validateOnly: Check everything and change nothing.
     public func createPartitions(

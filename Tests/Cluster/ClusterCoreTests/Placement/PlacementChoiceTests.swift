@@ -41,7 +41,7 @@ struct PlacementChoiceTests {
             #expect(throws: Fault.self) { try choose(1, .fixed(count), on: servers(9)) }
         }
         #expect(throws: Fault.self) { try choose(1, .auto, on: []) }
-        #expect(throws: Fault.self) { try choose(1025, .auto, on: servers(1)) }
+        #expect(throws: Fault.self) { try choose(10_001, .auto, on: servers(1)) }
         var drained = servers(3)
         drained[0].mode = .draining
         let used = #expect(throws: Fault.self) { try choose(1, .fixed(3), on: drained) }

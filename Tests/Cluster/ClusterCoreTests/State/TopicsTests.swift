@@ -53,6 +53,26 @@ struct TopicsTests {
         #expect(state.refusal(of: again)?.code == .topicExists)
     }
 
+    @Test("have up to 10,000 partitions from feature level 15, and 1,024 before")
+    func largeTopics() {
+        func sets(_ count: Int) -> [ReplicaSet] {
+            Array(repeating: ReplicaSet(voters: [1]), count: count)
+        }
+        func grow(from first: UInt32, by count: Int) -> ClusterEvent {
+            .topic(.addPartitions(id: Self.id, first: first, partitions: sets(count)))
+        }
+        var state = cluster(of: 1)
+        state.start(1)
+        state.apply(.server(.raiseFeatureLevel(to: 14)))
+        #expect(state.refusal(of: create(sets(1025)))?.code == .invalidPartitionCount)
+        #expect(state.decide(create(sets(1024))) == .done)
+        #expect(state.refusal(of: grow(from: 1024, by: 1))?.code == .invalidPartitionCount)
+        state.apply(.server(.raiseFeatureLevel(to: 15)))
+        #expect(state.decide(grow(from: 1024, by: 8976)) == .done)
+        #expect(state.refusal(of: grow(from: 10_000, by: 1))?.code == .invalidPartitionCount)
+        #expect(ClusterEvent(ClusterEvent.state(state).encoded) == .state(state))
+    }
+
     @Test("are refused without servers, names and numbers that fit")
     func refusals() {
         var state = cluster(of: 2)

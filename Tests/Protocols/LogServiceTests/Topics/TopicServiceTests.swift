@@ -115,7 +115,7 @@ struct TopicServiceTests {
             }
             let exists = await creation { $0.name = "default" }
             #expect(exists?.status == .alreadyExists)
-            for count: Int32 in [-1, .min, 1025, .max] {
+            for count: Int32 in [-1, .min, 10_001, .max] {
                 let refused = await creation { $0.partitionCount = count }
                 #expect(refused?.code == "CW-1005")
             }
