@@ -317,8 +317,20 @@ groups:
         annotations:
           summary: Cordwood server {{ $labels.instance }} uses {{ $value | humanizePercentage }} of {{ $labels.limit }}
           description: >-
-            At the limit the server refuses new producers, groups, transactional ids or connections.
+            At the limit the server refuses new partitions, producers, groups, transactional ids or connections.
             `cordwood cluster status` shows the remedy.
+
+      - alert: CordwoodMemoryHigh
+        expr: cordwood_memory_resident_bytes / cordwood_memory_limit_bytes > 0.9
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Cordwood server {{ $labels.instance }} uses {{ $value | humanizePercentage }} of memory.limit
+          description: >-
+            In a container, the kernel kills the server at the limit. `cordwood_memory_used_bytes` shows which budgets are
+            full. Raise memory.limit and the container's limit, delete unused topics, move replicas to other servers, or
+            throttle clients with `cordwood quota set`.
 
       - alert: CordwoodBucketFails
         expr: cordwood_remote_problems > 0

@@ -482,6 +482,25 @@ tests:
           - labels: ALERTS{alertname="CordwoodNearLimit", alertstate="firing", severity="warning", job="cordwood", instance="one", limit="memory.groups"}
             value: 1
 
+  - name: resident memory stays above 90 % of the limit
+    interval: 1m
+    input_series:
+      - series: cordwood_memory_resident_bytes{job="cordwood", instance="one"}
+        values: 91+0x5
+      # A burst ends in time.
+      - series: cordwood_memory_resident_bytes{job="cordwood", instance="two"}
+        values: 89 89 89 95 95 89
+      - series: cordwood_memory_limit_bytes{job="cordwood", instance="one"}
+        values: 100+0x5
+      - series: cordwood_memory_limit_bytes{job="cordwood", instance="two"}
+        values: 100+0x5
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 4m
+        exp_samples:
+          - labels: ALERTS{alertname="CordwoodMemoryHigh", alertstate="firing", severity="warning", job="cordwood", instance="one"}
+            value: 1
+
   - name: dead letters stay pending, also across a change of the coordinator
     interval: 1m
     input_series:

@@ -74,22 +74,6 @@ def refusal(call, *arguments, **options):
         return error
 
 
-def test_a_topic_that_does_not_fit_is_refused_with_the_number_that_does(make_server):
-    server = make_server(descriptors=256)
-    client = Client(server.channel())
-    error = refusal(client.create, "many", partitions=1024)
-    assert error.code() == grpc.StatusCode.INVALID_ARGUMENT
-    fitting = int(error.details().split("at most ")[1].split()[0])
-    assert 32 < fitting < 256
-    client.create("many", partitions=fitting)
-    for number in range(fitting):
-        client.produce("many", [b"one"], partition=number)
-    assert states(client, "many") == ["online"] * fitting
-    assert server.stop() == 0
-    server.start()
-    assert states(Client(server.channel()), "many") == ["online"] * fitting
-
-
 def test_the_soft_limit_of_open_files_is_raised(make_server):
     server = make_server(descriptors="64:4096")
     client = Client(server.channel())

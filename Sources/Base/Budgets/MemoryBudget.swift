@@ -23,6 +23,8 @@ package final class MemoryBudget: Sendable {
     }
 
     private struct State {
+        /// The limit without the part that is withheld.
+        var size: Int
         var used = 0
         /// The part of ``used`` by which large amounts, and those that could not wait, exceed half.
         var excess = 0
@@ -35,15 +37,21 @@ package final class MemoryBudget: Sendable {
     private static let (large, medium, small) = (0, 1, 2)
 
     package let limit: Int
-    private let state = Mutex(State())
+    private let state: Mutex<State>
 
-    package init(limit: Int) { self.limit = limit }
+    package init(limit: Int) {
+        self.limit = limit
+        state = Mutex(State(size: limit))
+    }
+
+    /// The present limit, which ``withhold(_:)`` lowers.
+    package var size: Int { state.withLock { $0.size } }
 
     package var used: Int { state.withLock { $0.used } }
     package var waitingCount: Int { state.withLock { $0.waitingCount } }
 
     /// The bytes that are left before large amounts wait.
-    package var room: Int { state.withLock { max(0, limit / 2 - $0.used) } }
+    package var room: Int { state.withLock { max(0, $0.size / 2 - $0.used) } }
 
     /// Counts bytes that are in memory already, also beyond the limit.
     package func take(_ bytes: Int) { state.withLock { add(bytes, as: Self.large, to: &$0) } }
@@ -51,7 +59,7 @@ package final class MemoryBudget: Sendable {
     /// Takes bytes if they fit into the limit; for a budget in which nobody waits.
     package func takeIfFree(_ bytes: Int) -> Bool {
         state.withLock { state in
-            guard state.used + bytes <= limit else { return false }
+            guard state.used + bytes <= state.size else { return false }
             state.used += bytes
             return true
         }
@@ -109,10 +117,24 @@ package final class MemoryBudget: Sendable {
 
     package func giveBack(_ bytes: Int) {
         guard bytes > 0 else { return }
-        let granted = state.withLock { state -> [Request] in
+        grantWaiters { state in
             state.used -= bytes
             precondition(state.used >= 0, "gave back more than was taken")
-            state.excess = min(state.excess, max(0, state.used - limit / 2))
+        }
+    }
+
+    /// Lowers the limit by these bytes, at most to a quarter, in place of an earlier amount.
+    ///
+    /// Bytes that are taken stay taken; further callers wait until the use is below the new marks.
+    package func withhold(_ bytes: Int) {
+        grantWaiters { $0.size = max(limit / 4, limit - bytes) }
+    }
+
+    /// Changes the state, and grants the requests that fit afterwards.
+    private func grantWaiters(after change: (inout State) -> Void) {
+        let granted = state.withLock { state -> [Request] in
+            change(&state)
+            state.excess = min(state.excess, max(0, state.used - state.size / 2))
             var granted: [Request] = []
             for size in state.queues.indices where state.waitingCount > 0 {
                 while isBelowMark(size, in: state), let next = state.queues[size].popFirst() {
@@ -132,7 +154,8 @@ package final class MemoryBudget: Sendable {
     }
 
     private func isBelowMark(_ size: Int, in state: State) -> Bool {
-        state.used < limit / 2 + size * (limit / 4) + (size == Self.large ? 0 : state.excess)
+        state.used < state.size / 2 + size * (state.size / 4)
+            + (size == Self.large ? 0 : state.excess)
     }
 
     private func admits(_ size: Int, in state: State) -> Bool {
@@ -142,6 +165,6 @@ package final class MemoryBudget: Sendable {
     private func add(_ bytes: Int, as size: Int, to state: inout State) {
         state.used += bytes
         guard size == Self.large else { return }
-        state.excess = min(state.excess + bytes, max(0, state.used - limit / 2))
+        state.excess = min(state.excess + bytes, max(0, state.used - state.size / 2))
     }
 }

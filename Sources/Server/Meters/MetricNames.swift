@@ -260,6 +260,9 @@ extension MetricDefinition {
 
     package static let memoryLimit = MetricDefinition(
         "cordwood_memory_limit_bytes", .gauge, "The value of memory.limit.")
+    package static let anonymousMemory = MetricDefinition(
+        "cordwood_memory_resident_bytes", .gauge,
+        "Resident memory without mapped files, which should stay below memory.limit.")
     package static let budgetSize = MetricDefinition(
         "cordwood_memory_budget_bytes", .gauge, "Size of a memory budget.", "setting")
     package static let budgetUsed = MetricDefinition(
@@ -359,7 +362,7 @@ extension MetricDefinition {
             unstableRecords, remoteLossWindow, remotePointInterval, remoteProblems, remoteBacklog,
             remoteRequests, remoteFailedAttempts, remoteBytes,
             mirrorLagOffsets, mirrorLagSeconds, mirrorStoppedPartitions, mirrorImportAge,
-            memoryLimit, budgetSize, budgetUsed, budgetWaiters, limitUsage,
+            memoryLimit, anonymousMemory, budgetSize, budgetUsed, budgetWaiters, limitUsage,
             diskFree, diskSize, diskState, hung,
             certificateEnd, buildInfo, droppedSeries, exportedSpans, droppedSpans, residentMemory,
             processorTime, startTime, openFiles, openFilesMax,

@@ -3,7 +3,8 @@
 /// The page that Prometheus reads, while it is put together.
 ///
 /// Metrics come in any order; the page has them by name. The number of series is limited, and those
-/// that are left out are counted.
+/// that are left out are counted. Topics, groups and the server each have their own limit, so that
+/// many of one cannot displace the others.
 public struct MetricPage {
     /// The form of the text.
     public enum Format: Sendable {
@@ -24,8 +25,21 @@ public struct MetricPage {
     private struct Family {
         var metric: MetricDefinition
         var lines: [UInt8] = []
-        /// Counters without the labels that are left out, by the labels that remain.
+        /// Values that are combined over a label, by the labels that remain.
         var sums: [[UInt8]: Double] = [:]
+    }
+
+    /// The subject of a series.
+    private enum Subject {
+        case server, topic, group
+
+        init(_ metric: MetricDefinition) {
+            if metric.labels.contains("group") {
+                self = .group
+            } else {
+                self = metric.labels.contains("topic") ? .topic : .server
+            }
+        }
     }
 
     /// Labels whose values are names that not everybody may know.
@@ -35,7 +49,9 @@ public struct MetricPage {
     private let isPublic: Bool
     private var seriesMax: Int
     private var families: [String: Family] = [:]
-    private var seriesCount = 0
+    private var seriesCounts: [Subject: Int] = [:]
+    /// The topics whose partitions have one series for each metric.
+    private var summarized: Set<String> = []
     private var droppedCount = 0.0
 
     /// Creates an empty page.
@@ -43,7 +59,7 @@ public struct MetricPage {
     /// - Parameters:
     ///   - isPublic: Whether everybody may read the page. Then the names of topics and groups are left
     ///     out: counters are added up, and gauges are missing.
-    ///   - seriesMax: The limit for series.
+    ///   - seriesMax: The limit for the series of topics, of groups, and of the server.
     public init(_ format: Format, isPublic: Bool = false, seriesMax: Int = 100_000) {
         self.format = format
         self.isPublic = isPublic
@@ -66,9 +82,40 @@ public struct MetricPage {
             families[metric.name, default: Family(metric: metric)].sums[text, default: 0] += value
             return
         }
-        guard takesSeries() else { return }
+        if metric.labels.starts(with: ["topic", "partition"]), summarized.contains(labels[0]) {
+            return addToSummary(metric, value, labels)
+        }
+        guard takesSeries(of: metric) else { return }
         families[metric.name, default: Family(metric: metric)].lines
             .appendSample(metric.name, Self.text(of: metric.labels, labels), value)
+    }
+
+    /// Combines the partitions of the largest topics under the label `all`, until at most `replicasMax`
+    /// replicas have series of their own.
+    ///
+    /// - Parameter topics: The number of replicas that each topic has on this server.
+    package mutating func summarize(_ topics: [(name: String, replicaCount: Int)], replicasMax: Int)
+    {
+        var count = topics.reduce(0) { $0 + $1.replicaCount }
+        guard count > replicasMax else { return }
+        for topic in topics.sorted(by: { ($1.replicaCount, $0.name) < ($0.replicaCount, $1.name) })
+        where count > replicasMax && topic.replicaCount > 1 {
+            summarized.insert(topic.name)
+            count -= topic.replicaCount
+        }
+    }
+
+    /// Adds a partition's value to its topic's series, which has the sum, or the longest time.
+    private mutating func addToSummary(
+        _ metric: MetricDefinition, _ value: Double, _ labels: [String]
+    ) {
+        var labels = labels
+        labels[1] = "all"
+        let text = Self.text(of: metric.labels, labels)
+        let earlier = families[metric.name]?.sums[text]
+        guard earlier != nil || takesSeries(of: metric) else { return }
+        families[metric.name, default: Family(metric: metric)].sums[text] =
+            earlier.map { metric.name.hasSuffix("_seconds") ? max($0, value) : $0 + value } ?? value
     }
 
     /// Raises the limit for series that must not be left out, and are added next.
@@ -79,7 +126,7 @@ public struct MetricPage {
         _ metric: MetricDefinition, _ histogram: DurationHistogram.Snapshot, _ labels: [String]
     ) {
         if isPublic, metric.labels.contains(where: Self.privateLabels.contains) { return }
-        guard takesSeries() else { return }
+        guard takesSeries(of: metric) else { return }
         let (name, text) = (metric.name, Self.text(of: metric.labels, labels))
         let exponents = HistogramCounts.shownExponents
         let infinite = [(exponents.upperBound + 1, "+Inf", histogram.counts.count)]
@@ -102,12 +149,13 @@ public struct MetricPage {
         families[name, default: Family(metric: metric)].lines += lines
     }
 
-    private mutating func takesSeries() -> Bool {
-        guard seriesCount < seriesMax else {
+    private mutating func takesSeries(of metric: MetricDefinition) -> Bool {
+        let subject = Subject(metric)
+        guard seriesCounts[subject, default: 0] < seriesMax else {
             droppedCount += 1
             return false
         }
-        seriesCount += 1
+        seriesCounts[subject, default: 0] += 1
         return true
     }
 
@@ -117,6 +165,9 @@ public struct MetricPage {
         dropped.sums[[]] = droppedCount
         families[MetricDefinition.droppedSeries.name] = dropped
         var text: [UInt8] = []
+        // Room for the lines and their titles, since growing a large page would copy it.
+        text.reserveCapacity(
+            families.values.reduce(0) { $0 + $1.lines.count + 256 * (1 + $1.sums.count) })
         for (name, family) in families.sorted(by: { $0.key < $1.key }) {
             let isCounter = family.metric.kind == .counter
             // OpenMetrics names a counter without the ending of its samples.

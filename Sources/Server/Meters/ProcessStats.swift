@@ -20,23 +20,29 @@ public struct ProcessStats: Sendable {
         var limit = rlimit()
         getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
         return ProcessStats(
-            residentBytes: residentBytes,
+            residentBytes: resident?.all ?? 0,
             processorSeconds: usage.ru_utime.seconds + usage.ru_stime.seconds,
             openFiles: openFileCount, openFilesMax: UInt64(limit.rlim_cur))
     }
 
-    private static var residentBytes: UInt64 {
+    /// The resident bytes without mapped files, whose pages the kernel can drop; 0 if unknown.
+    package static var anonymousBytes: Int {
+        resident.map { Int(clamping: $0.all - min($0.all, $0.files)) } ?? 0
+    }
+
+    private static var resident: (all: UInt64, files: UInt64)? {
         let file = open("/proc/self/statm", O_RDONLY | O_CLOEXEC)
-        guard file >= 0 else { return 0 }
+        guard file >= 0 else { return nil }
         defer { close(file) }
         var text = [UInt8](repeating: 0, count: 128)
         let size = read(file, &text, text.count)
-        guard size > 0 else { return 0 }
+        guard size > 0 else { return nil }
         // Pages: all, resident, shared, …
-        let fields = text[..<size].split(separator: UInt8(ascii: " "))
-        guard fields.count > 1, let pages = UInt64(String(decoding: fields[1], as: UTF8.self))
-        else { return 0 }
-        return pages * UInt64(sysconf(Int32(_SC_PAGESIZE)))
+        let pages = text[..<size].split(separator: UInt8(ascii: " ")).prefix(3)
+            .compactMap { UInt64(String(decoding: $0, as: UTF8.self)) }
+        guard pages.count == 3 else { return nil }
+        let pageSize = UInt64(sysconf(Int32(_SC_PAGESIZE)))
+        return (pages[1] * pageSize, pages[2] * pageSize)
     }
 
     private static var openFileCount: Int {

@@ -24,6 +24,17 @@ struct MemoryBudgetTests {
         budget.take(Int(mebibytes * Double(Self.mebibyte)), orWait: calls.callback(number))
     }
 
+    @Test("shrink by what is withheld, at most to a quarter, and grant when they grow again")
+    func withholding() {
+        let calls = Calls()
+        budget.withhold(100 * Self.mebibyte)
+        #expect(budget.size == 4 * Self.mebibyte)
+        #expect(take(2, calls, 0) == nil)
+        #expect(take(2, calls, 1) != nil)
+        budget.withhold(0)
+        #expect(calls.all == [1])
+    }
+
     @Test("grant in the order of arrival, which a caller that comes back keeps")
     func order() throws {
         let calls = Calls()

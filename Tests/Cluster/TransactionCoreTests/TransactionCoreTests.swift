@@ -236,7 +236,7 @@ struct TransactionCoreTests {
         driver.endAppend(isDurable: false, isStored: false)
         driver.held = []
         let producer = try driver.begin().producer
-        let many = (0..<9999).map { Participant.partition(topic: 6, $0) }
+        let many = (0..<10_999).map { Participant.partition(topic: 6, $0) }
         #expect(
             driver.ask(.add(id, producer, many, over: driver.connection))
                 == .refused(.tooManyParticipants))

@@ -90,20 +90,22 @@ struct BrokerTests {
         await broker.close()
     }
 
-    @Test("refuses partitions for which there are no descriptors, and says how many would fit")
+    @Test("refuses partitions for which there is no memory, and says how many would fit")
     func refusesWhatDoesNotFit() async throws {
-        let disk = SimulatedFileSystem()
-        disk.faults.writtenFilesMax = 40
-        let broker = try BrokerFixture.open(disk)
+        let broker = try BrokerFixture.open(SimulatedFileSystem()) {
+            $0.memory.partitionBytes = 120 << 10
+        }
         _ = try await broker.createTopic("first", partitionCount: 3, settings: [:])
         for validateOnly in [true, false] {
             do throws(Fault) {
                 _ = try await broker.createTopic(
                     "second", partitionCount: 6, settings: [:], validateOnly: validateOnly)
-                Issue.record("nine partitions fit where there are files for eight")
+                Issue.record("nine partitions fit where there is memory for eight")
             } catch {
                 #expect(error.code == .invalidPartitionCount)
-                #expect(error.message.contains("which has room for at most 5 more;"))
+                #expect(
+                    error.message.contains(
+                        "which has room for at most 5 more in its memory.partitions"))
             }
         }
         _ = try await broker.createTopic("second", partitionCount: 4, settings: [:])

@@ -105,6 +105,34 @@ struct MetricPageTests {
         #expect(text.contains("\ncordwood_metric_series_dropped_total 3\n"))
     }
 
+    @Test("topics over the limit displace neither the server's series nor those of groups")
+    func separateLimits() {
+        var page = MetricPage(.text, seriesMax: 2)
+        for number in 0..<5 { page.add(.recordsAppended, 1, ["topic-\(number)"]) }
+        page.add(.diskState, 2)
+        page.add(.groupMembers, 3, ["billing"])
+        let text = text(page)
+        #expect(text.contains("\ncordwood_disk_state 2\n") && text.contains("billing"))
+    }
+
+    @Test("the largest topics have one series for all their partitions")
+    func summaries() {
+        var page = MetricPage(.text)
+        let topics = [(name: "small", replicaCount: 2), (name: "large", replicaCount: 3)]
+        page.summarize(topics, replicasMax: 4)
+        for (name, count) in topics {
+            for number in 0..<count {
+                page.add(.segments, 2, [name, "\(number)"])
+                page.add(.horizonAge, Double(number), [name, "\(number)"])
+            }
+        }
+        let text = text(page)
+        #expect(text.contains(#"segments{topic="large",partition="all"} 6"#))
+        #expect(text.contains(#"_seconds{topic="large",partition="all"} 2"#))
+        #expect(text.contains(#"segments{topic="small",partition="1"} 2"#))
+        #expect(!text.contains(#"topic="large",partition="0""#))
+    }
+
     @Test("meters with the same name and labels are one, and libraries can add their own")
     func registry() {
         let registry = MeterRegistry(seriesMax: 2)

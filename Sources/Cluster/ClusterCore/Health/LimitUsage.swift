@@ -22,6 +22,17 @@ package struct LimitUsage: Sendable, Equatable {
         self.init(limit, percent: UInt16(max(0, percent)), remedy: remedy)
     }
 
+    /// The usage of `memory.limit` by the whole process; `nil` up to 90 %, or if the limit is 0.
+    ///
+    /// The threshold is above that of tables, so only a usage that needs a warning is reported.
+    package init?(resident bytes: Int, of limit: Int) {
+        guard limit > 0, bytes > limit / 10 * 9 else { return nil }
+        self.init(
+            "memory.limit", used: bytes, of: limit,
+            remedy: "Raise memory.limit and the container's limit, or reduce partitions or clients."
+        )
+    }
+
     /// The warning about a server with this usage, if it needs one.
     func problem(of server: UInt32, named name: String) -> ClusterProblem? {
         guard percent > Self.warningPercent else { return nil }

@@ -159,6 +159,7 @@ public struct BalancePlan {
     /// The items with a replica that may move between two servers.
     private func movable(from: Int, to: Int) -> [Int] {
         let server = servers[to]
+        guard server.hasSpareMemory else { return [] }
         return held[from].filter { number in
             let item = items[number]
             guard !item.serverIndices.contains(to), !item.changed.contains(from),

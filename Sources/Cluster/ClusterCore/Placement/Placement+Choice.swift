@@ -9,6 +9,7 @@ extension Placement {
     /// that answer come first, then those with the fewest replicas, then those with the fewest bytes
     /// of replicas. Servers that are drained or in maintenance get none. Those with less than 20 % of
     /// their disk free get some only if there are too few others: a replica less would be worse.
+    /// Servers whose `memory.partitions` is full come last; the caller refuses such a choice.
     ///
     /// - Parameter servers: All servers of the cluster.
     /// - Throws: ``Faults/ErrorCode/invalidSetting`` if there are fewer servers than replicas.

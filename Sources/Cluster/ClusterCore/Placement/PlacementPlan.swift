@@ -24,7 +24,6 @@ public struct PlacementPlan {
     private static let groupLogVoters = 5
 
     private let state: ClusterState
-    private let capacities: [UInt32: ServerCapacity]
     /// The servers that cannot be reached at present, which get no new replicas.
     private let silent: Set<UInt32>
     /// The silent servers whose replicas are to be replaced.
@@ -81,7 +80,6 @@ public struct PlacementPlan {
         capacities: [UInt32: ServerCapacity]
     ) {
         self.state = state
-        self.capacities = capacities
         self.silent = silent
         self.lost = lost
         usable = state.servers.count { $0.mode != .draining }
@@ -212,10 +210,7 @@ public struct PlacementPlan {
         guard wanted.learners.isEmpty, !RackSpread(loads).isSpread(wanted.voters) else {
             return nil
         }
-        let able = loads.filter {
-            wanted.voters.contains($0.number)
-                || $0.replicaCount < capacities[$0.number]?.replicasMax ?? .max
-        }
+        let able = loads.filter { wanted.voters.contains($0.number) || $0.hasMemory }
         let voters = RackSpread(able).spread(wanted.voters)
         return voters == wanted.voters ? nil : replicas(voters, [], after: wanted)
     }
@@ -241,6 +236,8 @@ public struct PlacementPlan {
     }
 
     /// The server that should get the next replica of a partition; `nil` if none can.
+    ///
+    /// A server without memory comes last, but is not ruled out: a replica less would be worse.
     private func bestServer(beside chosen: [UInt32]) -> UInt32? {
         let racks = chosen.compactMap { load($0)?.rack }
         return loads.filter {

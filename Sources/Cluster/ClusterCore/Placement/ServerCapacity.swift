@@ -8,7 +8,9 @@ public struct ServerCapacity: Sendable, Equatable {
     public var freeBytes: UInt64
     /// The size of the server's replicas.
     public var replicaBytes: UInt64
-    /// The most replicas for which the server may open enough files.
+    /// The server's `memory.partitions`, as a number of replicas.
+    ///
+    /// Earlier releases tell the number for which they may open enough files.
     public var replicasMax: Int
 
     /// A capacity with these values.

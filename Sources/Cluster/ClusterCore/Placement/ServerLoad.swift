@@ -21,6 +21,8 @@ public struct ServerLoad: Sendable, Equatable {
     public var freeBytes: UInt64
     /// The size of its replicas.
     public var replicaBytes: UInt64
+    /// The most replicas that fit into its memory, beside the cluster's topics and partitions.
+    package var replicasMax = Int.max
 
     /// The load of a server; without a size, its disk counts as free.
     public init(
@@ -42,20 +44,28 @@ public struct ServerLoad: Sendable, Equatable {
     /// Whether at least 20 % of the disk is free.
     var hasSpace: Bool { freeBytes >= totalBytes / 5 }
 
+    /// Whether another replica fits into the memory.
+    var hasMemory: Bool { replicaCount < replicasMax }
+
+    /// Whether over 20 % of that memory is free, which the partitions of other servers need too.
+    var hasSpareMemory: Bool { replicaCount < replicasMax - replicasMax / 5 }
+
     /// The order in which servers get a replica of a partition that has some in these racks, the
     /// least first.
     func rank(beside racks: [String]) -> Rank {
         let neighbours = racks.count { $0 == rack }
         let free = totalBytes == 0 ? UInt64.max : freeBytes
+        let shortage = (hasMemory ? 0 : 2) + (hasSpace ? 0 : 1)
         return Rank(
-            fitness: (hasSpace ? 0 : 1, neighbours, isSilent ? 1 : 0),
+            fitness: (shortage, neighbours, isSilent ? 1 : 0, hasSpareMemory ? 0 : 1),
             load: (replicaCount, replicaBytes, ~free, number))
     }
 
     /// The place of a server among those that can get a replica.
     struct Rank: Comparable {
-        /// 1 without space, the number of replicas in its rack, and 1 while the server is silent.
-        var fitness: (Int, Int, Int)
+        /// Its shortage of memory or space, the number of replicas in its rack, 1 while the server is
+        /// silent, and 1 without spare memory.
+        var fitness: (Int, Int, Int, Int)
         var load: (Int, UInt64, UInt64, UInt32)
 
         static func == (left: Rank, right: Rank) -> Bool {
@@ -77,13 +87,15 @@ extension ClusterState {
     public func loads(
         silent: Set<UInt32>, capacities: [UInt32: ServerCapacity]
     ) -> [ServerLoad] {
-        loads.map { load in
+        let known = PartitionMemory(of: self)
+        return loads.map { load in
             var load = load
             load.isSilent = silent.contains(load.number)
             guard let capacity = capacities[load.number] else { return load }
             load.totalBytes = capacity.totalBytes
             load.freeBytes = capacity.freeBytes
             load.replicaBytes = capacity.replicaBytes
+            load.replicasMax = known.replicasLeft(of: capacity.replicasMax)
             return load
         }
     }

@@ -76,6 +76,19 @@ extension ClusterState {
             }
         }
 
+        /// Throws if a topic cannot have this number of partitions at a feature level.
+        package static func check(partitionCount count: Int, featureLevel level: UInt16)
+            throws(Fault)
+        {
+            try check(partitionCount: count)
+            let needed = featureLevel(ofPartitionCount: count)
+            guard level < needed else { return }
+            throw Fault(
+                .invalidPartitionCount,
+                "a topic of \(count) partitions needs feature level \(needed), and the cluster has \(level)",
+                hint: "Upgrade all servers, and raise cluster.feature_level_max where it is set.")
+        }
+
         /// The feature level that a topic with this number of partitions needs.
         package static func featureLevel(ofPartitionCount count: Int) -> UInt16 {
             count > earlierPartitionCountMax ? ClusterState.largeTopicsLevel : 0

@@ -155,13 +155,8 @@ extension ClusterState {
     ///
     /// A standalone server has no feature level in its state; its proposer checks the level.
     private func check(partitionCount count: Int) throws(Fault) {
-        try Topic.check(partitionCount: count)
-        let needed = Topic.featureLevel(ofPartitionCount: count)
-        guard clusterID != nil, featureLevel < needed else { return }
-        throw Fault(
-            .invalidPartitionCount,
-            "a topic of \(count) partitions needs feature level \(needed), and the cluster has "
-                + "\(featureLevel)")
+        try Topic.check(
+            partitionCount: count, featureLevel: clusterID == nil ? Self.knownLevel : featureLevel)
     }
 
     private func check(_ partitions: [ReplicaSet]) throws(Fault) {

@@ -54,10 +54,7 @@ package final class RestoreChanges {
         Steps(proposals.catchUp)
             .then { [self] _, next throws(Fault) in try checkClusterIsEmpty(then: next) }
             .then { [self] _, next in buildPreview(request, then: next) }
-            .then { [self] planned, next throws(Fault) in
-                for topic in planned.source.point.state.topics {
-                    try gate.check(partitionCount: topic.partitionCount)
-                }
+            .then { [self] planned, next in
                 guard request.isConfirmed else { return next(.success(planned.plan)) }
                 proposals.submit { [self] state throws(Fault) in
                     try startEvents(planned.source, request, in: state)
@@ -126,12 +123,17 @@ package final class RestoreChanges {
         let state = context.state
         let now = context.now.wall
         let dependent = context.clusterID
+        let level = gate.level
         let pending = state.remote.restoration.flatMap {
             $0.source == request.cluster ? $0.point : nil
         }
         context.inBackground { bucket throws(Fault) in
             let source = try Self.readRestorePoint(
                 request.point ?? pending?.number, of: request.cluster, in: bucket)
+            for topic in source.point.state.topics {
+                try ClusterState.Topic.check(
+                    partitionCount: topic.partitionCount, featureLevel: level)
+            }
             var plan = RestorePlan(source, replacing: state)
             try convertingBucketError { () throws(BucketError) in
                 try plan.findLostRecords(source, from: request.checkStart, in: bucket, now: now)

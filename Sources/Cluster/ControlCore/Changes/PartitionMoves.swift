@@ -39,9 +39,11 @@ package final class PartitionMoves {
                     "\(name)-\(number) has \(present.servers.count) replicas, but "
                         + "\(targets.count) servers were specified")
             }
-            for server in targets where !present.servers.contains(server) {
+            let arriving = targets.filter { !present.servers.contains($0) }
+            for server in arriving {
                 try TopicChecks(context).checkAcceptsReplicas(server, mayBeUnreachable: false)
             }
+            try PartitionAdmission(context, topic: name).check(replicasOn: arriving)
             let wanted = present.moved(to: targets)
             guard wanted != present else { return [] }
             try RackSpread(context.view.loads).checkMove(from: present, to: wanted)

@@ -45,7 +45,7 @@ package final class TopicChanges {
         try TopicName.check(name)
         try context.state.checkIsNew(name)
         let count = assignment?.count ?? partitionCount ?? context.topicDefaults.partitionCount
-        try gate.check(partitionCount: count)
+        try ClusterState.Topic.check(partitionCount: count, featureLevel: gate.level)
         let overrides = try [TopicOverride]().changed(set: settings, reset: [])
         try checks.checkMessageSizeLimit(of: overrides)
         try TopicChecks.checkCompactionLags(in: overrides)
@@ -104,13 +104,14 @@ package final class TopicChanges {
 
     /// Chooses servers for `count` new partitions, according to the servers' load.
     ///
-    /// Throws if the new replicas would exceed a server's open file limit.
+    /// Throws if the partitions do not fit into a server's memory.
     private func chooseServers(
         _ replicas: ReplicaCount, count: Int, for name: String
     ) throws(Fault) -> [ReplicaSet] {
-        let loads = context.view.loads
-        let partitions = try Placement.choose(partitionCount: count, replicas: replicas, on: loads)
-        try checks.checkOpenFileLimits(partitions, of: name, on: loads)
+        let admission = PartitionAdmission(context, topic: name, adding: count)
+        let partitions = try Placement.choose(
+            partitionCount: count, replicas: replicas, on: admission.loads)
+        try admission.check(replicasOn: partitions.flatMap(\.servers))
         return partitions
     }
 
@@ -125,7 +126,7 @@ package final class TopicChanges {
         mirrored: TopicID? = nil,
         then completion: @escaping Completion<AppliedTopic>
     ) throws(Fault) {
-        try gate.check(partitionCount: count)
+        try ClusterState.Topic.check(partitionCount: count, featureLevel: gate.level)
         propose(validateOnly: validateOnly, then: completion) { [self] _ throws(Fault) in
             var topic = try modifiableTopic(name)
             guard mirrored == (topic.isMirror ? topic.id : nil) else {

@@ -10,28 +10,6 @@ struct TopicChecks {
 
     init(_ context: ControlContext) { self.context = context }
 
-    /// Throws if the new partitions would exceed a server's open file limit.
-    func checkOpenFileLimits(_ partitions: [ReplicaSet], of name: String, on loads: [ServerLoad])
-        throws(Fault)
-    {
-        for load in loads {
-            let added = partitions.count { $0.servers.contains(load.number) }
-            let most =
-                load.number == context.localServer
-                ? context.directory.fileSystem.replicasMax
-                : context.view.capacities[load.number]?.replicasMax ?? .max
-            guard added > 0, added > most - load.replicaCount else { continue }
-            throw Fault(
-                .invalidPartitionCount,
-                "\(name) would add \(added) replicas to server \(load.number), which has room "
-                    + "for at most \(max(0, most - load.replicaCount)) more; its open file limit "
-                    + "allows \(most) in total",
-                hint:
-                    "Raise its open file limit (ulimit -n, or LimitNOFILE= in a systemd unit) "
-                    + "and restart it.")
-        }
-    }
-
     /// Throws unless a server may get a new replica.
     ///
     /// - Parameter mayBeUnreachable: Whether an unreachable server is acceptable.
@@ -69,7 +47,8 @@ struct TopicChecks {
             }
             try RackSpread(loads).checkMove(from: ReplicaSet(voters: []), to: wanted)
         }
-        try checkOpenFileLimits(partitions, of: name, on: loads)
+        try PartitionAdmission(context, topic: name, adding: partitions.count)
+            .check(replicasOn: partitions.flatMap(\.servers))
     }
 
     /// Throws if a topic's `max.message.bytes` exceeds this server's limit.
@@ -96,7 +75,7 @@ struct TopicChecks {
     }
 
     /// Throws if a topic's settings do not fit its replication factor, or the factor exceeds the
-    /// number of servers.
+    /// number of servers or their memory.
     ///
     /// - Parameter changes: The settings that are being set.
     func checkReplicationFactor(of topic: ClusterState.Topic, _ changes: [TopicOverride])
@@ -118,6 +97,11 @@ struct TopicChecks {
                 "replication factor \(count) exceeds the number of servers (\(servers))")
         }
         try Self.checkMinInSyncReplicas(topic.overrides, voterCount: count)
+        guard changes.contains(where: { $0.name == ClusterState.Topic.replicasSetting }) else {
+            return
+        }
+        try PartitionAdmission(context, topic: topic.name)
+            .check(replicationFactor: count, of: topic.placements)
     }
 
     /// Whether the controller must validate a change of topic settings again before committing it.

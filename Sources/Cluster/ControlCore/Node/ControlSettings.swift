@@ -14,6 +14,8 @@ package struct ControlSettings: Sendable {
     package var topicDefaults = TopicDefaults()
     /// Upper limit of a topic's `max.message.bytes`.
     package var messageBytesLimit = 64 << 20
+    /// The value of `memory.partitions`; `nil` if there is no limit.
+    package var partitionBytes: Int?
     /// Milliseconds for which a server must be unreachable before its replicas are replaced.
     package var replaceAfterMilliseconds: Int64 = 600_000
     /// The initial throttle for copying replicas, in bytes a second.

@@ -64,15 +64,6 @@ final class FeatureGate {
         try TopicSettingDefinition.check(settings, featureLevel: level)
     }
 
-    /// Throws if a topic cannot have this number of partitions, or not at the present feature level.
-    func check(partitionCount count: Int) throws(Fault) {
-        try ClusterState.Topic.check(partitionCount: count)
-        try require(
-            ClusterState.Topic.featureLevel(ofPartitionCount: count),
-            for: "a topic of more than \(ClusterState.Topic.earlierPartitionCountMax) partitions",
-            else: .invalidPartitionCount)
-    }
-
     /// Records in `store.id` the feature level that a topic needs.
     func recordLevel(for topic: ClusterState.Topic) throws(Fault) {
         try recordLevel(for: topic.overrides)

@@ -171,7 +171,7 @@ extension Fault {
             case .tooManyParticipants:
                 (
                     .invalidTransactionState,
-                    "a transaction can include at most 10000 partitions and groups"
+                    "a transaction can include at most 11000 partitions and groups"
                 )
             case .staleConnection:
                 (

@@ -213,10 +213,3 @@ package struct DataDirectory: Sendable {
         try syncPartitions()
     }
 }
-
-extension FileSystem {
-    /// The most replicas that a server may have open for writing.
-    ///
-    /// The limit leaves some file descriptors for readers and internal logs.
-    package var replicasMax: Int { max(1, writtenFilesMax - 32) }
-}

@@ -111,6 +111,12 @@ extension RequestHandlers {
         } catch  where error.code == .topicExists {
             // Another client has created the topic meanwhile.
             return try admin.description
+        } catch  where error.code == .invalidPartitionCount {
+            // The response has no field for the reason.
+            logger.warning(
+                "cannot auto-create a topic for a Kafka client",
+                metadata: ["topic": "\(name)", "error": "\(error.message)"])
+            throw error
         } catch  where KafkaErrorCode(error) == .notLeaderOrFollower {
             // Without a controller; clients expect this code only of a partition.
             throw Fault(.topicNotFound, "topic \(name) cannot be created now: \(error.message)")

@@ -60,6 +60,9 @@ public struct LoadedSettings: Sendable, Equatable {
         for (key, path, divisor) in Self.cappedLimits where !set.contains(key) {
             settings[keyPath: path] = min(settings[keyPath: path], limit / divisor)
         }
+        if settings.memory.partitionBytes == nil {
+            settings.memory.partitionBytes = ((limit / 3 * 2) >> 20) << 20
+        }
         if set.contains("kafka.transactions.ids"), !set.contains("memory.transactions") {
             let coordinators = settings.listen.peersAddress == nil ? 1 : GroupsTopic.partitionCount
             let size = coordinators * settings.kafka.transactionalIDs * TransactionSettings.idSize
@@ -71,7 +74,8 @@ public struct LoadedSettings: Sendable, Equatable {
                 settings.memory.responseBytes, settings.kafka.totalBytes)
         }
         for definition in SettingsTable.definitions
-        where definition.share != nil || definition.key == "memory.limit"
+        where definition.share != nil
+            || ["memory.limit", "memory.partitions"].contains(definition.key)
             || Self.cappedLimits.contains(where: { $0.key == definition.key })
         {
             guard let index = entries.firstIndex(where: { $0.key == definition.key }) else {

@@ -80,20 +80,31 @@ extension SettingsTable {
                 kafka.transactions.ids if that does not fit, unless only that one is set.
                 """),
         SettingDefinition(
+            "memory.partitions", \.memory.partitionBytes, range: "size, 1MiB to 64TiB, or auto",
+            about: """
+                Memory above which new partitions are refused; existing ones always open. A server \
+                counts 12 KiB for each of its replicas, and 1.5 KiB for each partition and 4 KiB for \
+                each topic of the cluster. The memory is not set aside: as partitions take it, the \
+                budgets of requests and responses shrink. With auto it is 2/3 of memory.limit.
+                """, render: renderOptional, parse: parseOptional),
+        SettingDefinition(
             "memory.mirrors", \.mirrorMemory, range: "size, 1MiB to 64TiB, or auto",
             about: """
                 Memory for the responses of mirror.sources, divided evenly among them; a server \
                 without sources takes none. A fetch asks for an eighth of a source's part, and at \
                 most 8MiB; a larger batch is still copied. With auto it is 1/16 of memory.limit, \
                 at most 256MiB.
-                """,
-            render: { $0.map(SettingText.text(bytes:)) ?? "auto" },
-            parse: { text in
-                guard text.lowercased() != "auto" else { return .some(nil) }
-                guard let bytes = SettingText.bytes(text), budgetSizes.contains(bytes) else {
-                    return nil
-                }
-                return bytes
-            }),
+                """, render: renderOptional, parse: parseOptional),
     ]
+
+    private static func renderOptional(_ bytes: Int?) -> String {
+        bytes.map(SettingText.text(bytes:)) ?? "auto"
+    }
+
+    /// Parses the size of a budget, which is `nil` for auto.
+    private static func parseOptional(_ text: String) -> Int?? {
+        guard text.lowercased() != "auto" else { return .some(nil) }
+        guard let bytes = SettingText.bytes(text), budgetSizes.contains(bytes) else { return nil }
+        return bytes
+    }
 }

@@ -159,7 +159,7 @@ final class ServerReporter: Sendable {
         report.sharedSettings = settings.sharedSettings.values
         report.add(replicas.cleaningStatuses)
         report.copies = queries.peers.link.refusedCopies
-        report.limits = limits.tables
+        report.limits = limits.reported
         report.issuerFailures = access.tokens.withLock { $0 }?.failures ?? []
         report.deadLetterFailures = Array(
             shares.stats.withLock { $0.failures }.prefix(Self.groupsMax))

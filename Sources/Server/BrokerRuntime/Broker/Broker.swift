@@ -165,7 +165,8 @@ public final class Broker: Sendable {
                 metadata: try replicas.openInternal(spec, batchSizeMax: 64 << 20),
                 catalog: Catalog(view: view, hasPeers: layout.hasPeers),
                 access: AccessDirectory(settings, usage: ClientUsage(clock: clock), logger: logger),
-                groups: groups, peers: peers, mirrors: mirrors, hangState: hangState, logger: logger
+                groups: groups, peers: peers, mirrors: mirrors,
+                memory: ServerMemory(settings.memory), hangState: hangState, logger: logger
             )
             let broker = try Broker(
                 parts, settings, controlSettings, gossip: gossip, members: members)
@@ -214,7 +215,7 @@ public final class Broker: Sendable {
         clients = ClientTable(clock: disk.clock.machine)
         requests = RequestWatch(disk.meters, disk.traces, logger: logger)
         queries = PartitionQueries(catalog: catalog, view: view, peers: peers, replicas: replicas)
-        memory = ServerMemory(settings.memory)
+        memory = parts.memory
         coordinators = GroupDirectory(groups: groups, queries: queries, control: control)
         shares = ShareService(
             ShareRouter(

@@ -96,6 +96,7 @@ public struct BrokerSettings: Sendable, Equatable {
         var settings = ControlSettings(name: nodeID, identity: identity, layout: layout)
         settings.topicDefaults = configuredDefaults
         settings.messageBytesLimit = messageBytesLimit
+        settings.partitionBytes = memory.partitionBytes
         settings.replaceAfterMilliseconds = replaceAfterMilliseconds
         settings.copyBytesPerSecond = copyBytesPerSecond
         settings.metadataSnapshotBytes = metadataSnapshotBytes

@@ -25,12 +25,17 @@ final class Catalog: Sendable {
         let description: TopicDescription
         /// Indexed by partition number.
         let partitions: [Partition]
+        /// The memory that the topic takes on this server.
+        let memory: PartitionMemory
 
         init(_ applied: AppliedTopic, partitions: [Partition]) {
             topic = applied.topic
             settings = applied.settings
             description = TopicDescription(applied)
             self.partitions = partitions
+            memory = PartitionMemory(
+                topicCount: 1, partitionCount: partitions.count,
+                replicaCount: partitions.count(where: \.isHere))
         }
     }
 
@@ -40,6 +45,8 @@ final class Catalog: Sendable {
         /// The keys of ``entries``, ascending.
         var sorted: [String] = []
         var version: UInt64 = 0
+        /// The sum of the entries' memory, in bytes.
+        var size = 0
     }
 
     private let state = Mutex(State())
@@ -61,6 +68,9 @@ final class Catalog: Sendable {
 
     /// A number that rises whenever a topic is added or removed, or gains partitions.
     var version: UInt64 { state.withLock { $0.version } }
+
+    /// The bytes that all topics take on this server.
+    var size: Int { state.withLock { $0.size } }
 
     /// The names of all topics, ascending.
     var names: [String] { state.withLock { $0.sorted } }
@@ -127,6 +137,7 @@ final class Catalog: Sendable {
             for entry in entries {
                 let name = entry.topic.name
                 let former = state.byID.updateValue(entry, forKey: entry.topic.id)
+                state.size += entry.memory.size - (former?.memory.size ?? 0)
                 if former?.partitions.count != entry.partitions.count { state.version += 1 }
                 guard state.entries.updateValue(entry, forKey: name) == nil else { continue }
                 state.sorted.insert(name, at: state.sorted.partitionPoint { $0 < name })
@@ -136,7 +147,10 @@ final class Catalog: Sendable {
 
     func remove(_ topics: [ClusterState.Topic]) {
         state.withLock { state in
-            for topic in topics { (state.entries[topic.name], state.byID[topic.id]) = (nil, nil) }
+            for topic in topics {
+                state.size -= state.byID.removeValue(forKey: topic.id)?.memory.size ?? 0
+                state.entries[topic.name] = nil
+            }
             state.sorted = state.sorted.filter { state.entries[$0] != nil }
             state.version += 1
         }

@@ -34,6 +34,7 @@ final class ControlThread: @unchecked Sendable {
         var groups: GroupCoordinator
         var peers: PeerRouter
         var mirrors: (any BrokerMirrors)?
+        var memory: ServerMemory
         var hangState: SharedHangState
         var logger: Logger
     }
@@ -111,6 +112,21 @@ final class ControlThread: @unchecked Sendable {
 
     private func endTurn() { for output in node.endTurn() { perform(output) } }
 
+    /// Tells the budgets what the partitions take, and warns when that passes `memory.partitions`.
+    private func countPartitionMemory() {
+        let before = parts.memory.partitionBytes
+        let size = parts.catalog.size
+        parts.memory.partitionBytes = size
+        guard let limit = parts.memory.settings.partitionBytes, before <= limit, size > limit
+        else { return }
+        parts.logger.warning(
+            "the partitions exceed memory.partitions; they stay open, and new ones are refused",
+            metadata: [
+                "bytes": "\(size)", "limit": "\(limit)",
+                "hint": "Raise memory.limit, or delete unused topics.",
+            ])
+    }
+
     private func perform(_ output: ControlOutput) {
         switch output {
         case .view(let change):
@@ -121,9 +137,12 @@ final class ControlThread: @unchecked Sendable {
             if !state.mirrors.isEmpty { parts.mirrors?.wake() }
         case .topicsDeleted(let topics):
             parts.catalog.remove(topics)
+            countPartitionMemory()
             for topic in topics { parts.groups.topicDeleted(topic.id.number) }
         case .replicas(let command): parts.replicas.perform(command)
-        case .topicsChanged(let topics): parts.catalog.show(topics, from: parts.replicas)
+        case .topicsChanged(let topics):
+            parts.catalog.show(topics, from: parts.replicas)
+            countPartitionMemory()
         case .askReplicas(let request, let ticket):
             parts.replicas.request(request) { [queue] in
                 queue.push(.input(.replicaResponse(ticket, $0)))

@@ -16,6 +16,9 @@ internal import TransactionCore
 
 // The metrics that are looked up when Prometheus asks.
 extension Broker {
+    /// The most replicas that have series of their own.
+    private static let detailedReplicasMax = 10_000
+
     /// Adds the state of the server's partitions, groups, transactions and disk to a page of metrics.
     public func add(to page: inout MetricPage) async {
         meters.registry.add(to: &page)
@@ -38,14 +41,18 @@ extension Broker {
         for (language, count) in clients.connectionCounts {
             page.add(.connections, Double(count), [language])
         }
-        // Last, since the groups alone can reach the limit of series.
+        // Share groups first, since the other groups alone can reach the limit of series.
         await addShareGroups(to: &page)
         await addGroups(to: &page)
     }
 
     private func addPartitions(to page: inout MetricPage) {
         var counts = (queued: 0, damaged: 0, failed: 0, leaderless: 0)
-        for entry in catalog.all {
+        let entries = catalog.all
+        page.summarize(
+            entries.map { ($0.topic.name, $0.memory.replicaCount) },
+            replicasMax: Self.detailedReplicasMax)
+        for entry in entries {
             let traffic = Self.traffic(of: entry)
             let topic = [entry.topic.name]
             page.add(.recordsAppended, Double(traffic.recordsIn), topic)

@@ -71,14 +71,18 @@ package final class ServerLimits: Sendable {
         ].compactMap { setting, budget in
             budget.map {
                 Budget(
-                    setting: setting, size: $0.limit, used: $0.used, waitingCount: $0.waitingCount)
+                    setting: setting, size: $0.size, used: $0.used, waitingCount: $0.waitingCount)
             }
         }
         let (sizes, loads) = (memory.settings, groups.loads.all)
         let cache = replicas.disk.remote.map {
             [Budget(setting: "remote.cache", size: $0.access.cacheBytes, used: $0.usedBytes)]
         }
-        return buffers + (cache ?? []) + [
+        let partitions = sizes.partitionBytes.map {
+            [Budget(setting: "memory.partitions", size: $0, used: memory.partitionBytes)]
+        }
+        let optional = (cache ?? []) + (partitions ?? [])
+        return buffers + optional + [
             Budget(
                 setting: "memory.producers", size: sizes.producerBytes,
                 used: replicas.producers.count * ProducerTally.producerSize),
@@ -129,11 +133,27 @@ package final class ServerLimits: Sendable {
                 of: RegistryState.sizeMax,
                 remedy: "Delete unused versions with `cordwood schema delete --permanent`."),
         ]
-        return tables + (connections.withLock { $0 }.map { [$0()] } ?? [])
+        return tables + [partitions, connections.withLock { $0 }?()].compactMap { $0 }
+    }
+
+    private var partitions: LimitUsage? {
+        memory.settings.partitionBytes.map {
+            LimitUsage(
+                "memory.partitions", used: memory.partitionBytes, of: $0,
+                remedy:
+                    "Raise memory.limit, delete unused topics, or move replicas to other servers.")
+        }
+    }
+
+    /// The usages for the status: the tables, and the memory of the process if it is too high.
+    var reported: [LimitUsage] {
+        let resident = LimitUsage(resident: ProcessStats.anonymousBytes, of: memory.settings.limit)
+        return tables + (resident.map { [$0] } ?? [])
     }
 
     func add(to page: inout MetricPage) {
         if memory.settings.limit > 0 { page.add(.memoryLimit, Double(memory.settings.limit)) }
+        page.add(.anonymousMemory, Double(ProcessStats.anonymousBytes))
         for budget in budgets {
             page.add(.budgetSize, Double(budget.size), [budget.setting])
             page.add(.budgetUsed, Double(budget.used), [budget.setting])

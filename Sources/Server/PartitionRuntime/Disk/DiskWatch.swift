@@ -10,15 +10,17 @@ internal import HostCore
 struct DiskWatch {
     private let disk: DiskContext
     private let partitions: PartitionTable
+    private let replicasMax: Int
     /// The values that were reported last.
     private var reported: (isFull: Bool?, capacity: ServerCapacity?)
     private var lookCount = -1
     /// The looks at a quiet disk after which its room is measured again.
     private static let quietLooks = 5
 
-    init(_ disk: DiskContext, partitions: PartitionTable) {
+    init(_ disk: DiskContext, partitions: PartitionTable, memory: MemorySettings) {
         self.disk = disk
         self.partitions = partitions
+        replicasMax = PartitionMemory.capacity(ofBytes: memory.partitionBytes)
     }
 
     /// Returns the changes since the last look.
@@ -48,6 +50,6 @@ struct DiskWatch {
         return ServerCapacity(
             totalBytes: space.total, freeBytes: space.free,
             replicaBytes: partitions.all.reduce(0) { $0 + $1.size },
-            replicasMax: fileSystem.replicasMax)
+            replicasMax: replicasMax)
     }
 }

@@ -99,7 +99,9 @@ package final class ReplicaManager: Sendable {
                 host.archiver.configure(bucket, seed: .random(in: .min ... .max))
             }
             let chores =
-                number == 0 ? ServerChores(disk, partitions: partitions, arrivals: arrivals) : nil
+                number == 0
+                ? ServerChores(
+                    disk, partitions: partitions, arrivals: arrivals, memory: settings.memory) : nil
             shard.start(LogThread(shard, host: host, chores: chores, settings: settings))
         }
     }

@@ -15,6 +15,8 @@ package struct MemorySettings: Sendable, Equatable {
     package var groupBytes = 1 << 30
     package var shareBytes = 1 << 30
     package var transactionBytes = 1 << 30
+    /// The size up to which new topics, partitions and replicas are admitted; `nil` for no limit.
+    package var partitionBytes: Int?
     /// The most streaming gRPC calls on all connections.
     package var streamsMax = 100_000
     /// How long an idle producer is remembered although its table is full.

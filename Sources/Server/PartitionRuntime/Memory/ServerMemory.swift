@@ -16,7 +16,12 @@ package final class ServerMemory: Sendable {
     package let fetchSessions: MemoryBudget
     /// The streaming gRPC calls, counted one by one.
     package let streams: MemoryBudget
-    private let kafka = Mutex<MemoryBudget?>(nil)
+    private let variable = Mutex(Variable())
+
+    private struct Variable {
+        var kafkaRequests: MemoryBudget?
+        var partitionBytes = 0
+    }
 
     package init(_ settings: MemorySettings = MemorySettings()) {
         self.settings = settings
@@ -37,7 +42,41 @@ package final class ServerMemory: Sendable {
 
     /// The budget of the Kafka listeners, whose own settings size it; `nil` without any.
     package var kafkaRequests: MemoryBudget? {
-        get { kafka.withLock { $0 } }
-        set { kafka.withLock { $0 = newValue } }
+        get { variable.withLock { $0.kafkaRequests } }
+        set { resizeBuffers { $0.kafkaRequests = newValue } }
+    }
+
+    /// The bytes that topics, partitions and replicas take.
+    ///
+    /// Beyond a sixteenth of the limit, the budgets of requests and responses give them up in
+    /// proportion to their sizes.
+    package var partitionBytes: Int {
+        get { variable.withLock { $0.partitionBytes } }
+        set { resizeBuffers { $0.partitionBytes = newValue } }
+    }
+
+    private func resizeBuffers(after change: (inout Variable) -> Void) {
+        var applied = variable.withLock { variable in
+            change(&variable)
+            return variable
+        }
+        guard settings.limit > 0 else { return }
+        // Budgets call their waiters, so the lock is not held. A concurrent change repeats the work.
+        while true {
+            withhold(for: applied)
+            let latest = variable.withLock { $0 }
+            guard
+                latest.partitionBytes != applied.partitionBytes
+                    || latest.kafkaRequests !== applied.kafkaRequests
+            else { return }
+            applied = latest
+        }
+    }
+
+    private func withhold(for variable: Variable) {
+        let buffers = [responses, forwarded, grpcRequests, variable.kafkaRequests].compactMap { $0 }
+        let excess = max(0, variable.partitionBytes - settings.limit / 16)
+        let fraction = min(1, Double(excess) / Double(buffers.reduce(1) { $0 + $1.limit }))
+        for budget in buffers { budget.withhold(Int(fraction * Double(budget.limit))) }
     }
 }

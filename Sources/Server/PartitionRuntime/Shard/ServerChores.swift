@@ -14,10 +14,13 @@ struct ServerChores {
     /// Whether the clock differs too much from those of the other servers.
     private var isClockWrong = false
 
-    init(_ disk: DiskContext, partitions: PartitionTable, arrivals: ArrivalStore) {
+    init(
+        _ disk: DiskContext, partitions: PartitionTable, arrivals: ArrivalStore,
+        memory: MemorySettings
+    ) {
         self.disk = disk
         self.arrivals = arrivals
-        diskWatch = DiskWatch(disk, partitions: partitions)
+        diskWatch = DiskWatch(disk, partitions: partitions, memory: memory)
         nextArrivalsSave = disk.clock.monotonic() + ArrivalStore.pause
     }
 

@@ -111,6 +111,13 @@ struct ServerReportTests {
         #expect(problems.map(\.message) == ["server 1 (a) uses 81 % of l81"])
     }
 
+    @Test("has the resident memory only above 90 % of a limit")
+    func residentMemory() {
+        #expect(LimitUsage(resident: 900, of: 1000) == nil)
+        #expect(LimitUsage(resident: 900, of: 0) == nil)
+        #expect(LimitUsage(resident: 915, of: 1000)?.percent == 91)
+    }
+
     @Test("has the issuers whose keys cannot be fetched")
     func issuers() {
         var report = ServerReport(time: 0)

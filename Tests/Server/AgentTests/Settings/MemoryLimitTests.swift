@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import BrokerRuntime
+import ClusterCore
 import Testing
 
 @testable import Agent
@@ -38,6 +39,16 @@ struct MemoryLimitTests {
         #expect(settings.kafka.totalBytes == min(settings.memory.limit / 8, 512 << 20))
         #expect(settings.kafka.requestBytes == min(settings.memory.limit / 4, 100 << 20))
         #expect(settings.limits.connections == min(settings.memory.limit >> 17, 10_000))
+    }
+
+    @Test("has room for partitions", arguments: [("64MiB", 3000), ("1GiB", 50_000)])
+    func partitions(limit: String, count: Int) throws {
+        let settings = try SettingsLoader(flags: ["memory.limit": limit]).load().settings
+        let bytes = try #require(settings.memory.partitionBytes)
+        let memory = PartitionMemory(
+            topicCount: count / 100, partitionCount: count, replicaCount: count)
+        #expect(memory.size <= bytes)
+        #expect(bytes < settings.memory.limit)
     }
 
     @Test("has room for a number of transactional ids that is set")

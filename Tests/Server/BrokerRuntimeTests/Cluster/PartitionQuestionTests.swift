@@ -181,11 +181,12 @@ struct PartitionQuestionTests {
         }
     }
 
-    @Test("are not needed to refuse partitions for which a server has too few files")
-    func openFiles() async throws {
-        let cluster = try await BrokerCluster(3, more: 1)
+    @Test("are not needed to refuse partitions for which a server has too little memory")
+    func memory() async throws {
+        let cluster = try await BrokerCluster(3, more: 1) {
+            if $0.nodeID == "s4" { $0.memory.partitionBytes = 480 << 10 }
+        }
         do {
-            cluster.disks[3].faults.writtenFilesMax = 52
             try await cluster.start(4)
             let broker = try cluster.broker(1)
             try await eventually("server 4 has told of its room") {
@@ -195,7 +196,7 @@ struct PartitionQuestionTests {
             try await eventually("the controller answers") {
                 do throws(Fault) {
                     _ = try await broker.createTopic(
-                        "wide", partitionCount: 100, settings: [:], replicas: .fixed(1))
+                        "wide", partitionCount: 100, settings: [:], replicas: .fixed(4))
                     return true
                 } catch {
                     refusal = error
@@ -204,8 +205,12 @@ struct PartitionQuestionTests {
             }
             #expect(refusal?.code == .invalidPartitionCount)
             #expect(refusal?.message.contains("to server 4, which has room for ") == true)
-            #expect(refusal?.message.hasSuffix("allows 20 in total") == true)
-            _ = try await create("narrow", 20, on: broker)
+            #expect(refusal?.message.hasSuffix("in its memory.partitions") == true)
+            _ = try await create("narrow", 60, on: broker)
+            let raise = await #expect(throws: Fault.self) {
+                try await broker.configureTopic("narrow", set: ["replicas": "4"], reset: [])
+            }
+            #expect(raise?.message.contains("memory.partitions") == true)
         } catch {
             await cluster.close()
             throw error
