@@ -174,7 +174,7 @@ let package = Package(
         .target(name: "CSystemCalls", path: "Sources/Storage/CSystemCalls"),
         module("Storage/Disk", settings: pure),
         module("Storage/Buckets", settings: pure),
-        module("Storage/PosixDisk", ["Disk", "CSystemCalls"]),
+        module("Storage/PosixDisk", ["Disk", "Threading", "CSystemCalls"]),
         module(
             "Storage/ObjectStore",
             [
@@ -492,7 +492,7 @@ let package = Package(
         tests("Base/EncryptionTests", ["TestSupport", "SecuritySupport", nioEmbedded, nioPosix]),
         tests("Base/ThreadingTests"),
         tests("Base/BudgetsTests"),
-        tests("Storage/DiskTests", ["SimulatedDisk", "PosixDisk"]),
+        tests("Storage/DiskTests", ["SimulatedDisk", "PosixDisk", "CSystemCalls", "Bytes"]),
         tests(
             "Storage/CommitLogTests", ["TestSupport", "SimulatedDisk", "PosixDisk"],
             exclude: ["Golden/Files"]),

@@ -13,6 +13,7 @@
 #include <unistd.h>
 #ifdef __linux__
 #include <linux/magic.h>
+#include <sys/ioctl.h>
 #include <sys/vfs.h>
 #endif
 #ifdef __GLIBC__
@@ -83,6 +84,18 @@ long cordwood_pread_direct(int descriptor, void *buffer, size_t count, int64_t p
     return -1;
 }
 #endif
+
+int64_t cordwood_inode_generation(int descriptor) {
+#ifdef __linux__
+    // FS_IOC_GETVERSION; its header is in conflict with those of some C libraries. The request names a
+    // long, but file systems store an int.
+    uint32_t generation[2] = {0, 0};
+    if (ioctl(descriptor, _IOR('v', 1, long), generation) == 0) return generation[0];
+#else
+    (void)descriptor;
+#endif
+    return -1;
+}
 
 void cordwood_omit_access_time(int descriptor) {
 #ifdef O_NOATIME

@@ -41,6 +41,8 @@ public protocol FileSystem: Sendable {
     func syncAll(at path: String) throws(FileError)
 
     /// The maximum number of files with unsynced writes at a time; `.max` for no limit.
+    ///
+    /// At this limit, the first write to a further file waits for the sync of another one.
     var writtenFilesMax: Int { get }
 
     /// The free and total space of the file system of `path`.
@@ -88,6 +90,11 @@ public protocol File: AnyObject, Sendable {
     /// Sets the file's length by truncating it or appending zeros.
     func truncate(to size: UInt64) throws(FileError)
 
+    /// Cuts off zeros at the end of the file, which may be there again after a power failure.
+    ///
+    /// Unlike ``truncate(to:)``, this leaves no unsynced write, and a sync need not cover it.
+    func trimZeros(to size: UInt64) throws(FileError)
+
     /// Makes everything written to the file durable, including its length (`fdatasync`).
     ///
     /// After an error, nothing written since the last success counts as durable, and each later or
@@ -111,6 +118,8 @@ extension File {
         bytes += repeatElement(0, count: -bytes.count & 4095)
         try write(bytes, at: position)
     }
+
+    public func trimZeros(to size: UInt64) throws(FileError) { try truncate(to: size) }
 
     public func bytesOnDisk(at position: UInt64, count: Int) -> [UInt8]? { nil }
 

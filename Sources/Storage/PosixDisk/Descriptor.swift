@@ -7,8 +7,8 @@ internal import Synchronization
 
 /// An open file's descriptor, which the budget may close and reopen.
 ///
-/// An idle descriptor can be closed, with two exceptions: after a write and before the next sync,
-/// since a new descriptor could miss the error of a failed writeback; and when its file has lost
+/// An idle descriptor can be closed, with two exceptions: after a write and before the file's own next
+/// sync, since a new descriptor could miss the error of a failed writeback; and when its file has lost
 /// its name. The mutex guards the state; `list` changes only under the budget's lock, which is
 /// taken first.
 final class Descriptor: Sendable {
@@ -16,8 +16,20 @@ final class Descriptor: Sendable {
     enum List: Sendable, Equatable {
         case nowhere
         /// In the ring of closable descriptors, in this slot.
-        case ring(Int)
+        case closable(Int)
+        /// In the ring of descriptors with unsynced writes, in this slot.
+        case written(Int)
         case pinned
+        /// The file object is gone, so the descriptor enters no table again.
+        case discarded
+    }
+
+    /// The progress of a sync that the file's owner has not asked for.
+    enum EarlySync: Sendable {
+        case notBegun
+        case running
+        /// The sync has succeeded, and the owner has not asked for one since.
+        case done
     }
 
     struct State: Sendable {
@@ -34,27 +46,36 @@ final class Descriptor: Sendable {
         var writesSynced: UInt64 = 0
         /// The error of a failed sync; no later sync of this file counts as successful.
         var failure: FileError?
-        /// A sync of the whole file system failed, possibly for a write of this file; only a sync
-        /// of this file can tell.
-        var isInDoubt = false
-        var identity: FileFacts.Identity?
+        var earlySync = EarlySync.notBegun
+        var identity: FileIdentity?
         /// The path for reopening the file; updated by renames.
         var location: String
         var list = List.nowhere
 
         var isDirty: Bool { writes != writesSynced || failure != nil }
-        var isIdle: Bool { uses == 0 && !isDirty && !isPinned && number >= 0 }
+        /// Whether the kernel may still have to report a lost write; a reported one is in ``failure``.
+        var awaitsSync: Bool { writes != writesSynced && failure == nil }
+        var isIdle: Bool { uses == 0 && !awaitsSync && !isPinned && number >= 0 }
     }
 
     /// The path that the file was first opened with, used in messages.
     let path: String
     let mode: OpenMode
     let state: Mutex<State>
+    /// Held during a sync: of two at once, the kernel reports a lost write to only one.
+    let syncing = Mutex(())
 
     init(_ path: String, _ mode: OpenMode, isPinned: Bool) {
         self.path = path
         self.mode = mode
         state = Mutex(State(isPinned: isPinned, location: path))
+    }
+
+    // An early sync may outlast the file object. Closing the number under it would let it sync another
+    // file, and take that file's error.
+    deinit {
+        let number = state.withLock { $0.number }
+        if number >= 0 { SystemCall.close(number) }
     }
 
     /// The current path of the file.
@@ -75,7 +96,7 @@ final class Descriptor: Sendable {
     }
 
     /// Opens the file at its current path; the caller blocks renames.
-    func openNow() throws(FileError) -> (number: Int32, identity: FileFacts.Identity) {
+    func openNow() throws(FileError) -> (number: Int32, identity: FileIdentity) {
         let (location, known) = state.withLock { ($0.location, $0.identity) }
         // Without O_NONBLOCK, open would block forever if the file was replaced by a named pipe.
         var flags = O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY
@@ -92,12 +113,13 @@ final class Descriptor: Sendable {
                 throw SystemCall.error(.open, path, code: code)
             }
             // A different file at the old path would return wrong data.
-            guard known == nil || known == facts.identity else {
+            let identity = FileIdentity(facts.inode, openAs: number)
+            guard known?.matches(identity) ?? true else {
                 throw SystemCall.error(.open, path, code: ESTALE)
             }
             // Each read that follows an append would otherwise change the inode.
             if mode != .read { cordwood_omit_access_time(number) }
-            return (number, facts.identity)
+            return (number, identity)
         } catch {
             SystemCall.close(number)
             throw error
@@ -108,8 +130,7 @@ final class Descriptor: Sendable {
     ///
     /// If another thread has opened the file already, its number stays and the new one is returned
     /// as `spare`.
-    func install(_ number: Int32, _ identity: FileFacts.Identity) -> (number: Int32, spare: Int32?)
-    {
+    func install(_ number: Int32, _ identity: FileIdentity) -> (number: Int32, spare: Int32?) {
         state.withLock { state in
             state.uses += 1
             state.isReferenced = true
@@ -120,12 +141,35 @@ final class Descriptor: Sendable {
         }
     }
 
-    /// Counts the start or end of a write; returns whether the file was clean before.
+    /// Counts the start or end of a write; returns whether the file has begun to await a sync.
     func countWrite() -> Bool {
         state.withLock { state in
-            let wasClean = !state.isDirty
+            let awaitedSync = state.awaitsSync
             state.writes += 1
-            return wasClean
+            return state.awaitsSync && !awaitedSync
+        }
+    }
+
+    /// Syncs the open file and records the outcome; the caller holds ``syncing``.
+    func sync(_ number: Int32) throws(FileError) {
+        let writes = try beginSync()
+        do {
+            _ = try SystemCall.retrying(.sync, path) { fdatasync(number) }
+        } catch {
+            // The kernel may have marked the lost pages as clean, so a later success proves
+            // nothing.
+            failSync(error)
+            throw error
+        }
+        completeSync(writes)
+    }
+
+    /// Returns whether an early sync has covered all writes; true once for each such sync.
+    func takeEarlySync() -> Bool {
+        state.withLock { state in
+            guard state.earlySync == .done else { return false }
+            state.earlySync = .notBegun
+            return !state.isDirty
         }
     }
 
@@ -137,22 +181,8 @@ final class Descriptor: Sendable {
     }
 
     func completeSync(_ writes: UInt64) {
-        state.withLock { state in
-            state.writesSynced = max(state.writesSynced, writes)
-            state.isInDoubt = false
-        }
+        state.withLock { $0.writesSynced = max($0.writesSynced, writes) }
     }
-
-    /// Records a successful sync of the whole file system, unless the file is in doubt.
-    func completeWideSync(_ writes: UInt64) {
-        state.withLock { state in
-            guard !state.isInDoubt else { return }
-            state.writesSynced = max(state.writesSynced, writes)
-        }
-    }
-
-    /// Records a failed sync of the whole file system while the file had unsynced writes.
-    func doubt() { state.withLock { $0.isInDoubt = true } }
 
     func failSync(_ error: FileError) {
         state.withLock { $0.failure = $0.failure ?? error }

@@ -4,88 +4,96 @@ internal import Synchronization
 
 /// Limits the number of open descriptors.
 ///
-/// Closable descriptors are in a ring and are evicted by the second-chance algorithm (CLOCK).
-/// Written and unnamed ones are kept apart, so that the hand never visits them. Each step takes
-/// amortized constant time. The limit is exceeded only while all descriptors are pinned or in use.
+/// ```
+///          open           write
+/// closed ───────▶ closable ─────▶ written        pinned: the file has no name
+///        ◀───────          ◀─────
+///          evict           sync, by the owner or by EarlySyncer
+/// ```
+///
+/// The limits are exceeded only by descriptors that are pinned or in use.
 final class DescriptorBudget: Sendable {
     private struct State {
-        var ring: [Descriptor] = []
-        var hand = 0
+        var closable = DescriptorRing { .closable($0) }
+        var written = DescriptorRing { .written($0) }
         var pinned: [ObjectIdentifier: Descriptor] = [:]
 
-        var count: Int { ring.count + pinned.count }
+        var count: Int { closable.count + written.count + pinned.count }
     }
 
-    let limit: Int
+    /// The most descriptors without unsynced writes.
+    private let idleMax: Int
+    /// The most descriptors in all; written ones displace idle ones.
+    private let totalMax: Int
     private let state = Mutex(State())
 
-    init(limit: Int) {
-        self.limit = limit
+    init(idleMax: Int, totalMax: Int) {
+        self.idleMax = idleMax
+        self.totalMax = totalMax
     }
 
     var openCount: Int { state.withLock { $0.count } }
+    /// The number of descriptors that a sync would make closable.
+    var writtenCount: Int { state.withLock { $0.written.count } }
 
-    /// Moves a descriptor to the table for its state, and closes others if the limit is exceeded.
+    /// Moves a descriptor to the table for its state, and closes others if a limit is exceeded.
     func place(_ descriptor: Descriptor) {
         closeAll(
             state.withLock { state in
                 Self.place(descriptor, &state)
-                return evict(state.count - limit, &state)
+                let excess = max(
+                    state.count - state.written.count - idleMax, state.count - totalMax)
+                return Self.evict(excess, &state)
             })
     }
 
     /// Closes idle descriptors because the system has run out; returns whether it closed any.
     func makeRoom() -> Bool {
-        let numbers = state.withLock { evict(min(16, $0.count), &$0) }
+        let numbers = state.withLock { Self.evict(16, &$0) }
         closeAll(numbers)
         return !numbers.isEmpty
     }
 
-    /// Removes a descriptor and closes it.
+    /// Removes a descriptor for good; it is closed with its last reference.
     func discard(_ descriptor: Descriptor) {
-        let number = state.withLock { state in
+        state.withLock { state in
             Self.unplace(descriptor, &state)
-            return descriptor.state.withLock { descriptor in
-                defer { descriptor.number = -1 }
-                return descriptor.number
-            }
+            descriptor.state.withLock { $0.list = .discarded }
         }
-        if number >= 0 { SystemCall.close(number) }
     }
 
-    /// The open descriptors on a device with unsynced writes, and their write counts.
-    func dirty(on device: UInt64) -> [(descriptor: Descriptor, writes: UInt64)] {
+    /// Chooses a written descriptor for an early sync, and marks it as used by that sync.
+    func beginEarlySync() -> (descriptor: Descriptor, value: Int32)? {
         state.withLock { state in
-            state.pinned.values.compactMap { descriptor in
-                descriptor.state.withLock { state in
-                    guard state.identity?.device == device, state.isDirty else { return nil }
-                    return (descriptor, state.writes)
-                }
+            state.written.choose { descriptor -> Int32? in
+                guard descriptor.awaitsSync, descriptor.earlySync != .running else { return nil }
+                descriptor.earlySync = .running
+                descriptor.uses += 1
+                return descriptor.number
             }
         }
     }
 
     private static func place(_ descriptor: Descriptor, _ state: inout State) {
-        let (isOpen, isPinned, list) = descriptor.state.withLock {
-            ($0.number >= 0, $0.isPinned || $0.isDirty, $0.list)
+        let (isOpen, isPinned, awaitsSync, list) = descriptor.state.withLock {
+            ($0.number >= 0, $0.isPinned, $0.awaitsSync, $0.list)
         }
         switch list {
-        case .nowhere where !isOpen: return
-        case .pinned where isOpen && isPinned: return
-        case .ring where isOpen && !isPinned: return
-        default: break
+        case .discarded: return
+        case .pinned where isPinned: return
+        case .written where !isPinned && awaitsSync: return
+        case .closable where !isPinned && !awaitsSync: return
+        default: unplace(descriptor, &state)
         }
-        unplace(descriptor, &state)
         guard isOpen else { return }
-        let next: Descriptor.List
         if isPinned {
             state.pinned[ObjectIdentifier(descriptor)] = descriptor
-            next = .pinned
+            descriptor.state.withLock { $0.list = .pinned }
+        } else if awaitsSync {
+            state.written.add(descriptor)
         } else {
-            state.ring.append(descriptor)
-            next = .ring(state.ring.count - 1)
+            state.closable.add(descriptor)
         }
-        descriptor.state.withLock { $0.list = next }
     }
 
     private static func unplace(_ descriptor: Descriptor, _ state: inout State) {
@@ -94,39 +102,25 @@ final class DescriptorBudget: Sendable {
             return descriptor.list
         }
         switch list {
-        case .nowhere: return
+        case .nowhere, .discarded: return
         case .pinned: state.pinned[ObjectIdentifier(descriptor)] = nil
-        case .ring(let slot):
-            let last = state.ring.removeLast()
-            guard last !== descriptor else { return }
-            state.ring[slot] = last
-            last.state.withLock { $0.list = .ring(slot) }
+        case .closable(let slot): state.closable.remove(slot: slot)
+        case .written(let slot): state.written.remove(slot: slot)
         }
     }
 
-    /// Removes up to `count` idle descriptors from the ring and returns their numbers for closing.
-    private func evict(_ count: Int, _ state: inout State) -> [Int32] {
+    /// Removes up to `count` idle descriptors and returns their numbers for closing.
+    private static func evict(_ count: Int, _ state: inout State) -> [Int32] {
         var numbers: [Int32] = []
-        // Two rounds, since the first may only clear the reference flags.
-        var steps = count > 0 ? state.ring.count * 2 : 0
-        while numbers.count < count, steps > 0, !state.ring.isEmpty {
-            steps -= 1
-            if state.hand >= state.ring.count { state.hand = 0 }
-            let descriptor = state.ring[state.hand]
-            let number: Int32? = descriptor.state.withLock { descriptor in
-                guard descriptor.isIdle, !descriptor.isReferenced else {
-                    descriptor.isReferenced = false
-                    return nil
-                }
+        while numbers.count < count {
+            let chosen = state.closable.choose { descriptor -> Int32? in
+                guard descriptor.isIdle else { return nil }
                 defer { descriptor.number = -1 }
                 return descriptor.number
             }
-            if let number {
-                numbers.append(number)
-                Self.unplace(descriptor, &state)
-            } else {
-                state.hand += 1
-            }
+            guard let (descriptor, number) = chosen else { break }
+            numbers.append(number)
+            unplace(descriptor, &state)
         }
         return numbers
     }

@@ -38,7 +38,7 @@ final class Namespace: Sendable {
     /// Opens a file while renames are blocked.
     func open(
         _ descriptor: Descriptor
-    ) throws(FileError) -> (number: Int32, identity: FileFacts.Identity) {
+    ) throws(FileError) -> (number: Int32, identity: FileIdentity) {
         gate.lockShared()
         defer { gate.unlock() }
         return try descriptor.openNow()
@@ -81,10 +81,13 @@ final class Namespace: Sendable {
         gate.lockExclusive()
         defer { gate.unlock() }
         try call()
+        let isDirectory = SystemCall.mayHaveChildren(newPath)
         tables.withLock { tables in
             if let files = tables.files.removeValue(forKey: path) {
                 Self.move(files, to: newPath, &tables)
             }
+            // Each log renames files, so a search of all open files would take quadratic time.
+            guard isDirectory else { return }
             let prefix = path + "/"
             for location in tables.files.keys.filter({ $0.hasPrefix(prefix) }) {
                 guard let files = tables.files.removeValue(forKey: location) else { continue }

@@ -4,8 +4,8 @@
 //
 //     PosixFileSystem ──▶ PosixFile ──▶ Descriptor ──▶ SystemCall
 //                                          │
-//                              DescriptorBudget, Namespace
+//                       DescriptorBudget, EarlySyncer, Namespace
 //
 // No other module calls the operating system for files. The number of open `PosixFile` objects is
 // not limited: their descriptors are closed and reopened within a budget, and follow renames and
-// removals.
+// removals. A written file is synced before its descriptor is closed.

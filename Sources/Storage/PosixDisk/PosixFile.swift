@@ -8,6 +8,7 @@ internal import Synchronization
 /// The state shared by all files of a file system.
 struct DescriptorOwner: Sendable {
     let budget: DescriptorBudget
+    let syncer: EarlySyncer
     let names = Namespace()
     let shortage = Shortage()
 
@@ -60,9 +61,11 @@ struct DescriptorOwner: Sendable {
     func writing(
         _ descriptor: Descriptor, _ call: (Int32) throws(FileError) -> Void
     ) throws(FileError) {
+        if !descriptor.state.withLock({ $0.isDirty }) { syncer.makeRoom() }
         try using(descriptor) { number throws(FileError) in
             if descriptor.countWrite() { budget.place(descriptor) }
-            defer { _ = descriptor.countWrite() }
+            // A sync may begin and end during the call.
+            defer { if descriptor.countWrite() { budget.place(descriptor) } }
             try call(number)
         }
     }
@@ -72,8 +75,6 @@ struct DescriptorOwner: Sendable {
 final class PosixFile: File {
     private let descriptor: Descriptor
     private let owner: DescriptorOwner
-    /// Held during a sync: of two at once, the kernel reports a lost write to only one.
-    private let syncing = Mutex(())
     /// Whether blocks can bypass the page cache; `nil` before the first ones.
     private let allowsDirect = Mutex<Bool?>(nil)
 
@@ -161,36 +162,48 @@ final class PosixFile: File {
 
     func truncate(to size: UInt64) throws(FileError) {
         try owner.writing(descriptor) { number throws(FileError) in
-            let length = try SystemCall.fileOffset(size, plus: 0, .truncate, path)
-            _ = try SystemCall.retrying(.truncate, path) { ftruncate(number, length) }
+            try SystemCall.truncate(number, to: size, path)
+        }
+    }
+
+    func trimZeros(to size: UInt64) throws(FileError) {
+        // No data can be lost, so the descriptor stays closable.
+        try owner.using(descriptor) { number throws(FileError) in
+            try SystemCall.truncate(number, to: size, path)
         }
     }
 
     var isInPlace: Bool {
-        // For a closed descriptor, the identity is checked when it is reopened.
-        guard let number = descriptor.enter() else { return true }
+        guard let number = descriptor.enter() else { return canBeReopened }
         defer { descriptor.leave() }
         return SystemCall.isOpen(number, under: descriptor.location)
     }
 
-    func sync() throws(FileError) {
-        try syncing.withLock { _ throws(FileError) in try syncAlone() }
+    /// Whether the path still leads to the closed file; true if that cannot be determined.
+    private var canBeReopened: Bool {
+        do throws(FileError) {
+            // Keeping the descriptor would displace one that is in use.
+            SystemCall.close(try owner.names.open(descriptor).number)
+            return true
+        } catch {
+            return ![ENOENT, ENOTDIR, ESTALE, ELOOP, EISDIR].contains(error.code)
+        }
     }
 
-    private func syncAlone() throws(FileError) {
-        let writes = try descriptor.beginSync()
-        do {
-            try owner.using(descriptor) { number throws(FileError) in
-                _ = try SystemCall.retrying(.sync, path) { fdatasync(number) }
+    func sync() throws(FileError) {
+        defer { owner.budget.place(descriptor) }
+        try descriptor.syncing.withLock { _ throws(FileError) in
+            guard !descriptor.takeEarlySync() else { return }
+            _ = try descriptor.beginSync()
+            do throws(FileError) {
+                try owner.using(descriptor) { number throws(FileError) in
+                    try descriptor.sync(number)
+                }
+            } catch {
+                // Also if the file cannot be opened, later syncs have to fail.
+                descriptor.failSync(error)
+                throw error
             }
-        } catch {
-            // The kernel may have marked the lost pages as clean, so a later success proves
-            // nothing.
-            descriptor.failSync(error)
-            owner.budget.place(descriptor)
-            throw error
         }
-        descriptor.completeSync(writes)
-        owner.budget.place(descriptor)
     }
 }

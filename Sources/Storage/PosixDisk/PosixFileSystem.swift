@@ -8,6 +8,7 @@ internal import Synchronization
 ///
 /// ```
 /// PosixFile ──── Descriptor ──┬── DescriptorBudget   closes idle ones, at a limit
+///                             ├── EarlySyncer        syncs written ones, at a limit
 ///                             └── Namespace          follows renames, survives removals
 /// ```
 ///
@@ -24,15 +25,24 @@ public final class PosixFileSystem: FileSystem {
 
     /// Creates a file system with a budget of descriptors.
     ///
-    /// - Parameter descriptorLimit: The maximum number of open descriptors; 0 for the files' share
-    ///   of the process limit (``DescriptorShares``), at most 4,096. Files with unsynced writes may
-    ///   exceed it.
-    public init(descriptorLimit: Int = 0) {
+    /// - Parameter descriptorLimit: The maximum number of open descriptors without unsynced writes; 0
+    ///   for the files' share of the process limit (``DescriptorShares``), at most 4,096. Files with
+    ///   unsynced writes may take most of that share.
+    public convenience init(descriptorLimit: Int = 0) {
         precondition(descriptorLimit >= 0, "a limit of \(descriptorLimit) descriptors")
-        let share = DescriptorShares.current.files
-        writtenFilesMax = share
-        let limit = descriptorLimit > 0 ? descriptorLimit : min(4096, max(16, share))
-        owner = DescriptorOwner(budget: DescriptorBudget(limit: limit))
+        let share = max(16, DescriptorShares.current.files)
+        self.init(
+            idleMax: descriptorLimit > 0 ? descriptorLimit : min(4096, share),
+            totalMax: max(share, descriptorLimit))
+    }
+
+    /// Creates a file system with limits for descriptors without unsynced writes, and for all.
+    package init(idleMax: Int, totalMax: Int) {
+        // The rest is for readers, removed files and the writes that are under way.
+        writtenFilesMax = totalMax - totalMax / 8
+        let budget = DescriptorBudget(idleMax: idleMax, totalMax: totalMax)
+        owner = DescriptorOwner(
+            budget: budget, syncer: EarlySyncer(budget, writtenMax: writtenFilesMax))
     }
 
     deinit {
@@ -165,27 +175,15 @@ public final class PosixFileSystem: FileSystem {
     }
 
     public func syncAll(at path: String) throws(FileError) {
-        let (device, number) = try syncDescriptor(for: path)
-        let covered = owner.budget.dirty(on: device)
-        do {
-            try SystemCall.syncFileSystem(number, path)
-        } catch {
-            // The error may come from a write of any program, and is reported only once: the next
-            // call may succeed. So every file with unsynced writes needs its own sync.
-            for (descriptor, _) in owner.budget.dirty(on: device) { descriptor.doubt() }
-            throw error
-        }
-        for (descriptor, writes) in covered {
-            descriptor.completeWideSync(writes)
-            owner.budget.place(descriptor)
-        }
+        // Written files keep their descriptors: only a file's own sync is sure to report its lost pages.
+        try SystemCall.syncFileSystem(try syncDescriptor(for: path), path)
     }
 
-    private func syncDescriptor(for path: String) throws(FileError) -> (UInt64, Int32) {
+    private func syncDescriptor(for path: String) throws(FileError) -> Int32 {
         let number = try openNumber(.syncAll, path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         let device: UInt64
         do {
-            device = try SystemCall.facts(of: number, .syncAll, path).identity.device
+            device = try SystemCall.facts(of: number, .syncAll, path).inode.device
         } catch {
             SystemCall.close(number)
             throw error
@@ -196,7 +194,7 @@ public final class PosixFileSystem: FileSystem {
             return number
         }
         if kept != number { SystemCall.close(number) }
-        return (device, kept)
+        return kept
     }
 
     public func space(at path: String) throws(FileError) -> DiskSpace {

@@ -7,17 +7,17 @@ internal import Glibc
 /// The metadata of a file.
 struct FileFacts: Sendable, Equatable {
     /// The device and inode numbers, which do not change with the file's name.
-    struct Identity: Sendable, Equatable {
+    struct Inode: Sendable, Equatable {
         var device: UInt64
         var number: UInt64
     }
 
-    var identity: Identity
+    var inode: Inode
     var kind: FileStatus.Kind
     var size: UInt64
 
     init(_ facts: stat) {
-        identity = Identity(device: UInt64(facts.st_dev), number: UInt64(facts.st_ino))
+        inode = Inode(device: UInt64(facts.st_dev), number: UInt64(facts.st_ino))
         size = UInt64(clamping: facts.st_size)
         kind =
             switch facts.st_mode & S_IFMT {
@@ -80,7 +80,18 @@ enum SystemCall {
         var there = stat()
         guard fstat(descriptor, &opened) == 0 else { return true }
         guard lstat(path, &there) == 0 else { return errno != ENOENT && errno != ENOTDIR }
-        return FileFacts(opened).identity == FileFacts(there).identity
+        return FileFacts(opened).inode == FileFacts(there).inode
+    }
+
+    /// Whether a path may be a directory; true if that cannot be determined.
+    static func mayHaveChildren(_ path: String) -> Bool {
+        var facts = stat()
+        return lstat(path, &facts) != 0 || FileFacts(facts).kind != .file
+    }
+
+    static func truncate(_ descriptor: Int32, to size: UInt64, _ path: String) throws(FileError) {
+        let length = try fileOffset(size, plus: 0, .truncate, path)
+        _ = try retrying(.truncate, path) { ftruncate(descriptor, length) }
     }
 
     /// Reads until the buffer is full or the file ends.

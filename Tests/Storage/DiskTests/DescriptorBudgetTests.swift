@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CSystemCalls
 import Disk
 import Glibc
 import Synchronization
@@ -70,15 +71,25 @@ struct DescriptorBudgetTests {
         #expect(try openNumbers(disk.path("d")).count <= 4)
     }
 
-    @Test("takes a sync of the whole file system for one of each file")
+    @Test("does not take a sync of the whole file system for one of each file")
     func syncsAll() throws {
         let disk = try TestDisk(.posix)
         let system = PosixFileSystem(descriptorLimit: 4)
         let files = try makeFiles(system, disk.path("d"), count: 10)
         for file in files { try file.write([1], at: 8) }
-        #expect(system.openDescriptors == 10)
         try system.syncAll(at: disk.path("d"))
+        #expect(try openNumbers(disk.path("d")).count == files.count)
+        withExtendedLifetime(files) {}
+    }
+
+    @Test("closes a file whose zeros were trimmed without a sync")
+    func trimsZeros() throws {
+        let disk = try TestDisk(.posix)
+        let system = PosixFileSystem(descriptorLimit: 4)
+        let files = try makeFiles(system, disk.path("d"), count: 10)
+        for file in files { try file.trimZeros(to: 1) }
         #expect(system.openDescriptors <= 4)
+        #expect(try files.map { try $0.size() } == Array(repeating: 1, count: 10))
     }
 
     @Test("keeps the descriptors of removed files until these are closed")
@@ -207,6 +218,38 @@ struct DescriptorBudgetTests {
         let third = try system.open(disk.path("c"), .create)
         _ = try third.read(1, at: 0)
         #expect(reason { _ = try file.read(1, at: 0) } == .replaced)
+    }
+
+    @Test("neither recreates a closed file that was removed, nor takes a new one for it")
+    func noticesRemoval() throws {
+        let disk = try TestDisk(.posix)
+        let system = PosixFileSystem(descriptorLimit: 1)
+        let files = try makeFiles(system, disk.path("d"), count: 3)
+        let path = disk.path("d/0")
+        let inode = try inodeNumber(of: files[0])
+        for file in files.dropFirst() { _ = try file.size() }
+        try #require(try openNumbers(disk.path("d"))["0"] == nil)
+        #expect(files[0].isInPlace)
+
+        #expect(unlink(path) == 0)
+        #expect(!files[0].isInPlace)
+        #expect(reason { try files[0].write([1], at: 0) } == .notFound)
+        #expect(try system.status(of: path) == nil)
+
+        // The new file usually gets the inode of the old one. Only its generation differs then.
+        let successor = try PosixFileSystem().open(path, .create)
+        let number = try #require(try openNumbers(disk.path("d"))["0"])
+        let hasGenerations = cordwood_inode_generation(number) >= 0
+        guard try inodeNumber(of: successor) != inode || hasGenerations else { return }
+        #expect(!files[0].isInPlace)
+        #expect(reason { try files[0].write([1], at: 0) } == .replaced)
+        #expect(try successor.size() == 0)
+    }
+
+    private func inodeNumber(of file: any File) throws -> UInt64 {
+        var facts = stat()
+        try #require(stat(file.path, &facts) == 0)
+        return UInt64(facts.st_ino)
     }
 
     @Test("believes no sync of a file after one that failed")

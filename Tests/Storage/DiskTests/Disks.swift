@@ -8,7 +8,7 @@ import SimulatedDisk
 /// The file systems that must behave in the same way.
 enum Implementation: CaseIterable, Sendable {
     case posix
-    /// With so few descriptors that nearly every call reopens its file.
+    /// With so few descriptors that nearly every call reopens its file, and syncs another one.
     case posixStarved
     case simulated
     case simulatedInMemory
@@ -22,7 +22,7 @@ final class TestDisk {
     init(_ implementation: Implementation) throws {
         switch implementation {
         case .posix: files = PosixFileSystem()
-        case .posixStarved: files = PosixFileSystem(descriptorLimit: 1)
+        case .posixStarved: files = PosixFileSystem(idleMax: 1, totalMax: 2)
         case .simulated: files = SimulatedFileSystem(seed: 1)
         case .simulatedInMemory: files = SimulatedFileSystem(modelsPowerCuts: false)
         }

@@ -86,6 +86,23 @@ struct FailingDeviceTests {
         #expect(successes.withLock { $0 } == 0)
     }
 
+    @Test("reports the failure of an early sync to the owner, after the descriptor was closed")
+    func failsEarly() throws {
+        let disk = try #require(OvercommittedDisk())
+        let system = PosixFileSystem(idleMax: 1, totalMax: 1)
+        let failing = try system.open(disk.path + "/failing", .create)
+        let piece = [UInt8](repeating: 7, count: 1 << 20)
+        let other = try system.open(disk.path + "/other", .create)
+        for number in 0..<32 { try failing.write(piece, at: UInt64(number) << 20) }
+        // The device may be too full for this write; the sync of the first file precedes it.
+        try? other.write([1], at: 0)
+        while try openNumbers(disk.path)["failing"] != nil {
+            _ = try system.open(disk.path + "/other", .read)
+        }
+        #expect(reason { try failing.sync() } != nil)
+        #expect(reason { try failing.sync() } != nil)
+    }
+
     @Test("leaves each file to its own sync after a failed sync of the whole file system")
     func leavesFilesToThemselves() throws {
         let disk = try #require(OvercommittedDisk())

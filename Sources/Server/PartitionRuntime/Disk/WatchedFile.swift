@@ -45,6 +45,10 @@ final class WatchedFile: File {
         try Pulse.callingDisk { () throws(FileError) in try base.truncate(to: size) }
     }
 
+    func trimZeros(to size: UInt64) throws(FileError) {
+        try Pulse.callingDisk { () throws(FileError) in try base.trimZeros(to: size) }
+    }
+
     func sync() throws(FileError) {
         try Pulse.callingDisk { () throws(FileError) in try base.sync() }
     }

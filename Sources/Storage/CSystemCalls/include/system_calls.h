@@ -25,6 +25,9 @@ int cordwood_set_direct(int descriptor, int is_direct);
 // Has reads of a descriptor leave the file's access time as it is, where that is permitted.
 void cordwood_omit_access_time(int descriptor);
 
+// The generation of an open file's inode, which has 32 bits; -1 if the file system does not report it.
+int64_t cordwood_inode_generation(int descriptor);
+
 // Writes all data of the file system that contains an open file, and waits for completion.
 int cordwood_syncfs(int descriptor);
 

@@ -611,9 +611,10 @@ extension LogRecovery {
         if isTorn { report.cutBytes += segment.store.fileSize - end }
         guard isTorn || segment.spare > 0 else { return }
         try onDisk { () throws(FileError) in
-            try segment.store.file.truncate(to: end)
             // Spare room may be there again after a power failure, but the end of a frame may not.
-            if isTorn { try segment.store.file.sync() }
+            guard isTorn else { return try segment.store.file.trimZeros(to: end) }
+            try segment.store.file.truncate(to: end)
+            try segment.store.file.sync()
         }
     }
 

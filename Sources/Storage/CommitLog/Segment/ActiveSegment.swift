@@ -51,7 +51,7 @@ struct ActiveSegment {
     /// After a power failure it may be there again, which harms nothing.
     mutating func removeSpareRoom() throws(FileError) {
         guard spareEnd > size else { return }
-        try store.truncate(to: size)
+        try store.trimZeros(to: size)
         spareEnd = size
     }
 
