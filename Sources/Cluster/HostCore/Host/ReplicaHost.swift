@@ -48,11 +48,14 @@ package final class ReplicaHost {
     /// It is `nil` on a standalone server, which treats its whole metadata log as committed at each
     /// startup.
     private var barrier: DeletionBarrier?
-    /// The replica folders whose removal was not permitted, and must be tried again.
+    /// The replica folders whose removal was not permitted or has to wait, and must be tried again.
     private var withheldFolders: [ReplicaFolder] = []
     /// Whether the metadata log's voters must still be reported to the control plane, once that log
     /// is rebuilt.
     private var hasUnreportedVoters = false
+
+    /// The most closed logs with unflushed stores, at which folders are still removed.
+    private static let removedUnflushedMax = 32
 
     /// Creates a host without replicas.
     ///
@@ -101,7 +104,9 @@ package final class ReplicaHost {
     package func filterRemovable(_ folders: [ReplicaFolder], by permit: DeletionPermit)
         -> [ReplicaFolder]
     {
-        guard permit == .withheld else { return folders }
+        // A removed store keeps its descriptor until the write-ahead log has flushed it.
+        let isFlushing = (node.writeAheadLog?.departedCount ?? 0) > Self.removedUnflushedMax
+        guard permit == .withheld || isFlushing else { return folders }
         withheldFolders += folders
         return []
     }
@@ -123,18 +128,20 @@ package final class ReplicaHost {
         node.writeAheadLog?.holdsRecords(ofLogIn: spec.path(in: directory)) != true
     }
 
-    /// Removes a replica; if `permit` is `.granted`, also deletes its Raft term and vote.
-    package func remove(_ group: RaftGroupID, deletingBy permit: DeletionPermit? = nil) {
+    /// Removes replicas; if `permit` is `.granted`, also deletes their Raft terms and votes.
+    package func remove(_ groups: [RaftGroupID], deletingBy permit: DeletionPermit? = nil) {
         // Without permission, keep the vote in the journal. If the replica is opened again, the
         // vote reveals that the replica's records are gone.
-        node.remove(group, forgetting: permit == .granted)
-        names[group] = nil
-        reconciler.remove(group)
-        cleaner.remove(group)
-        archiver.remove(group)
-        mirrors.configure(group, nil)
-        endHandover(of: group)
-        if group == .metadata { reportMetadataLeadership(of: nil) }
+        node.removeAll(groups, forgetting: permit == .granted)
+        for group in groups {
+            names[group] = nil
+            reconciler.remove(group)
+            cleaner.remove(group)
+            archiver.remove(group)
+            mirrors.configure(group, nil)
+            endHandover(of: group)
+            if group == .metadata { reportMetadataLeadership(of: nil) }
+        }
     }
 
     /// Applies a topic's settings to a replica, if it is open.

@@ -286,7 +286,7 @@ package final class ShardLoop<Open: ShardReplica> {
         phase = .closed
         node.endLastTurn()
         let open = replicas
-        for open in open { host.remove(open.replica.group) }
+        host.remove(open.map(\.replica.group))
         for (_, reopen) in reopens.sorted(by: { $0.key < $1.key }) {
             outputs.append(.ended(reopen.partition, nil, because: .stopping, nil))
         }
@@ -328,8 +328,7 @@ package final class ShardLoop<Open: ShardReplica> {
     private func perform(_ item: BacklogItem) {
         switch item {
         case .command(.release(let groups, let fault)):
-            let permit = permits.popFirst()
-            for group in groups { release(group, because: fault, by: permit) }
+            release(groups, because: fault, by: permits.popFirst())
         case .command(.remove(let folders)):
             // After the shard has closed, keep the folders: the server removes them at its next
             // startup.
@@ -370,16 +369,19 @@ package final class ShardLoop<Open: ShardReplica> {
         }
     }
 
-    /// Closes a Raft group's replica permanently; its files are not touched afterwards.
-    private func release(_ group: RaftGroupID, because fault: Fault, by permit: DeletionPermit?) {
-        let open = replica(of: group)
-        if let partition = partition(of: group) {
-            outputs.append(.ended(partition, open, because: fault, permit))
+    /// Closes the replicas of Raft groups permanently; their files are not touched afterwards.
+    private func release(_ groups: [RaftGroupID], because fault: Fault, by permit: DeletionPermit?)
+    {
+        for group in groups {
+            let open = replica(of: group)
+            if let partition = partition(of: group) {
+                outputs.append(.ended(partition, open, because: fault, permit))
+            }
+            reopens[group] = nil
+            host.repairs.forget(group)
+            outputs.append(.released(group, open == nil ? node.journalRecord(of: group) : nil))
         }
-        reopens[group] = nil
-        host.repairs.forget(group)
-        if open != nil { host.remove(group, deletingBy: permit) }
-        outputs.append(.released(group, open == nil ? node.journalRecord(of: group) : nil))
+        host.remove(groups.filter { replica(of: $0) != nil }, deletingBy: permit)
     }
 
     // MARK: Jobs
@@ -424,7 +426,7 @@ package final class ShardLoop<Open: ShardReplica> {
     /// Closes a replica's log, and schedules its reopening.
     private func closeLog(of group: RaftGroupID, forRebuild: Bool) {
         guard let open = replica(of: group) else { return }
-        host.remove(group)
+        host.remove([group])
         if forRebuild {
             let fault = Fault(
                 .notLeader, "\(open.spec.name) has a different leader, or currently none")

@@ -241,33 +241,50 @@ public final class ReplicaNode {
     /// - Returns: The replica, if it existed.
     @discardableResult
     public func remove(_ group: RaftGroupID, forgetting: Bool) -> Replica? {
-        guard let replica = replicas.removeValue(forKey: group) else { return nil }
+        removeAll([group], forgetting: forgetting).first
+    }
+
+    /// Removes replicas like ``remove(_:forgetting:)``, with one pass over the queues.
+    @discardableResult
+    package func removeAll(_ groups: [RaftGroupID], forgetting: Bool) -> [Replica] {
+        let removed = groups.compactMap { replicas.removeValue(forKey: $0) }
+        guard !removed.isEmpty else { return [] }
         sorted = nil
-        for node in replica.peerNodes { release(node) }
-        emptyCache(of: replica)
-        replica.isCaching = false
-        caching.removeAll { $0 === replica }
-        awake.removeAll { $0 === replica }
-        losses.removeAll { $0.replica === replica }
-        deposed.removeAll { $0 === replica }
-        changed.removeAll { $0 === replica }
-        timed.removeAll { $0 === replica }
-        stalled.removeAll { $0 === replica }
-        ahead.removeAll { $0 === replica }
-        asked.removeAll { $0.replica === replica }
-        unsaved.removeAll { $0.replica === replica }
-        beingSaved.removeAll { $0.replica === replica }
-        scheduler.remove(.log(group))
-        detachFromWAL(replica)
-        replica.waiting = []
-        replica.owner = nil
-        if forgetting {
+        dequeue(removed)
+        for replica in removed {
+            for node in replica.peerNodes { release(node) }
+            emptyCache(of: replica)
+            replica.isCaching = false
+            scheduler.remove(.log(replica.group))
+            detachFromWAL(replica)
+            replica.waiting = []
+            replica.owner = nil
+            guard forgetting else { continue }
             ask(
                 HardStateRecord(
-                    group: group, incarnation: replica.id.incarnation, state: HardState(),
+                    group: replica.group, incarnation: replica.id.incarnation, state: HardState(),
                     isForgotten: true))
         }
-        return replica
+        return removed
+    }
+
+    /// Takes replicas out of all queues.
+    private func dequeue(_ removed: [Replica]) {
+        let identities = Set(removed.map { ObjectIdentifier($0) })
+        func isRemoved(_ replica: Replica) -> Bool {
+            identities.contains(ObjectIdentifier(replica))
+        }
+        caching.removeAll(where: isRemoved)
+        awake.removeAll(where: isRemoved)
+        losses.removeAll { isRemoved($0.replica) }
+        deposed.removeAll(where: isRemoved)
+        changed.removeAll(where: isRemoved)
+        timed.removeAll(where: isRemoved)
+        stalled.removeAll(where: isRemoved)
+        ahead.removeAll(where: isRemoved)
+        asked.removeAll { $0.replica.map(isRemoved) ?? false }
+        unsaved.removeAll { isRemoved($0.replica) }
+        beingSaved.removeAll { isRemoved($0.replica) }
     }
 
     /// Returns the replica of a group.

@@ -48,8 +48,8 @@ public struct SyncScheduler: Sendable {
     public let roundMax: Int
     /// Dirty targets, in the order of syncing.
     private var waiting: [Target] = []
-    /// The same targets, sorted, for lookups.
-    private var isWaiting: [Target] = []
+    /// The same targets, for lookups only.
+    private var isWaiting: Set<Target> = []
     /// The targets of the current round that have not completed, sorted.
     private var inFlight: [Target] = []
 
@@ -69,9 +69,7 @@ public struct SyncScheduler: Sendable {
     /// Marks a target as dirty, even if it is being synced, since that sync may not cover the
     /// write.
     public mutating func markDirty(_ target: Target) {
-        let index = Self.index(of: target, in: isWaiting)
-        if index < isWaiting.count, isWaiting[index] == target { return }
-        isWaiting.insert(target, at: index)
+        guard isWaiting.insert(target).inserted else { return }
         if target == .journal {
             waiting.insert(target, at: 0)
         } else {
@@ -87,7 +85,7 @@ public struct SyncScheduler: Sendable {
         let targets = Array(waiting.prefix(roundMax))
         waiting.removeFirst(targets.count)
         inFlight = targets.sorted()
-        isWaiting = waiting.sorted()
+        for target in targets { isWaiting.remove(target) }
         return Round(targets: targets, isWide: targets.count >= Self.wideCount)
     }
 
@@ -105,9 +103,7 @@ public struct SyncScheduler: Sendable {
 
     /// Removes a waiting target; one in flight must still be passed to ``end(_:)``.
     public mutating func remove(_ target: Target) {
-        let index = Self.index(of: target, in: isWaiting)
-        guard index < isWaiting.count, isWaiting[index] == target else { return }
-        isWaiting.remove(at: index)
+        guard isWaiting.remove(target) != nil else { return }
         waiting.removeAll { $0 == target }
     }
 

@@ -96,6 +96,9 @@ package final class WriteAheadLog {
         if log.failure == nil { pins.noteDeparture(of: redo) } else { pins.noteFailure(of: redo) }
     }
 
+    /// The number of detached logs whose stores are still to be flushed.
+    package var departedCount: Int { pins.departedCount }
+
     /// Whether the log in a directory, which was detached, must not be opened yet.
     package func holdsRecords(ofLogIn directory: String) -> Bool {
         name(of: directory).map(pins.holds) ?? false

@@ -40,7 +40,7 @@ struct DeletionBarrierTests {
     @Test("a replica's folder is not removed while the server has no metadata log")
     func withheld() throws {
         let host = cluster[1]
-        host.remove(.metadata)
+        host.remove([.metadata])
         let permit = try #require(host.permitDeletion())
         #expect(host.filterRemovable([folder], by: permit).isEmpty)
         #expect(host.takeFoldersAwaitingRemoval() == [folder])

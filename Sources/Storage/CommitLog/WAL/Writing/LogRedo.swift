@@ -24,8 +24,8 @@ final class WALPin {
     let sequence: UInt64
     /// The time of that batch, and the bytes of all batches before it.
     let (time, batchBytes): (Int64, UInt64)
-    let store: any File
-    var isReleased = false
+    /// `nil` once the pin is released, since a removed store keeps its descriptor while it is referred to.
+    private(set) var store: (any File)?
 
     init(sequence: UInt64, time: Int64, batchBytes: UInt64, store: any File) {
         self.sequence = sequence
@@ -33,6 +33,10 @@ final class WALPin {
         self.batchBytes = batchBytes
         self.store = store
     }
+
+    var isReleased: Bool { store == nil }
+
+    func release() { store = nil }
 }
 
 /// One log's part in a ``WriteAheadLog``: the copy of its latest frames, and its records.
@@ -177,7 +181,7 @@ final class LogRedo {
 
     private func release(_ pin: WALPin?) {
         guard let pin else { return }
-        pin.isReleased = true
+        pin.release()
         share.pinCount -= 1
     }
 }

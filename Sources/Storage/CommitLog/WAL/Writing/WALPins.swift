@@ -9,7 +9,8 @@ internal import Disk
 struct WALPins {
     private struct Entry {
         let pin: WALPin
-        let log: Log
+        /// Weak, so that the files of a log that has left are closed.
+        weak var log: Log?
     }
 
     private static let urgentFlushesMax = 4
@@ -35,7 +36,7 @@ struct WALPins {
     /// The pin of the oldest record that is not released.
     mutating func oldest() -> WALPin? {
         while entries.first?.pin.isReleased == true { entries.removeFirst() }
-        // The slice keeps the logs of the dropped entries alive.
+        // The slice keeps the dropped entries alive.
         if entries.startIndex > entries.count { entries = Array(entries)[...] }
         return entries.first?.pin
     }
@@ -65,9 +66,9 @@ struct WALPins {
     mutating func takeFlush(at now: Int64) -> Log? {
         lastFlush = now
         for entry in entries where !entry.pin.isReleased {
-            guard let redo = entry.log.redo, !entry.log.ticketIsOut else { continue }
-            if entry.log.needsFlush { return entry.log }
-            if entry.log.failure != nil { noteFailure(of: redo) }
+            guard let log = entry.log, let redo = log.redo, !log.ticketIsOut else { continue }
+            if log.needsFlush { return log }
+            if log.failure != nil { noteFailure(of: redo) }
         }
         postponeFlush(at: now)
         return nil
@@ -76,6 +77,8 @@ struct WALPins {
     mutating func postponeFlush(at now: Int64) { nextSearch = now + Self.flushPause }
 
     // MARK: Logs that have left or failed
+
+    var departedCount: Int { departed.count }
 
     mutating func noteDeparture(of redo: LogRedo) {
         if !redo.pins.isEmpty { departed.append(redo) }
@@ -106,7 +109,7 @@ struct WALPins {
             parkingCount = failed.count
             return .park(failed.map { ($0.folder, $0.stores.map(\.store)) }, manifest, end: end)
         }
-        return departed.first.map { .flush($0.pins.map(\.store)) }
+        return departed.first.map { .flush($0.pins.compactMap(\.store)) }
     }
 
     /// Takes the outcome of a step that ``nextStep(at:_:end:)`` has returned.
