@@ -13,11 +13,18 @@ public final class AddressLimiter: Sendable {
         var waiting = Deque<CheckedContinuation<Bool, Never>>()
     }
 
+    private struct State {
+        var lanes: [String: Lane] = [:]
+        var waitingCount = 0
+    }
+
     private let runningMax: Int
     private let waitingMax: Int
-    private let lanes = Mutex<[String: Lane]>([:])
+    private let state = Mutex(State())
 
     /// A limiter with these limits for each address.
+    ///
+    /// All addresses together may have twice as much waiting. Work that need not wait is never refused.
     public init(runningMax: Int, waitingMax: Int) {
         self.runningMax = runningMax
         self.waitingMax = waitingMax
@@ -39,15 +46,16 @@ public final class AddressLimiter: Sendable {
     private func enter(_ address: String) async -> Bool {
         // Not cancellable: the wait ends with the bounded work before it.
         await withCheckedContinuation { (continuation: CheckedContinuation<Bool, Never>) in
-            let verdict: Bool? = lanes.withLock { lanes in
-                if lanes[address, default: Lane()].runningCount < runningMax {
-                    lanes[address, default: Lane()].runningCount += 1
+            let verdict: Bool? = state.withLock { state in
+                if state.lanes[address, default: Lane()].runningCount < runningMax {
+                    state.lanes[address, default: Lane()].runningCount += 1
                     return true
                 }
-                guard lanes[address, default: Lane()].waiting.count < waitingMax else {
-                    return false
-                }
-                lanes[address]?.waiting.append(continuation)
+                guard state.lanes[address, default: Lane()].waiting.count < waitingMax,
+                    state.waitingCount / 2 < waitingMax
+                else { return false }
+                state.lanes[address]?.waiting.append(continuation)
+                state.waitingCount += 1
                 return nil
             }
             if let verdict { continuation.resume(returning: verdict) }
@@ -55,10 +63,13 @@ public final class AddressLimiter: Sendable {
     }
 
     private func leave(_ address: String) {
-        let next: CheckedContinuation<Bool, Never>? = lanes.withLock { lanes in
-            if let next = lanes[address]?.waiting.popFirst() { return next }
-            lanes[address]?.runningCount -= 1
-            if lanes[address]?.runningCount == 0 { lanes[address] = nil }
+        let next: CheckedContinuation<Bool, Never>? = state.withLock { state in
+            if let next = state.lanes[address]?.waiting.popFirst() {
+                state.waitingCount -= 1
+                return next
+            }
+            state.lanes[address]?.runningCount -= 1
+            if state.lanes[address]?.runningCount == 0 { state.lanes[address] = nil }
             return nil
         }
         next?.resume(returning: true)

@@ -25,6 +25,27 @@ struct AddressLimiterTests {
         #expect(await failure(of: "a", in: limiter) == nil)
     }
 
+    @Test("all addresses together have twice as much waiting as one")
+    func total() async {
+        let limiter = AddressLimiter(runningMax: 1, waitingMax: 1)
+        let (ends, release) = AsyncStream<Void>.makeStream()
+        let holder = Task { for await _ in ends {} }
+        await withTaskGroup(of: Bool.self) { group in
+            // Each address has one call that runs, and one that would wait.
+            for address in ["a", "a", "b", "b", "c", "c"] {
+                group.addTask {
+                    let done: Void? = try? await limiter.run(for: address) {
+                        () async throws(Fault) in await holder.value
+                    }
+                    return done != nil
+                }
+            }
+            #expect(await group.next() == false)
+            release.finish()
+            for await hasRun in group { #expect(hasRun) }
+        }
+    }
+
     @Test("waiting work runs, never more at a time than the limit")
     func waits() async throws {
         final class Counts: Sendable {
