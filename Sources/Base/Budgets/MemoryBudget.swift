@@ -9,7 +9,8 @@ internal import Synchronization
 ///
 /// Each class of size has its own queue, first come, first served, which moves while the use is below
 /// its mark. So smaller amounts never wait behind larger ones, and any batch fits. The last large amount
-/// may cross its mark, and then moves the other marks by as much.
+/// may cross its mark. The smaller classes then divide the rest of the limit, and keep at least an eighth
+/// each. So the limit is exceeded only for an amount above a quarter of it, or bytes that could not wait.
 ///
 /// Any thread may call.
 package final class MemoryBudget: Sendable {
@@ -28,6 +29,8 @@ package final class MemoryBudget: Sendable {
         var used = 0
         /// The part of ``used`` by which large amounts, and those that could not wait, exceed half.
         var excess = 0
+        /// The part of ``excess`` that belongs to the last large amount which had its turn.
+        var overshoot = 0
         /// By class, in the order of the tickets.
         var queues = [Deque<Request>](repeating: [], count: 3)
         var waitingCount = 0
@@ -53,8 +56,13 @@ package final class MemoryBudget: Sendable {
     /// The bytes that are left before large amounts wait.
     package var room: Int { state.withLock { max(0, $0.size / 2 - $0.used) } }
 
-    /// Counts bytes that are in memory already, also beyond the limit.
-    package func take(_ bytes: Int) { state.withLock { add(bytes, as: Self.large, to: &$0) } }
+    /// Counts bytes that are in memory already, also beyond the limit; smaller amounts keep their room.
+    ///
+    /// So bytes that had their turn must keep their claim, and not be counted anew with this call.
+    package func take(_ bytes: Int) { state.withLock { addExcess(bytes, to: &$0) } }
+
+    /// Counts bytes that are in memory already, and for which amounts of all sizes wait.
+    func takeAsBacklog(_ bytes: Int) { state.withLock { $0.used += bytes } }
 
     /// Takes bytes if they fit into the limit; for a budget in which nobody waits.
     package func takeIfFree(_ bytes: Int) -> Bool {
@@ -135,6 +143,7 @@ package final class MemoryBudget: Sendable {
         let granted = state.withLock { state -> [Request] in
             change(&state)
             state.excess = min(state.excess, max(0, state.used - state.size / 2))
+            state.overshoot = min(state.overshoot, state.excess)
             var granted: [Request] = []
             for size in state.queues.indices where state.waitingCount > 0 {
                 while isBelowMark(size, in: state), let next = state.queues[size].popFirst() {
@@ -154,8 +163,9 @@ package final class MemoryBudget: Sendable {
     }
 
     private func isBelowMark(_ size: Int, in state: State) -> Bool {
-        state.used < state.size / 2 + size * (state.size / 4)
-            + (size == Self.large ? 0 : state.excess)
+        guard size != Self.large else { return state.used < state.size / 2 }
+        let classRoom = state.size / 4 - min(state.overshoot, state.size / 4) / 2
+        return state.used < state.size / 2 + state.excess + size * classRoom
     }
 
     private func admits(_ size: Int, in state: State) -> Bool {
@@ -163,8 +173,16 @@ package final class MemoryBudget: Sendable {
     }
 
     private func add(_ bytes: Int, as size: Int, to state: inout State) {
+        guard size == Self.large else {
+            state.used += bytes
+            return
+        }
+        addExcess(bytes, to: &state)
+        state.overshoot = state.excess
+    }
+
+    private func addExcess(_ bytes: Int, to state: inout State) {
         state.used += bytes
-        guard size == Self.large else { return }
         state.excess = min(state.excess + bytes, max(0, state.used - state.size / 2))
     }
 }

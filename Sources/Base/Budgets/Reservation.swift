@@ -62,6 +62,12 @@ package final class Reservation: Sendable {
         self.init(in: budget, credit: bytes)
     }
 
+    /// Counts bytes that their client has left behind; while they fill the budget, every amount waits.
+    package convenience init(backlog bytes: Int, in budget: MemoryBudget) {
+        budget.takeAsBacklog(bytes)
+        self.init(in: budget, credit: bytes)
+    }
+
     deinit { budget.giveBack(state.withLock { $0.size }) }
 
     /// Waits for a reservation with credit.

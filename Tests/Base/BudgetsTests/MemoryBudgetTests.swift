@@ -48,13 +48,32 @@ struct MemoryBudgetTests {
         #expect(calls.all == [5, 3] && budget.waitingCount == 1)
     }
 
-    @Test("keep a quarter for each smaller class, also beside an amount above the limit")
+    @Test("keep an eighth for each smaller class, also beside an amount above the limit")
     func classes() {
         let calls = Calls()
         #expect(take(40, calls, 0) == nil && take(40, calls, 1) != nil)
-        #expect((0..<10).count { _ in take(1, calls, 2) == nil } == 4)
-        #expect((0..<100).count { _ in take(0.125, calls, 3) == nil } == 32)
+        #expect((0..<10).count { _ in take(1, calls, 2) == nil } == 2)
+        #expect((0..<100).count { _ in take(0.125, calls, 3) == nil } == 16)
         #expect(calls.all.isEmpty && budget.room == 0)
+    }
+
+    @Test("stay within the limit although a large amount has crossed its mark")
+    func limit() {
+        let calls = Calls()
+        #expect(take(7, calls, 0) == nil && take(4, calls, 0) == nil)
+        for size in [0.5, 0.125] { while take(size, calls, 1) == nil {} }
+        #expect(budget.used == budget.limit)
+    }
+
+    @Test("make all amounts wait for a backlog, but not for other bytes that are in memory")
+    func backlog() {
+        let calls = Calls()
+        budget.take(budget.limit)
+        #expect(take(1, calls, 0) == nil)
+        var backlog: Reservation? = Reservation(backlog: 8 * Self.mebibyte, in: budget)
+        withExtendedLifetime(backlog) { #expect(take(0.125, calls, 1) != nil) }
+        backlog = nil
+        #expect(calls.all == [1])
     }
 
     @Test("count a claim as long as it lives, and tell what a refused one lacks")
