@@ -568,3 +568,24 @@ def test_clients_that_do_not_read_stay_within_the_memory_limit(binary, tmp_path)
                 worker.expect_only_new_records()
         wait_until_released(servers)
         eventually(lambda: share_bytes(servers[0]) == 0)
+
+
+def test_stalled_share_consumers_stay_within_the_budget_of_responses(make_server):
+    server = make_server({"memory.responses": "8MiB"})
+
+    def used():
+        return metric(server, "cordwood_memory_used_bytes", "memory.responses")[0]
+
+    with Queue([server]) as queue:
+        large = batch([bytes(MIB // 4)])
+        for _ in range(300):
+            queue.append(large)
+        queue.worker()
+        for stalled in [Worker(queue) for _ in range(12)]:
+            stalled.wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+            for _ in range(25):
+                stalled.begin_fetch(max_records=1)
+        eventually(lambda: used() > 8 * MIB or any(metric(server, "cordwood_memory_waiters")),
+                   what="that the budget is full")
+        assert used() <= 8 * MIB
+    wait_until_released([server])

@@ -77,8 +77,8 @@ extension KafkaConnection {
         handlers.broker.usage.add(
             batches.reduce(0) { $0 + $1.byteCount }, .consumedBytes, of: caller, clientID: clientID)
         let response = ShareFetchResponse(outcome, LeaderHints(self))
-        // The batches are copied, so the connection counts the response in their place.
-        note(answer.id, found: [], waited: outcome.waitTime * 1_000_000)
+        // The batches are copied, so only their claims last until the socket has taken the response.
+        note(answer.id, found: batches.map(\.emptied), waited: outcome.waitTime * 1_000_000)
         answer.send(response, .shareFetch, version, filling: batches)
         let isRefused = [.shareSessionLimitReached, .groupAuthorizationFailed].contains(
             response.errorCode)

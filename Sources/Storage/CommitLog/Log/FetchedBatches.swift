@@ -97,6 +97,16 @@ public final class FetchedBatches: @unchecked Sendable {
             uncommittedEnd: uncommittedEnd, aborted: aborted)
     }
 
+    /// No batches, but the claim on their memory, which then covers a copy of them.
+    package var emptied: FetchedBatches {
+        if let whole = memory.owner as? FetchedBatches { return whole.emptied }
+        var empty = BatchMemory.refused
+        empty.claim = memory.claim
+        return FetchedBatches(
+            memory: empty, slices: [], nextOffset: nextOffset, logStartOffset: logStartOffset,
+            highWatermark: highWatermark, uncommittedEnd: uncommittedEnd, aborted: aborted)
+    }
+
     /// The leading batches as the result of a read from another snapshot, in the caller's memory.
     ///
     /// - Returns: No batches if the source has no memory.
