@@ -58,7 +58,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     /// The minimum rate at which a request must arrive.
     private static let bytesPerSecondMin = 32 << 10
     /// The size up to which responses without records are not counted.
-    private static let bytesFree = 16 << 10
+    static let bytesFree = 16 << 10
 
     /// The login of the client, which comes before all other requests.
     var login: Login
@@ -124,6 +124,7 @@ final class KafkaConnection: ChannelDuplexHandler {
         var id: UInt64
         var bytes: Int
         var produce: ProduceCall?
+        var listing: Listing?
         /// The kind of request, once it is known.
         var key: ApiKey?
         var start: Moment
@@ -394,7 +395,8 @@ final class KafkaConnection: ChannelDuplexHandler {
         let trace = handlers.requests.trace(since: start)
         underWay.append(
             UnderWay(
-                id: nextID, bytes: 4 + frame.readableBytes, start: start,
+                id: nextID, bytes: 4 + frame.readableBytes,
+                listing: Listing(frame, in: handlers.broker.memory.listings), start: start,
                 trace: trace, deadline: Int64.max))
         dispatch(
             frame, id: nextID, trace: trace.span, on: context.eventLoop,
@@ -439,8 +441,11 @@ final class KafkaConnection: ChannelDuplexHandler {
         precondition(underWay[position].answer == nil, "a request is answered once")
         // A fetch may have waited for records since before the removal.
         if underWay[position].key == .fetch, closeIfUserIsRemoved() { return }
-        underWay[position].answer = answer
         underWay[position].expire = nil
+        guard underWay[position].listing?.admits(answer, orCall: repetition(of: id)) != false else {
+            return
+        }
+        underWay[position].answer = answer
         if let key = underWay[position].key {
             handlers.requests.end(
                 requestKind(key), of: caller, trace: underWay[position].trace,
@@ -455,7 +460,7 @@ final class KafkaConnection: ChannelDuplexHandler {
             intake.remove(first.bytes)
             switch answer {
             case .buffers(let buffers):
-                write(buffers, of: first.batches)
+                write(buffers, of: first.batches, keeping: first.listing?.reservation)
                 isSent = true
             case .nothing: break
             case .close(let reason):
@@ -475,6 +480,23 @@ final class KafkaConnection: ChannelDuplexHandler {
         }
         lastActivity = registry.seconds
         if isDraining { closeIfDone() } else { goOn() }
+    }
+
+    /// The callback that runs a listing again, with the memory for its response.
+    private func repetition(of id: UInt64) -> @Sendable (Reservation) -> Void {
+        guard let loop = context?.eventLoop else { return { _ in } }
+        let me = NIOLoopBound(self, eventLoop: loop)
+        return { memory in loop.execute { me.value.repeatListing(id, in: memory, bound: me) } }
+    }
+
+    private func repeatListing(
+        _ id: UInt64, in memory: Reservation, bound: NIOLoopBound<KafkaConnection>
+    ) {
+        guard !isClosing, let position = index(of: id), let listing = underWay[position].listing
+        else { return }
+        listing.reservation = memory
+        let trace = underWay[position].trace.span
+        dispatch(listing.frame, id: id, trace: trace, on: bound.eventLoop, bound: bound)
     }
 
     private func flush() {
@@ -504,7 +526,10 @@ final class KafkaConnection: ChannelDuplexHandler {
     }
 
     /// Writes a response; its records, or a large one, count until the socket has taken it.
-    private func write(_ buffers: [ByteBuffer], of batches: [FetchedBatches] = []) {
+    private func write(
+        _ buffers: [ByteBuffer], of batches: [FetchedBatches] = [],
+        keeping memory: Reservation? = nil
+    ) {
         guard let context else { return }
         let plainSize = buffers.reduce(0) { $0 + $1.readableBytes }
         client?.sent(plainSize)
@@ -517,7 +542,7 @@ final class KafkaConnection: ChannelDuplexHandler {
             if size > 0 { responses.take(size) }
             let (written, start) = (context.eventLoop.makePromise(of: Void.self), Moment.now)
             written.futureResult.assumeIsolated().whenComplete { [self] _ in
-                withExtendedLifetime(batches) { responses.giveBack(size) }
+                withExtendedLifetime((batches, memory)) { responses.giveBack(size) }
                 pace.note(plainSize, sentIn: .now - start)
             }
             promise = written

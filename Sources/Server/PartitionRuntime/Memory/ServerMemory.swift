@@ -12,6 +12,10 @@ package final class ServerMemory: Sendable {
     ///
     /// In one budget with the responses, two servers that forward to each other would deadlock.
     package let forwarded: MemoryBudget
+    /// The large Kafka responses without records, which count in ``responses`` too.
+    ///
+    /// If they waited there, stalled consumers would keep metadata from producers.
+    package let listings: MemoryBudget
     package let grpcRequests: MemoryBudget
     package let fetchSessions: MemoryBudget
     /// The streaming gRPC calls, counted one by one.
@@ -27,6 +31,7 @@ package final class ServerMemory: Sendable {
         self.settings = settings
         responses = MemoryBudget(limit: settings.responseBytes)
         forwarded = MemoryBudget(limit: settings.forwardingBytes)
+        listings = MemoryBudget(limit: settings.responseBytes / 4)
         grpcRequests = MemoryBudget(limit: settings.grpcRequestBytes)
         fetchSessions = MemoryBudget(limit: settings.fetchSessionBytes)
         streams = MemoryBudget(limit: settings.streamsMax)
@@ -37,7 +42,9 @@ package final class ServerMemory: Sendable {
 
     /// Whether anybody waits in one of the budgets.
     package var hasWaiters: Bool {
-        [responses, forwarded, grpcRequests, kafkaRequests].contains { $0?.waitingCount ?? 0 > 0 }
+        [responses, forwarded, listings, grpcRequests, kafkaRequests].contains {
+            $0?.waitingCount ?? 0 > 0
+        }
     }
 
     /// The budget of the Kafka listeners, whose own settings size it; `nil` without any.
