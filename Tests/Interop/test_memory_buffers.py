@@ -5,6 +5,7 @@ import concurrent.futures
 import contextlib
 import os
 import queue
+import select
 import socket
 import struct
 import time
@@ -14,8 +15,8 @@ import pytest
 
 import http2
 from clients import Client, logs, place, records
-from kafka_wire import (NONE, Wire, batch, fetch, fetched, list_offsets, listed, metadata, produce,
-                        produced)
+from kafka_wire import (NONE, Wire, api_versions, batch, fetch, fetched, list_offsets, listed,
+                        metadata, produce, produce_to, produced)
 from memory import MIB, SCALE, anonymous_bytes, limited, metric, wait_until_released
 from server import eventually
 
@@ -189,6 +190,69 @@ def test_batches_that_decompress_to_much_are_opened_in_turn(binary, tmp_path):
             for _ in range(10):
                 clients.enter_context(stalled_consume(server))
             eventually(lambda: waiters(server) == 9, what="that one consumer has the batch")
+
+
+def test_other_clients_are_answered_while_large_batches_are_opened(make_server):
+    server = make_server({"memory.limit": "256MiB", "listen.threads": 1})
+    Client(server.channel()).create("packed", 16, durability="os")
+    request = produce_to("packed", [batch([b"x" * MIB] * 32, codec="gzip")] * 16)
+    with Wire(server) as producer, Wire(server) as other:
+        producer.send(request)
+        count = 0
+        while not select.select([producer.socket], [], [], 0)[0]:
+            other.ask(api_versions())
+            count += 1
+        rows = producer.receive(request).responses[0].partition_responses
+    assert [row.error_code for row in rows] == [NONE] * 16
+    # An event loop that opens the batches answers only before the first and after the last.
+    assert count > 32
+
+
+def test_small_batches_do_not_overtake_large_ones(make_server):
+    server = make_server({"memory.limit": "256MiB"})
+    client = Client(server.channel())
+    client.create("packed")
+    batches = [batch([b"x" * size], codec="gzip") for size in (8 * MIB, 1)] * 4
+    with Wire(server) as wire:
+        requests = [produce("packed", encoded, timeout=60_000) for encoded in batches]
+        numbers = [wire.send(request) for request in requests]
+        assert [produced(answer).base_offset
+                for answer in map(wire.receive, requests, numbers)] == list(range(8))
+    answers = client.log.ProduceStream(
+        logs.ProduceStreamRequest(partition=place("packed"), encoded_batch=encoded)
+        for encoded in batches)
+    assert [answer.base_offset for answer in answers] == list(range(8, 16))
+
+
+def test_a_batch_may_decompress_to_half_of_the_memory_limit(make_server):
+    server = make_server({"memory.limit": "64MiB"})
+    Client(server.channel()).create("packed")
+    with Wire(server) as wire:
+        fitting, excessive = (
+            produced(wire.ask(produce("packed", batch([b"x" * MIB] * count, codec="gzip"))))
+            for count in (31, 33))
+    assert fitting.error_code == NONE and excessive.error_code != NONE
+    assert f"exceed {32 * MIB} bytes" in excessive.error_message
+
+
+def test_unread_responses_without_records_stay_within_their_budget(make_server):
+    server = make_server({"memory.responses": "2MiB", "limits.connection.stall": "1s"})
+    request = metadata([f"{number:0200}" for number in range(500)])
+
+    def has_closed_one():
+        assert metric(server, "cordwood_memory_used_bytes", "memory.responses")[0] <= 2 * MIB
+        return "limits.connection.stall" in server.log()
+
+    with contextlib.ExitStack() as clients:
+        for _ in range(4):
+            wire = clients.enter_context(Wire(server))
+            wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+            for _ in range(60):
+                wire.send(request)
+        eventually(has_closed_one, what="the end of a stall")
+        with Wire(server) as wire:
+            assert len(wire.ask(request).topics) == 500
+    wait_until_released([server])
 
 
 def test_a_batch_of_tiny_records_is_decoded_in_parts(binary, tmp_path):

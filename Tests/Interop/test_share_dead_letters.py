@@ -58,6 +58,17 @@ def test_dead_letters_copy_key_and_value(queue, codec):
         (*records[offset], REJECTED) for offset in (1, 2, 4)]
 
 
+def test_dead_letters_copy_a_record_of_a_batch_that_decompresses_to_much(make_server):
+    with Queue([make_server({"memory.limit": "256MiB"})]) as queue:
+        queue.add_target()
+        queue.append(batch([bytes(4 * MIB), b"small"], codec="gzip"))
+        worker = queue.worker()
+        assert worker.take() == first_deliveries(2)
+        worker.acknowledge((0, 1, ACCEPT, REJECT))
+        queue.wait_for_start(2)
+        assert [letter["value"] for letter in queue.letters()] == [b"small"]
+
+
 def test_expired_and_large_records_are_not_copied(queue):
     queue.add_target({"max.message.bytes": "2000"})
     # The last values fit into the target only one at a time.

@@ -14,6 +14,8 @@ enum StepwiseOutput {
 
     /// The minimum size of the buffer.
     private static let roomMin = 4 << 10
+    /// The size of the buffer from which its copy counts beside the output.
+    private static let copySizeMin = 2 << 20
     /// The maximum first allocation per compressed byte; beyond that, the buffer grows in steps.
     private static let inflationLikely = 64
 
@@ -43,7 +45,9 @@ enum StepwiseOutput {
             if progress.hasEnded { return output }
             precondition(output.count == room, "a decoder fills its room or ends")
             // Double the size, so that the total cost of copying stays linear.
-            room = min(roomMax, room.multipliedSaturating(by: 2))
+            // Near the limit, take all of it: untouched pages cost nothing, unlike a large copy.
+            let isNearLimit = room >= max(copySizeMin, roomMax / 8)
+            room = isNearLimit ? roomMax : min(roomMax, room.multipliedSaturating(by: 2))
         }
     }
 

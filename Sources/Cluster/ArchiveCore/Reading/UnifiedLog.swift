@@ -32,8 +32,6 @@ package struct UnifiedLog: Sendable {
         self.source = source
     }
 
-    /// Whether this view can read from the bucket.
-    package var canReadBucket: Bool { source != nil }
     package var logStartOffset: Offset { snapshot.logStartOffset }
     package var highWatermark: Offset { snapshot.highWatermark }
 

@@ -31,6 +31,13 @@ final class ProduceCall: AppendReceiver {
         var part: TransactionPart?
     }
 
+    /// The place at which queueing continues.
+    struct Position: Sendable {
+        var index = 0
+        /// The batch of that entry, if it was validated meanwhile.
+        var checked: CheckedBatch?
+    }
+
     private struct State {
         var response: ProduceResponse
         /// The number of unanswered rows, plus one for the queueing itself.
@@ -38,6 +45,7 @@ final class ProduceCall: AppendReceiver {
         var isAnswered = false
         /// The faults for the server's log.
         var refused: [KafkaConnection.Refused]
+        /// Set once the request has timed out or lost its connection.
         var memory: Reservation?
         /// How many more refused records the response may name; a few compressed bytes can hold many.
         var recordErrorsLeft = 1000
@@ -68,26 +76,38 @@ final class ProduceCall: AppendReceiver {
 
     var isTransactional: Bool { entries.contains { $0.part != nil } }
 
-    /// Queues the batches from an index on; on the event loop.
+    /// Queues the batches from a position on; on the event loop.
     ///
-    /// - Returns: Whether all are queued. Otherwise a partition's queue is full, and `onRoom` is
-    ///   called with the index to continue from once it has room.
-    func queue(from first: Int, onRoom: @escaping @Sendable (Int) -> Void) -> Bool {
+    /// - Returns: Whether all are queued. Otherwise a partition's queue is full or a large batch waits
+    ///   for its validation, and `resume` is called later with the position to continue from.
+    func queue(from first: Position, orCall resume: @escaping @Sendable (Position) -> Void) -> Bool
+    {
         // After a timeout, a batch could miss its transaction and join the next one.
         guard !state.withLock({ $0.isAnswered }) else { return true }
         var group = AppendGroup(in: pipeline)
-        for index in first..<entries.count {
+        for index in first.index..<entries.count {
             let entry = entries[index]
             let (partition, size) = (entry.partition, entry.batch.count)
-            if partition.lacksRoom(for: size), partition.onRoom(for: size, { onRoom(index) }) {
+            let known = index == first.index ? first.checked : nil
+            if partition.lacksRoom(for: size),
+                partition.onRoom(for: size, { resume(Position(index: index, checked: known)) })
+            {
                 return false
             }
-            group.append(
-                entry.batch, to: partition, trace: trace, as: entry.part, for: self, index: index)
+            guard let checked = known ?? partition.checkInline(entry.batch, as: entry.part) else {
+                partition.checkInTurn(entry.batch, as: entry.part, if: { self.isWanted }) {
+                    resume(Position(index: index, checked: $0))
+                }
+                return false
+            }
+            group.append(checked, to: partition, trace: trace, for: self, index: index)
         }
         finishRow { _ in }
         return true
     }
+
+    /// Whether the client still waits for the response, or never wanted one.
+    private var isWanted: Bool { !wantsAnswer || state.withLock { $0.memory == nil } }
 
     func complete(_ index: Int, with result: Result<Appended, Fault>) {
         let entry = entries[index]
@@ -140,7 +160,7 @@ final class ProduceCall: AppendReceiver {
         state.withLock { state in
             guard state.memory == nil else { return }
             state.memory = Reservation(
-                counting: entries.reduce(0) { $0 + $1.batch.count }, in: budget)
+                backlog: entries.reduce(0) { $0 + $1.batch.count }, in: budget)
         }
     }
 
@@ -263,7 +283,7 @@ extension KafkaConnection {
                 answer.id, links: entries.compactMap { TraceContext(ofFirstRecordIn: $0.batch) })
         }
         note(call, of: request, answer)
-        queue(call, from: 0, answer)
+        queue(call, from: ProduceCall.Position(), answer)
         pause(milliseconds: wait)
     }
 
@@ -279,14 +299,14 @@ extension KafkaConnection {
         }
     }
 
-    private func queue(_ call: ProduceCall, from first: Int, _ answer: Answer) {
-        let isQueued = call.queue(from: first) { index in
+    private func queue(_ call: ProduceCall, from first: ProduceCall.Position, _ answer: Answer) {
+        let isQueued = call.queue(from: first) { position in
             answer.loop.execute {
                 let connection = answer.connection.value
                 connection.isHeldByRequest = false
                 // The producer may have aborted since, and the batches would join its next transaction.
                 guard connection.context != nil || !call.isTransactional else { return }
-                connection.queue(call, from: index, answer)
+                connection.queue(call, from: position, answer)
                 connection.goOn()
             }
         }

@@ -171,25 +171,26 @@ struct LogServiceProvider: Cordwood_V1_LogService.ServiceProtocol {
         let caller = target.scope.caller
         try await broker.usage.pause(caller, .producedBytes)
         while true {
-            let pending: PendingBatch
             let partition: Partition
+            let batch: BatchBuffer
             do {
                 partition = try target.partition(for: request)
-                let batch = try BatchRequest.batch(
+                batch = try BatchRequest.batch(
                     of: request, sizeMax: partition.batchSizeMax, now: broker.clusterTime)
-                pending = PendingBatch(bytes: batch.count)
-                partition.append(batch, inTerm: nil, trace: target.trace, in: target.appends) {
-                    [broker] result in
-                    guard case .failure(let fault) = result, fault.code == .notLeader else {
-                        return pending.complete(result)
-                    }
-                    pending.complete(result, leaderAddress: broker.leaderAddress(of: partition))
-                }
             } catch {
                 target.appends.note(error)
                 let pending = PendingBatch(bytes: 0)
                 pending.complete(.failure(error))
                 return pending
+            }
+            let pending = PendingBatch(bytes: batch.count)
+            // The stream's next batch waits meanwhile, which keeps their order.
+            let checked = try await partition.admit(batch)
+            partition.append(checked, trace: target.trace, in: target.appends) { [broker] result in
+                guard case .failure(let fault) = result, fault.code == .notLeader else {
+                    return pending.complete(result)
+                }
+                pending.complete(result, leaderAddress: broker.leaderAddress(of: partition))
             }
             // A full queue fails the batch at once. Waiting slows the client down and keeps the
             // order of its batches, which a retry by the client would not.

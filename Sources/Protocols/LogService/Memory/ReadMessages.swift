@@ -27,6 +27,9 @@ struct ReadMessages<Message: Sendable>: Sendable {
     /// The memory of the messages and their encoding.
     var memorySize: Int { 2 * size + recordCount * Self.recordOverhead }
 
+    /// Whether the first batch with records decompresses to more than its limit.
+    var needsLargerBatchSize: Bool { rest != nil && recordCount == 0 }
+
     init() {}
 
     /// Decodes records, as far as the limits allow.

@@ -13,6 +13,9 @@ struct ReservedRead<Message: Sendable>: Sendable {
     private let claim: Reservation.Claim
     private let flow: ResponseFlow
 
+    typealias Conversion =
+        @Sendable (FetchedBatches, DecodingLimits) throws -> ReadMessages<Message>
+
     /// Reads and converts batches, after waiting for the stream and for memory if necessary.
     ///
     /// - Parameter convert: Gets the memory that it may take. It is called again if it needs more, or if
@@ -20,14 +23,14 @@ struct ReservedRead<Message: Sendable>: Sendable {
     init(
         _ partition: Partition, from offset: Offset, bytesMax: Int,
         isolation: Isolation = .committed, for flow: ResponseFlow,
-        convert: (FetchedBatches, DecodingLimits) throws -> ReadMessages<Message>
+        convert: @escaping Conversion
     ) async throws {
         try await flow.waitForRoom()
         let size = min(bytesMax, flow.responseSize)
         let storedMax = flow.storedMax
         var limits = DecodingLimits(
             memory: 4 * max(size, ResponsePace.sizeMin),
-            batchSize: max(2 << 20, flow.budget.limit / 16))
+            batchSize: max(DecompressionQueue.inlineSizeMax, flow.budget.limit / 16))
         var shortage = 0
         while true {
             let memory =
@@ -40,8 +43,9 @@ struct ReservedRead<Message: Sendable>: Sendable {
             // The records exist three times for a moment: as batches, as messages and encoded.
             shortage = 3 * memory.takeShortage()
             guard shortage == 0 else { continue }
-            let content = try convert(fetched, limits)
-            if content.rest != nil, content.recordCount == 0 {
+            let content = try await Self.messages(
+                for: fetched, within: limits, in: partition.decompression, convert)
+            if content.needsLargerBatchSize {
                 // The decompressed size of a batch is unknown, so reserve more in steps.
                 limits.batchSize *= 4
                 shortage = 3 * limits.batchSize
@@ -57,6 +61,20 @@ struct ReservedRead<Message: Sendable>: Sendable {
             }
             shortage = memory.takeShortage()
         }
+    }
+
+    /// Converts batches on the caller's thread, or in turn if the first one is large.
+    private static func messages(
+        for fetched: FetchedBatches, within limits: DecodingLimits, in queue: DecompressionQueue,
+        _ convert: @escaping Conversion
+    ) async throws -> ReadMessages<Message> {
+        let inline = DecodingLimits(
+            memory: limits.memory, batchSize: DecompressionQueue.inlineSizeMax)
+        let content = try convert(fetched, inline)
+        guard content.needsLargerBatchSize, limits.batchSize > inline.batchSize else {
+            return content
+        }
+        return try await queue.run { Result { try convert(fetched, limits) } }.get()
     }
 
     /// The offset at which the next read continues.

@@ -26,10 +26,9 @@ package final class DiskContext: Sendable {
     package let clock: ClusterClock
     package let meters: ServerMeters
     package let traces: SpanRecorder
-    let appendGate: DecompressionGate
-    /// A gate of their own for lookups by time, which wait for the disk in their turn.
-    let lookupGate: DecompressionGate
-    let remoteLookupGate: DecompressionGate
+    let decompression: DecompressionQueue
+    /// The queue for lookups that wait for the bucket in their turn; `nil` without a bucket.
+    let remoteDecompression: DecompressionQueue?
     let queues: QueueLimits
     let earlyBatches = Mutex(EarlyBatches())
     let verifiesReads: Bool
@@ -70,9 +69,8 @@ package final class DiskContext: Sendable {
         syncers = JobPool(threadCount: Self.syncerCount * (settings.shardCount + 1) / 2) {
             [threads] in threads.addCurrent(as: .pooled("sync"))
         }
-        appendGate = DecompressionGate(settings.memory)
-        lookupGate = DecompressionGate(settings.memory)
-        remoteLookupGate = DecompressionGate(settings.memory)
+        decompression = DecompressionQueue(settings.memory)
+        remoteDecompression = remote.map { _ in DecompressionQueue(settings.memory) }
         self.remote = remote.map { RemoteStorage($0, clock: clock) }
         queues = QueueLimits(settings)
         verifiesReads = settings.verifyReads
@@ -85,7 +83,9 @@ package final class DiskContext: Sendable {
     /// Finishes the jobs that are queued and ends the pools' threads.
     func close() {
         remote?.access.close()
+        remoteDecompression?.close()
         remote?.join()
+        decompression.close()
         readers.close()
         syncers.close()
     }

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Faults
-package import HostCore
-package import Records
 internal import Threading
 package import Traces
 
@@ -54,14 +52,14 @@ package struct AppendGroup: ~Copyable {
 
     package init(in pipeline: AppendPipeline? = nil) { self.pipeline = pipeline }
 
-    /// Queues a batch like ``Partition/append(_:trace:completion:)``.
+    /// Queues a batch that the partition has validated.
     package mutating func append(
-        _ batch: BatchBuffer, to partition: Partition, trace: TraceContext?,
-        as part: TransactionPart?, for receiver: any AppendReceiver, index: Int
+        _ batch: CheckedBatch, to partition: Partition, trace: TraceContext?,
+        for receiver: any AppendReceiver, index: Int
     ) {
-        byteCount += batch.count
+        byteCount += batch.receivedSize
         let reply = AppendReply(receiver: receiver, index: index, pipeline: pipeline)
-        if partition.queue(batch, inTerm: nil, trace: trace, as: part, reply: reply) {
+        if partition.queue(batch, inTerm: nil, trace: trace, reply: reply) {
             if let known = unannounced.firstIndex(where: { $0.shard === partition.shard }) {
                 unannounced[known].partitions.append(partition)
             } else {

@@ -51,7 +51,7 @@ extension Partition {
                     found = try Self.timestamp(at: offset, records, header)
                 } else {
                     let inflated = try BatchContent.inflate(
-                        records, of: header, sizeMax: disk.lookupGate.sizeFree)
+                        records, of: header, sizeMax: DecompressionQueue.inlineSizeMax)
                     let result = inflated.withUnsafeBytes { bytes in
                         Result { () throws(BatchError) in
                             try Self.timestamp(at: offset, bytes, header)

@@ -69,7 +69,7 @@ extension Partition {
         }
     }
 
-    /// Runs a query that decompresses batches; after a failure it runs again with the highest limit.
+    /// Runs a query that decompresses batches; after a failure it runs again in turn, with the highest limit.
     package func inspect<Value: Sendable>(
         _ body:
             @escaping @Sendable (UnifiedLog, _ inflatedSizeMax: Int) throws(UnifiedLogError) ->
@@ -83,18 +83,34 @@ extension Partition {
         _ snapshot: LogSnapshot,
         _ body: @escaping @Sendable (UnifiedLog, Int) throws(UnifiedLogError) -> Value
     ) async throws(Fault) -> Value {
-        try await query(snapshot) { [disk] log throws(UnifiedLogError) in
-            // A turn at the gate of local lookups must not last as long as the bucket takes.
-            let gate = log.canReadBucket ? disk.remoteLookupGate : disk.lookupGate
-            return try gate.run { sizeMax throws(UnifiedLogError) in
-                try body(log, sizeMax)
-            } againAfter: {
-                switch $0 {
-                case .local(.unusable), .needsBucket, .bucketUnavailable, .objectUnreadable: false
-                case .local, .objectLost: true
+        let small = try await query(snapshot) { log throws(UnifiedLogError) -> Value? in
+            do throws(UnifiedLogError) {
+                return .some(try body(log, DecompressionQueue.inlineSizeMax))
+            } catch {
+                switch error {
+                case .needsBucket, .bucketUnavailable, .objectUnreadable: throw error
+                // The limit may be the cause.
+                case .local, .objectLost: return nil
                 }
             }
         }
+        if let small { return small }
+        let (id, sizeMax) = (LogID(group), RecordBatch.openedSizeMax)
+        var result = try await disk.decompression.run {
+            Result { () throws(UnifiedLogError) in
+                try body(UnifiedLog(snapshot, of: id, from: nil), sizeMax)
+            }
+        }
+        if case .failure(.needsBucket) = result, let remote = disk.remote,
+            let queue = disk.remoteDecompression
+        {
+            result = try await queue.run {
+                Result { () throws(UnifiedLogError) in
+                    try body(UnifiedLog(snapshot, of: id, from: remote.cache), sizeMax)
+                }
+            }
+        }
+        return try result.mapError(readFault).get()
     }
 
     /// The records that retention would delete at once under other limits.

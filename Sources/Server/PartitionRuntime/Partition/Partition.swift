@@ -30,7 +30,7 @@ public final class Partition: Sendable {
     /// The latest offsets that were found to have no record for readers of committed records.
     let invisible = Mutex(Offset.zero..<Offset.zero)
     let published: Mutex<Published>
-    private let limits: Mutex<AppendLimits>
+    let limits: Mutex<AppendLimits>
     /// When the records arrived at the replica here; the log thread notes it.
     let arrivals = Mutex(ArrivalTimes())
     /// The shard whose thread owns the replica.
@@ -247,7 +247,10 @@ public final class Partition: Sendable {
 
     // MARK: Appending
 
-    /// Validates a batch on the calling thread and queues it.
+    /// Validates a batch and queues it.
+    ///
+    /// The call blocks while a batch that decompresses to more than 2 MiB waits for its turn;
+    /// ``append(_:trace:)`` never blocks.
     ///
     /// The completion runs on a storage thread once the batch has the topic's durability, or at
     /// once with a fault. Batches of one caller keep their order. The caller must not touch the
@@ -274,26 +277,35 @@ public final class Partition: Sendable {
         in pipeline: AppendPipeline? = nil,
         completion: @escaping @Sendable (Result<Appended, Fault>) -> Void
     ) {
-        let reply = AppendReply(receiver: PendingBatch(completion), pipeline: pipeline)
-        if queue(batch, inTerm: term, trace: trace, as: part, claim: claim, reply: reply) {
-            announce()
-        }
+        append(
+            checkBlocking(batch, as: part), inTerm: term, trace: trace, claim: claim, in: pipeline,
+            completion: completion)
     }
 
-    /// Validates a batch and adds it to the inbox; returns whether the caller has to tell the log thread.
+    /// Appends a batch that this partition has validated.
+    package func append(
+        _ batch: CheckedBatch, inTerm term: Term? = nil, trace: TraceContext?,
+        claim: ReserveClaim = .ordinary, in pipeline: AppendPipeline? = nil,
+        completion: @escaping @Sendable (Result<Appended, Fault>) -> Void
+    ) {
+        let reply = AppendReply(receiver: PendingBatch(completion), pipeline: pipeline)
+        if queue(batch, inTerm: term, trace: trace, claim: claim, reply: reply) { announce() }
+    }
+
+    /// Adds a batch to the inbox; returns whether the caller has to tell the log thread.
     func queue(
-        _ batch: BatchBuffer, inTerm term: Term?, trace: TraceContext?, as part: TransactionPart?,
+        _ batch: CheckedBatch, inTerm term: Term?, trace: TraceContext?,
         claim: ReserveClaim = .ordinary, reply: AppendReply
     ) -> Bool {
         do throws(Fault) {
-            let (accepted, rejection) = try prepare(batch, as: part)
+            let (accepted, rejection) = try batch.verdict.get()
             let recordCount = Int(BatchHeader(reading: accepted.bytes).recordCount)
             return try inbox.withLock { inbox throws(Fault) -> Bool in
                 // Use the size before compression: callers waited for that much room.
-                let size = rejection == nil ? batch.count : accepted.count
+                let size = rejection == nil ? batch.receivedSize : accepted.count
                 if let refusal = self.refusal(inbox, size: size, claim: claim) { throw refusal }
                 inbox.add(
-                    accepted, recordCount: recordCount, inTerm: term, trace: trace, as: part,
+                    accepted, recordCount: recordCount, inTerm: term, trace: trace, as: batch.part,
                     rejection: rejection, reply: reply)
                 return inbox.beginAnnouncement()
             }
@@ -303,56 +315,13 @@ public final class Partition: Sendable {
         }
     }
 
-    /// The batch as it is to be stored; or only its header, if the topic rejects a batch that may be a retry.
-    private func prepare(_ batch: BatchBuffer, as part: TransactionPart?) throws(Fault) -> (
-        BatchBuffer, Inbox.Rejection?
-    ) {
-        do {
-            return (try accept(batch, as: part), nil)
-        } catch {
-            guard error.dependsOnSettings,
-                let header = batch.headerOfRetry(isTransactional: part != nil)
-            else { throw error }
-            return (header, Inbox.Rejection(error))
-        }
-    }
-
-    /// The batch as it is to be stored.
-    private func accept(_ batch: BatchBuffer, as part: TransactionPart?) throws(Fault)
-        -> BatchBuffer
-    {
-        if case .marker = part { return batch }
-        let limits = limits.withLock { $0 }
-        if let phase = limits.mirrorPhase, let fault = try refusal(in: phase) { throw fault }
-        let rules = limits.rules(at: disk.clock.time)
-        // Batches that the server built are well-formed.
-        if batch.isBuilt, batch.count <= limits.batchSizeMax, !limits.packsRecords,
-            rules.isEmpty, part == nil
-        {
-            return batch
-        }
-        let result: Result<BatchBuffer, RecordRules.Violations>
-        do throws(BatchError) {
-            result = try disk.appendGate.run { inflatedSizeMax throws(BatchError) in
-                try BatchContent.accept(
-                    batch, sizeMax: limits.batchSizeMax, packedBy: limits.codec, rules: rules,
-                    isTransactional: part != nil, inflatedSizeMax: inflatedSizeMax)
-            } againAfter: {
-                if case .decompression = $0 { true } else { false }
-            }
-        } catch {
-            throw Fault(error)
-        }
-        return try result.mapError { Fault($0.all) }.get()
-    }
-
     /// The fault for records in a phase of a mirror.
     ///
     /// After a start the phase may be outdated, so only a leader's log confirms the one that clients do not retry.
-    private func refusal(in phase: MirroredTopic.Phase) throws(Fault) -> Fault? {
+    func refusal(in phase: MirroredTopic.Phase) -> Fault? {
         guard let refusal = phase.refusal else { return nil }
         let (leads, isSealing) = published.withLock { ($0.leadingTerm != nil, $0.isSealing) }
-        guard leads else { throw notLeader }
+        guard leads else { return notLeader }
         return Fault(isSealing ? .promoting : refusal, topic: topic)
     }
 
@@ -362,9 +331,10 @@ public final class Partition: Sendable {
     public func append(
         _ batch: BatchBuffer, trace: TraceContext? = nil
     ) async throws(Fault) -> Appended {
+        let checked = try await admit(batch)
         let result = await withUnsafeContinuation {
             (continuation: UnsafeContinuation<Result<Appended, Fault>, Never>) in
-            append(batch, trace: trace) { continuation.resume(returning: $0) }
+            append(checked, trace: trace) { continuation.resume(returning: $0) }
         }
         return try result.get()
     }
@@ -384,7 +354,7 @@ public final class Partition: Sendable {
         if record.timestamp == .none { record.timestamp = disk.clock.now }
         let size = record.encodedSizeMax
         let limits = limits.withLock { $0 }
-        if let phase = limits.mirrorPhase, let fault = try refusal(in: phase) { throw fault }
+        if let phase = limits.mirrorPhase, let fault = refusal(in: phase) { throw fault }
         let batchSizeMax = limits.batchSizeMax
         guard size + BatchHeader.size <= batchSizeMax else {
             throw Fault(

@@ -62,6 +62,8 @@ extension LogThread {
             switch job {
             case .upload, .download: disk.remote?.uploaders
             case .checkArchive: disk.remote?.confirmers
+            // A step opens batches of any size.
+            case .clean: disk.decompression.pool
             default: disk.syncers
             }
         shard.runInBackground(in: pool) { [disk] in

@@ -42,9 +42,8 @@ struct AppendGroupTests {
     ) {
         var group = AppendGroup()
         for (index, partition) in partitions.enumerated() {
-            group.append(
-                Samples.batch(0..<1, size: size), to: partition, trace: nil, as: nil,
-                for: receiver, index: index)
+            let checked = partition.checkBlocking(Samples.batch(0..<1, size: size), as: nil)
+            group.append(checked, to: partition, trace: nil, for: receiver, index: index)
         }
         beforeEnd()
         _ = consume group

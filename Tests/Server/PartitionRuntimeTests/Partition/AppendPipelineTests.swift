@@ -205,8 +205,8 @@ struct AppendPipelineTests {
         let receiver = Receiver()
         var group = AppendGroup(in: pipeline)
         for (index, sequence) in sequences.enumerated() {
-            group.append(
-                batch(sequence), to: partition, trace: nil, as: nil, for: receiver, index: index)
+            let checked = partition.checkBlocking(batch(sequence), as: nil)
+            group.append(checked, to: partition, trace: nil, for: receiver, index: index)
         }
         beforeEnd()
         _ = consume group
