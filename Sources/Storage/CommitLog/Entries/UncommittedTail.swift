@@ -8,6 +8,9 @@ internal import Records
 /// A ring buffer with eight bytes per entry. Entries from before the last start, and up to the last
 /// skip, are not included.
 struct UncommittedTail: Sendable {
+    /// The largest ring that is kept while it is empty.
+    private static let idleCountMax = 256
+
     private var ring: [Offset] = []
     private var start = 0
     private(set) var count = 0
@@ -45,6 +48,9 @@ struct UncommittedTail: Sendable {
         start = (start + gone) & (ring.count - 1)
         count -= gone
         firstIndex = firstIndex.advanced(by: gone)
+        guard count == 0, ring.count > Self.idleCountMax else { return }
+        ring = []
+        start = 0
     }
 
     /// Removes the entries after an index, which were truncated.

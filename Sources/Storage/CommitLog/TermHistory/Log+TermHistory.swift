@@ -22,13 +22,12 @@ extension Log {
 
     /// The checksum of the encoded term history, with which a checkpoint identifies the file `lineage`.
     ///
-    /// The encoded bytes are cached, since terms and members rarely change.
+    /// The checksum is cached, since terms and members rarely change.
     func termHistoryChecksum() -> UInt32? {
         guard settings.commitRule == .byCaller else { return nil }
         if termHistoryFile?.termHistory != termHistory {
-            let bytes = termHistory.encoded
             termHistoryFile = TermHistoryFile(
-                termHistory: termHistory, bytes: bytes, checksum: CRC32C.checksum(bytes),
+                termHistory: termHistory, checksum: CRC32C.checksum(termHistory.encoded),
                 isWritten: false)
         }
         return termHistoryFile?.checksum
@@ -42,7 +41,7 @@ extension Log {
         precondition(file.checksum == checksum, "a checkpoint of another lineage")
         file.isWritten = true
         termHistoryFile = file
-        var bytes = file.bytes
+        var bytes = file.termHistory.encoded
         bytes.appendBigEndian(checksum)
         return bytes
     }
@@ -71,7 +70,6 @@ extension Log {
 /// The content of the file `lineage` as of the last or the next checkpoint.
 struct TermHistoryFile {
     var termHistory: TermHistory
-    var bytes: [UInt8]
     var checksum: UInt32
     var isWritten: Bool
 }
