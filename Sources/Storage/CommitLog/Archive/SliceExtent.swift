@@ -16,8 +16,7 @@ package struct SliceExtent {
     /// - Parameter file: The object's header and frames.
     package init(of file: any File, size: UInt64, footer: SliceFooter) throws(LogError) {
         (first, end) = (footer.header.start, footer.header.start)
-        if footer.index.count > 0 {
-            let entry = footer.index[footer.index.count - 1]
+        if let entry = footer.index.last {
             maxTimestamp = max(.none, Timestamp(rawValue: entry.maxTimestampBefore))
             try scan(file, UInt64(entry.position), upTo: size, footer.header)
         }

@@ -42,8 +42,8 @@ package struct SliceFooter: Sendable {
 
     /// The block in which a read of an offset begins.
     package func block(of offset: Int64) -> Int {
-        let hit = index.view.entry(atOrBefore: offset - header.baseOffset.rawValue)
-        return Int(hit?.entry.position ?? 0) / Self.blockSize
+        let entry = index.view.entry(atOrBefore: offset - header.baseOffset.rawValue)
+        return Int(entry?.position ?? 0) / Self.blockSize
     }
 
     package var encoded: [UInt8] {
@@ -82,8 +82,8 @@ package struct SliceFooter: Sendable {
         for _ in 0..<(try reader.integer(UInt32.self)) {
             let entry = IndexEntry(
                 offsetDelta: try reader.integer(), indexDelta: try reader.integer(),
-                position: try reader.integer(), maxTimestampBefore: try reader.integer(),
-                frameChecksum: 0)
+                position: try reader.integer(), frameChecksum: 0,
+                maxTimestampBefore: try reader.integer())
             guard entry.position > last?.position ?? 0, entry.offsetDelta >= last?.offsetDelta ?? 0
             else { throw ByteReader.Malformed() }
             index.append(entry)

@@ -4,7 +4,16 @@ internal import Disk
 internal import Records
 
 /// Builds the index of a segment from its frames.
+///
+/// An active segment saves its entries as it grows, and keeps only the latest ones in memory: with
+/// ``saveIfDue(in:of:on:)`` and ``trim(committedBefore:)``, at most twice ``keptCount`` once all are
+/// committed.
 struct IndexBuilder: Sendable {
+    /// The number of committed entries that stay in memory, and of entries that are saved together.
+    ///
+    /// They cover at least 256 KiB, the most that an event loop reads.
+    static let keptCount = 64
+
     let baseOffset: Offset
     let baseIndex: LogIndex
     private(set) var index = SparseIndex()
@@ -15,6 +24,8 @@ struct IndexBuilder: Sendable {
     private(set) var savedCount = 0
     /// The files may have stale entries after the saved ones.
     private var hasRest = false
+    /// The number of entries when a save last failed.
+    private var countAtFailure = 0
 
     init(baseOffset: Offset, baseIndex: LogIndex) {
         self.baseOffset = baseOffset
@@ -33,8 +44,8 @@ struct IndexBuilder: Sendable {
                 IndexEntry(
                     offsetDelta: UInt32(clamping: frame.baseOffset.distance(from: baseOffset)),
                     indexDelta: UInt32(clamping: frame.index.distance(from: baseIndex)),
-                    position: UInt32(clamping: position), maxTimestampBefore: maxTimestamp,
-                    frameChecksum: frame.checksum))
+                    position: UInt32(clamping: position), frameChecksum: frame.checksum,
+                    maxTimestampBefore: maxTimestamp))
             bytesSinceEntry = 0
         }
         bytesSinceEntry = min(bytesSinceEntry, interval) + frame.frameLength
@@ -53,36 +64,45 @@ struct IndexBuilder: Sendable {
         bytesSinceEntry = Int.max
     }
 
-    /// Adds an entry that was read from the files.
-    mutating func restore(_ entry: IndexEntry) {
-        index.restore(entry)
-        maxTimestamp = entry.maxTimestampBefore
-        savedCount = index.count
-        bytesSinceEntry = 0
-    }
-
-    /// Records the frame that belongs to the last entry read from the files.
-    mutating func noteRestored(_ frame: FrameHeader) {
+    /// Records the frame of the last entry, after which the builder continues.
+    private mutating func noteRestored(_ frame: FrameHeader) {
         bytesSinceEntry = frame.frameLength
         noteTime(of: frame)
+    }
+
+    /// Whether ``cut(to:)`` can do without the entries that are only in the files.
+    func canCut(to end: UInt64) -> Bool {
+        index.omittedCount == 0 || UInt64(index[index.omittedCount].position) < end
     }
 
     /// Removes the entries at or after a position, where the segment was truncated.
     ///
     /// Call ``catchUp(with:header:end:interval:)`` next.
     mutating func cut(to end: UInt64) {
-        var kept = index.count
-        while kept > 0, UInt64(index[kept - 1].position) >= end { kept -= 1 }
+        let kept = index.end { UInt64($0.position) < end }
         index.removeAll(from: kept)
         savedCount = min(savedCount, kept)
+        countAtFailure = 0
         hasRest = true
+    }
+
+    /// Releases the saved entries that readers of the tail do not need.
+    ///
+    /// Waits until that frees half of the entries in memory, so that each is copied once on average.
+    mutating func trim(committedBefore offset: Offset) {
+        guard index.heldCount >= 2 * Self.keptCount else { return }
+        let delta = offset.rawValue - baseOffset.rawValue
+        let committedCount = index.end { Int64($0.offsetDelta) <= delta }
+        let first = min(savedCount, committedCount - Self.keptCount)
+        guard first - index.omittedCount >= index.count - first else { return }
+        index.omit(before: first)
     }
 
     /// Scans the frames from the last entry on and records them.
     mutating func catchUp(
         with store: any File, header: StoreHeader, end: UInt64, interval: Int
     ) throws(FileError) {
-        let last = index.count > 0 ? index[index.count - 1] : nil
+        let last = index.last
         maxTimestamp = last?.maxTimestampBefore ?? .min
         bytesSinceEntry = last == nil ? .max : 0
         let scanner = StoreScanner(
@@ -116,6 +136,17 @@ struct IndexBuilder: Sendable {
     /// The highest timestamp; `.none` without frames.
     var maxTimestampOrNone: Timestamp {
         maxTimestamp == .min ? .none : Timestamp(rawValue: maxTimestamp)
+    }
+
+    /// Saves the new entries if there are enough for a write.
+    mutating func saveIfDue(in directory: String, of salt: UInt64, on fileSystem: any FileSystem) {
+        guard index.count >= max(savedCount, countAtFailure) + Self.keptCount else { return }
+        do throws(FileError) {
+            try save(in: directory, of: salt, on: fileSystem)
+        } catch {
+            // The entries stay in memory, and the next checkpoint reports an error that lasts.
+            countAtFailure = index.count
+        }
     }
 
     /// Writes new entries to the files without syncing them, since an index can be rebuilt.
@@ -153,62 +184,23 @@ struct IndexBuilder: Sendable {
         try file.write(bytes, at: position)
     }
 
-    /// Loads the leading valid entries that refer to positions before `end`.
+    /// Continues from the last saved entry before `end` that matches its frame.
+    ///
+    /// Earlier entries stay in the files, and are verified when they are used.
     static func load(
         header: StoreHeader, of store: any File, end: UInt64, in directory: String,
         on fileSystem: any FileSystem
     ) throws(FileError) -> IndexBuilder {
         var builder = IndexBuilder(baseOffset: header.baseOffset, baseIndex: header.baseIndex)
         builder.hasRest = true
-        let offsetsPath = directory + "/" + SegmentName.index(header.baseOffset)
-        let timesPath = directory + "/" + SegmentName.timeIndex(header.baseOffset)
-        guard let offsets = try readAll(offsetsPath, on: fileSystem),
-            let times = try readAll(timesPath, on: fileSystem)
+        guard
+            let saved = try SavedIndex(of: header, in: directory, on: fileSystem),
+            let last = try saved.lastEntry(before: end, in: store)
         else { return builder }
-        let (offsetSize, timeSize) = (IndexFile.offsetEntrySize, IndexFile.timeEntrySize)
-        var entries: [IndexEntry] = []
-        for ordinal in 0..<min(offsets.count / offsetSize, times.count / timeSize) {
-            let offset = offsets[(ordinal * offsetSize)..<((ordinal + 1) * offsetSize)]
-            let time = times[(ordinal * timeSize)..<((ordinal + 1) * timeSize)]
-            guard IndexFile.check(offset, salt: header.salt, ordinal: ordinal),
-                IndexFile.check(time, salt: header.salt, ordinal: ordinal)
-            else { break }
-            let entry = IndexEntry(
-                offsetDelta: IndexFile.integer(offset, at: 0),
-                indexDelta: IndexFile.integer(offset, at: 4),
-                position: IndexFile.integer(offset, at: 8),
-                maxTimestampBefore: IndexFile.integer(time, at: 0),
-                frameChecksum: IndexFile.integer(time, at: 12))
-            guard UInt64(entry.position) < end, entry.position >= UInt32(StoreHeader.size),
-                entry.offsetDelta == IndexFile.integer(time, at: 8),
-                entries.last.map({
-                    $0.position < entry.position && $0.offsetDelta <= entry.offsetDelta
-                }) ?? true
-            else { break }
-            entries.append(entry)
-        }
-        // The last entry must match its frame, because scans continue from it; the others are
-        // verified when they are used.
-        while let last = entries.last {
-            let frame = try FrameHeader.read(store, at: UInt64(last.position), of: header)
-            if let frame, frame.checksum == last.frameChecksum {
-                for entry in entries { builder.restore(entry) }
-                builder.noteRestored(frame)
-                break
-            }
-            entries.removeLast()
-        }
+        builder.index = SparseIndex(last: last.entry, ordinal: last.ordinal)
+        builder.savedCount = builder.index.count
+        builder.maxTimestamp = last.entry.maxTimestampBefore
+        builder.noteRestored(last.frame)
         return builder
-    }
-
-    private static func readAll(
-        _ path: String, on fileSystem: any FileSystem
-    ) throws(FileError) -> [UInt8]? {
-        guard let status = try fileSystem.status(of: path), status.kind == .file,
-            status.size <= UInt64(UInt32.max)
-        else { return nil }
-        let file = try fileSystem.open(path, .read)
-        let bytes = try file.bytes(at: 0, count: Int(status.size))
-        return bytes.count == Int(status.size) ? bytes : nil
     }
 }

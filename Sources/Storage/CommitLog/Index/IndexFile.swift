@@ -86,18 +86,19 @@ enum IndexFile {
     }
 }
 
-/// Looks up entries of a closed segment in its index file, without caching.
+/// Looks up entries in an index file, without caching.
 struct IndexReader {
     let file: any File
     let salt: UInt64
     let entrySize: Int
     let count: Int
 
-    init(_ file: any File, salt: UInt64, entrySize: Int) throws(FileError) {
+    /// - Parameter countMax: The number of leading entries to consider.
+    init(_ file: any File, salt: UInt64, entrySize: Int, countMax: Int) throws(FileError) {
         self.file = file
         self.salt = salt
         self.entrySize = entrySize
-        count = Int(clamping: try file.size() / UInt64(entrySize))
+        count = min(countMax, Int(clamping: try file.size() / UInt64(entrySize)))
     }
 
     /// Reads an entry; `nil` if it is damaged.

@@ -193,6 +193,7 @@ extension Log {
         statedDurableIndex = syncedIndex
         bytesSinceCheckpoint += run.byteCount
         unsyncedBytes += run.byteCount
+        spillIndex(committedBefore: highWatermark)
     }
 
     /// Writes frames, and new spare room behind them if the present one is too small.

@@ -172,15 +172,14 @@ extension Log {
     /// Builds the index of the truncated segment.
     private func makeBuilder(of cut: Cut) throws(FileError) -> IndexBuilder {
         var builder: IndexBuilder
-        if cut.number == closed.count {
+        if cut.number == closed.count, active.builder.canCut(to: cut.position) {
             builder = active.builder
-            builder.cut(to: cut.position)
         } else {
             builder = try IndexBuilder.load(
                 header: cut.segment.header, of: cut.segment.store, end: cut.position,
                 in: directory, on: fileSystem)
-            builder.cut(to: cut.position)
         }
+        builder.cut(to: cut.position)
         try builder.catchUp(
             with: cut.segment.store, header: cut.segment.header, end: cut.position,
             interval: settings.indexInterval)

@@ -65,7 +65,9 @@ public final class Log {
     /// The log start offset of the mirrored partition, as far as this leader knows it.
     package var sourceStart = Offset.zero
     /// The offset after the last committed record.
-    public internal(set) var highWatermark: Offset
+    public internal(set) var highWatermark: Offset {
+        didSet { active.builder.trim(committedBefore: highWatermark) }
+    }
     /// The last committed entry; maintained only for a replica's log.
     public internal(set) var commitIndex = LogIndex.zero
     /// The number of truncations and resets since the log was opened.
@@ -226,6 +228,7 @@ public final class Log {
         settleTransactions()
         if state == .open { resumeRemoval() }
         try settle()
+        spillIndex(committedBefore: nextOffset)
         checkInvariants()
     }
 

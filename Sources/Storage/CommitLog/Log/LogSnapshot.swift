@@ -56,7 +56,7 @@ public struct LogSnapshot: Sendable {
     public struct ReadResult: Sendable {
         /// The batches.
         public var batches: FetchedBatches
-        /// The base offset of a closed segment whose index has to be rebuilt.
+        /// The base offset of a segment whose index has to be rebuilt.
         public var damagedIndex: Offset?
     }
 
@@ -121,9 +121,9 @@ public struct LogSnapshot: Sendable {
 
     /// Reads batches from the end of the log without blocking on the disk.
     ///
-    /// - Returns: `nil` if the offset is in a closed segment or out of range, or if the page cache
-    ///   does not have the bytes. The caller then uses ``read(from:bytesMax:verifying:)`` on a
-    ///   thread that may block.
+    /// - Returns: `nil` if the offset is out of range or before the latest part of the active
+    ///   segment, or if the page cache does not have the bytes. The caller then uses
+    ///   ``read(from:bytesMax:verifying:)`` on a thread that may block.
     public func readCached(
         from offset: Offset, bytesMax: Int, verifying: Bool,
         into memory: @escaping BatchMemory.Source = BatchMemory.heap
@@ -132,14 +132,12 @@ public struct LogSnapshot: Sendable {
             damages.isEmpty, let index = active.sparseIndex
         else { return nil }
         let delta = offset.rawValue - active.baseOffset.rawValue
-        // An entry that was loaded from a file has to be checked against the store, which may
-        // block.
-        guard let hit = index.entry(atOrBefore: delta), !hit.isRestored else { return nil }
+        // Older entries are only in the index files, and opening those may block.
+        guard let entry = index.entry(atOrBefore: delta) else { return nil }
         var reader = BatchReader(
             segment: active, snapshot: self, wanted: offset, verifying: verifying,
             cachedOnly: true, memory: memory)
-        return try reader.read(
-            from: UInt64(hit.entry.position), bytesMax: bytesMax)
+        return try reader.read(from: UInt64(entry.position), bytesMax: bytesMax)
     }
 
     /// The number of the segment that contains an offset.

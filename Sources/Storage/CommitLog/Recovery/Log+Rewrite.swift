@@ -264,7 +264,7 @@ extension Log {
         }
     }
 
-    /// Rebuilds a segment's index in memory; the next save writes it.
+    /// Rebuilds a segment's index.
     private func rebuildIndex(_ number: Int) throws(FileError) {
         let segment = segments[number]
         var builder = IndexBuilder(
@@ -274,10 +274,14 @@ extension Log {
             with: segment.store, header: segment.header, end: segment.size,
             interval: settings.indexInterval)
         if number < closed.count {
-            closed[number].sparseIndex = builder.index.view
+            // Without its files the index stays in memory.
+            let saved: Void? = try? builder.save(
+                in: directory, of: segment.header.salt, on: fileSystem)
+            closed[number].sparseIndex = saved == nil ? builder.index.view : nil
             closed[number].maxTimestamp = builder.maxTimestampOrNone
         } else {
             active.builder = builder
+            spillIndex(committedBefore: highWatermark)
         }
     }
 

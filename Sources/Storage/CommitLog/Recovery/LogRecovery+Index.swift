@@ -23,16 +23,14 @@ extension LogRecovery {
         try onDisk { () throws(FileError) in
             var builder = try IndexBuilder.load(
                 header: store.header, of: store.file, end: end, in: directory, on: fileSystem)
-            let known = builder.index.count
-            let from =
-                known == 0
-                ? UInt64(StoreHeader.size) : UInt64(builder.index[known - 1].position)
-            if end - from > 1 << 20 || known == 0 {
+            let known = builder.index.last
+            let from = known.map { UInt64($0.position) } ?? UInt64(StoreHeader.size)
+            if end - from > 1 << 20 || known == nil {
                 let scanner = StoreScanner(
                     store.file, group: survey.group, salt: store.header.salt, from: from, end: end)
                 while case .frame(let frame) = try scanner.next(checkingPayloads: false) {
                     let position = scanner.position - UInt64(frame.frameLength)
-                    guard known == 0 || position > from else { continue }
+                    guard known == nil || position > from else { continue }
                     builder.note(frame, at: position, interval: settings.indexInterval)
                 }
             }

@@ -36,7 +36,7 @@ struct StatedEnd {
             header: store.header, of: store.file, end: min(position, store.fileSize),
             in: survey.directory, on: survey.fileSystem
         ).index
-        let from = index.count == 0 ? StoreHeader.size : Int(index[index.count - 1].position)
+        let from = index.last.map { Int($0.position) } ?? StoreHeader.size
         let scanner = StoreScanner(
             store.file, group: survey.group, salt: store.header.salt, from: UInt64(from),
             end: store.fileSize)

@@ -16,7 +16,7 @@ struct Segment: Sendable {
     var size: UInt64
     /// The highest timestamp of the records; `.none` without records.
     var maxTimestamp: Timestamp
-    /// The index if it is in memory; otherwise look-ups read the index files.
+    /// The latest entries of the index, or all; look-ups read the others from the index files.
     var sparseIndex: SparseIndexView?
 
     var baseOffset: Offset { header.baseOffset }
@@ -37,10 +37,7 @@ struct Segment: Sendable {
     /// The position from which to search for the frame that contains an offset.
     func location(of offset: Offset) throws(FileError) -> Location {
         let delta = offset.rawValue - baseOffset.rawValue
-        if let sparseIndex {
-            return try location(sparseIndex.entry(atOrBefore: delta))
-        }
-        return try location(suffix: .offset) { entry in
+        return try location(held: sparseIndex?.entry(atOrBefore: delta), by: .offset) { entry in
             Int64(IndexFile.integer(entry, at: 0, as: UInt32.self)) <= delta
         }
     }
@@ -50,32 +47,34 @@ struct Segment: Sendable {
         let delta =
             index < header.baseIndex
             ? -1 : Int64(clamping: index.rawValue - header.baseIndex.rawValue)
-        if let sparseIndex {
-            return try location(sparseIndex.entry(atOrBeforeIndex: delta))
-        }
-        return try location(suffix: .index) { entry in
+        return try location(held: sparseIndex?.entry(atOrBeforeIndex: delta), by: .index) { entry in
             Int64(IndexFile.integer(entry, at: 4, as: UInt32.self)) <= delta
         }
     }
 
     /// The position from which to search for the first record at or after a time.
     func location(of timestamp: Timestamp) throws(FileError) -> Location {
-        if let sparseIndex {
-            return try location(sparseIndex.entry(beforeAll: timestamp))
-        }
-        return try location(suffix: .time) { entry in
+        try location(held: sparseIndex?.entry(beforeAll: timestamp), by: .time) { entry in
             IndexFile.integer(entry, at: 0, as: Int64.self) < timestamp.rawValue
         }
     }
 
-    private func location(_ hit: SparseIndexView.Hit?) throws(FileError) -> Location {
+    /// The position of an entry that was found in memory, or else of one in the files.
+    private func location(
+        held: IndexEntry?, by key: Key, where isInRun: (ArraySlice<UInt8>) -> Bool
+    ) throws(FileError) -> Location {
+        if let held { return Location(position: UInt64(held.position)) }
+        guard let sparseIndex else { return try location(suffix: key, where: isInRun) }
         let start = Location(position: UInt64(StoreHeader.size))
-        guard let hit else { return start }
-        let entry = hit.entry
-        guard hit.isRestored else { return Location(position: UInt64(entry.position)) }
-        let frame = try frame(at: UInt64(entry.position), offsetDelta: entry.offsetDelta)
-        guard frame?.checksum == entry.frameChecksum else { return start }
-        return Location(position: UInt64(entry.position))
+        guard sparseIndex.omittedCount > 0 else { return start }
+        do throws(FileError) {
+            return try location(suffix: key, where: isInRun)
+        } catch {
+            // Commits and truncations look up entries of the active segment, and must not fail for
+            // want of a file descriptor.
+            guard error.isShortage else { throw error }
+            return start
+        }
     }
 
     private enum Key {
@@ -126,7 +125,10 @@ struct Segment: Sendable {
     ) throws(FileError) -> IndexReader? {
         do throws(FileError) {
             let file = try fileSystem.open(directory + "/" + name, .read)
-            return try IndexReader(file, salt: header.salt, entrySize: entrySize)
+            // Later entries may be stale, or half written by the log's owner.
+            let countMax = sparseIndex?.omittedCount ?? .max
+            return try IndexReader(
+                file, salt: header.salt, entrySize: entrySize, countMax: countMax)
         } catch {
             // An unreadable index is rebuilt, but a shortage of memory or file descriptors is an
             // error.
