@@ -34,7 +34,7 @@ public struct RaftSettings: Sendable, Equatable {
     ///
     /// The shell can limit such reads, so that copies do not take the place of new entries.
     public var (voterLagMax, learnerLagMax) = (16 << 20, 1 << 20)
-    /// The number of entry sizes to keep in memory beyond the required ones.
+    /// The most entry sizes to keep in memory for members that lag, beyond the required ones.
     public var tailEntriesMax = 4096
     /// The maximum number of reads that wait for confirmation.
     public var readsMax = 10_000

@@ -59,6 +59,15 @@ extension Raft {
         // A leader keeps the sizes of all uncommitted entries, to limit their total.
         entries.trimTail(
             to: settings.tailEntriesMax, keepingFrom: leads ? commit.next : lastIndex.next)
+        // Sizes serve only to send entries that a member lacks. A silent member gets its entries from
+        // the log when it returns.
+        var replicated = commit
+        if leads {
+            for progress in leadership.progress where progress.isActive || progress.wasActive {
+                replicated = min(replicated, progress.match)
+            }
+        }
+        entries.trimTail(to: EntryTable.tailCountMin, keepingFrom: replicated.next)
     }
 
     /// Processes entries that a caller has appended to the leader's log.

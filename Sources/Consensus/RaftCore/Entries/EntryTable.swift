@@ -11,6 +11,9 @@ internal import Positions
 /// ─ removed ──────┤├──── terms only ───────────┤├── sizes too ──┤
 /// ```
 struct EntryTable: Sendable {
+    /// The number of sizes to keep although no member needs them.
+    static let tailCountMin = 32
+
     /// The last entry removed from the front of the log.
     private(set) var startIndex: LogIndex
     private(set) var startTerm: Term
@@ -22,6 +25,8 @@ struct EntryTable: Sendable {
     private var ends: Deque<UInt64> = []
     /// The cumulative size before the tail's first entry.
     private var bytesBeforeTail: UInt64 = 0
+    /// The highest number of entries in the tail since its memory was last released.
+    private(set) var tailCountPeak = 0
 
     init(_ start: RaftStart) {
         startIndex = start.startIndex
@@ -99,6 +104,7 @@ struct EntryTable: Sendable {
             return
         }
         tail.append(entry)
+        tailCountPeak = max(tailCountPeak, tail.count)
         // Count some overhead, so that empty entries have a cost.
         ends.append(before + UInt64(max(0, entry.size)) + 32)
     }
@@ -125,6 +131,11 @@ struct EntryTable: Sendable {
             tail.removeFirst()
             bytesBeforeTail = ends.removeFirst()
         }
+        // A deque keeps its capacity, so each burst would leave memory behind.
+        guard tailCountPeak >= 4 * max(tail.count, Self.tailCountMin) else { return }
+        tail = Deque(tail[...])
+        ends = Deque(ends[...])
+        tailCountPeak = tail.count
     }
 
     /// Removes entries up to `index`, which retention has removed from the log.

@@ -18,6 +18,7 @@ extension Raft {
             && leadership.earlyReads.isEmpty && !configuration.isJoint && damaged.isEmpty
             && leadership.progress.allSatisfy { $0.match == lastIndex && $0.isActive }
         guard isSettled else { return false }
+        trimTail()
         sendHeartbeats(quietIndex: lastIndex, into: &effects)
         stopClock(into: &effects)
         return true
