@@ -12,7 +12,8 @@ internal import Records
 ///
 /// A span covers the offsets from the end of the one before it. Records that arrive within 100 ms share
 /// a span, and old spans are joined, up to 4 % of their age: the middle of a span is then within 50 ms
-/// or 2 % of the age of each of its records. So 768 spans, 18 KiB, cover months.
+/// or 2 % of the age of each of its records. So their number grows with the logarithm of the time, and
+/// 768 spans, 18 KiB, cover months.
 struct ArrivalTimes: Sendable, Equatable {
     struct Span: Sendable, Equatable {
         /// The offset after the last record.
@@ -30,6 +31,8 @@ struct ArrivalTimes: Sendable, Equatable {
     }
 
     static let spansMax = 768
+    /// The number of new spans after which old ones are joined.
+    private static let thinningStep = 32
     /// The length of a span that is always short enough, in milliseconds.
     private static let shortMax: Int64 = 100
     /// The parts of its age that a span may last.
@@ -41,6 +44,8 @@ struct ArrivalTimes: Sendable, Equatable {
     static let unknown = Int64.min / 4
 
     private(set) var spans: [Span] = []
+    /// The number of spans at which they are joined next.
+    private var thinningCount = thinningStep
 
     init(_ spans: [Span] = []) { self.spans = spans }
 
@@ -57,7 +62,7 @@ struct ArrivalTimes: Sendable, Equatable {
             spans[spans.count - 1] = Span(end: end, first: last.first, last: max(last.last, now))
             return
         }
-        if spans.count >= Self.spansMax { thin(at: now) }
+        if spans.count >= thinningCount { thin(at: now) }
         spans.append(Span(end: end, first: first, last: now))
     }
 
@@ -76,22 +81,33 @@ struct ArrivalTimes: Sendable, Equatable {
         return number < spans.count ? spans[number] : nil
     }
 
-    /// Joins spans until an eighth of the room is free.
+    /// Joins the spans that stay narrow, and others until an eighth of the room is free.
     private mutating func thin(at now: Int64) {
-        for part in Self.parts where spans.count > Self.spansMax / 8 * 7 {
-            var joined: [Span] = []
-            joined.reserveCapacity(Self.spansMax)
-            for span in spans {
-                if let before = joined.last {
-                    let both = Span(end: span.end, first: before.first, last: span.last)
-                    if both.isNarrow(at: now, part: part) {
-                        joined[joined.count - 1] = both
-                        continue
-                    }
-                }
-                joined.append(span)
-            }
-            spans = joined
+        var joined = spans
+        for part in Self.parts {
+            joined = Self.joining(joined, at: now, part: part)
+            if joined.count <= Self.spansMax / 8 * 7 { break }
         }
+        thinningCount = min(Self.spansMax, joined.count + Self.thinningStep)
+        // An array that grows by itself doubles its memory.
+        spans = []
+        spans.reserveCapacity(thinningCount)
+        spans.append(contentsOf: joined)
+    }
+
+    private static func joining(_ spans: [Span], at now: Int64, part: Int64) -> [Span] {
+        var joined: [Span] = []
+        joined.reserveCapacity(spans.count)
+        for span in spans {
+            if let before = joined.last {
+                let both = Span(end: span.end, first: before.first, last: span.last)
+                if both.isNarrow(at: now, part: part) {
+                    joined[joined.count - 1] = both
+                    continue
+                }
+            }
+            joined.append(span)
+        }
+        return joined
     }
 }

@@ -60,6 +60,12 @@ struct ArrivalTimesTests {
         #expect(history.times.end == Offset(history.all.last?.end ?? 0))
     }
 
+    @Test("take less than 5 KiB for a month of hourly records") func hourly() {
+        var times = ArrivalTimes()
+        for hour in 1...720 as ClosedRange<Int64> { times.note(Offset(hour), at: hour * 3_600_000) }
+        #expect(times.spans.capacity * MemoryLayout<ArrivalTimes.Span>.stride < 5 << 10)
+    }
+
     @Test("have an early limit if the records were elsewhere before") func late() {
         var times = ArrivalTimes()
         times.note(10, at: 5000, isLate: true)
