@@ -130,9 +130,9 @@ def produce(topic, records, acks=-1, version=9, partition=0, timeout=5000, trans
             topics.PartitionProduceData(index=partition, records=records)])])
 
 
-def produce_to(topic, batches):
+def produce_to(topic, batches, version=9):
     """A request of one batch for each of the first partitions."""
-    request = produce(topic, None, timeout=SECONDS * 1000)
+    request = produce(topic, None, version=version, timeout=SECONDS * 1000)
     request.topic_data[0].partition_data = [
         produce(topic, records, partition=number).topic_data[0].partition_data[0]
         for number, records in enumerate(batches)]

@@ -69,6 +69,7 @@ def limited(binary, directory, count, **settings):
     for number, server in enumerate(servers):
         server.cgroup = make_cgroup(number) if SCALE > 1 else None
         server.settings |= {"memory.limit": "auto" if server.cgroup else LIMIT, **settings}
+    limit = settings.get("memory.limit", LIMIT)
     peaks, done = [0] * count, threading.Event()
 
     def watch():
@@ -82,10 +83,10 @@ def limited(binary, directory, count, **settings):
     try:
         (cluster or servers[0]).start()
         watcher.start()
-        assert metric(servers[0], "cordwood_memory_limit_bytes") == [LIMIT]
+        assert metric(servers[0], "cordwood_memory_limit_bytes") == [limit]
         yield servers
         assert all(server.is_running() for server in servers)
-        assert max(peaks) < LIMIT
+        assert max(peaks) < limit
     finally:
         done.set()
         if watcher.ident:
