@@ -50,6 +50,9 @@ package final class MemoryBudget: Sendable {
     /// The present limit, which ``withhold(_:)`` lowers.
     package var size: Int { state.withLock { $0.size } }
 
+    /// The size below which ``withhold(_:)`` does not go.
+    package var sizeMin: Int { limit / 4 }
+
     package var used: Int { state.withLock { $0.used } }
     package var waitingCount: Int { state.withLock { $0.waitingCount } }
 
@@ -79,8 +82,8 @@ package final class MemoryBudget: Sendable {
     ///   - total: The caller's whole amount, which selects the queue.
     ///   - hasWaited: Whether the caller has had its turn, and needs more than it knew then.
     func tryTake(_ bytes: Int, of total: Int, hasWaited: Bool) -> Bool {
-        let size = sizeClass(total)
-        return state.withLock { state in
+        state.withLock { state in
+            let size = sizeClass(total, in: state)
             guard hasWaited && size == Self.small || admits(size, in: state) else { return false }
             add(bytes, as: size, to: &state)
             return true
@@ -93,8 +96,8 @@ package final class MemoryBudget: Sendable {
     package func take(
         _ bytes: Int, resuming earlier: Ticket? = nil, orWait grant: @escaping @Sendable () -> Void
     ) -> Ticket? {
-        let size = sizeClass(bytes)
-        return state.withLock { state in
+        state.withLock { state in
+            let size = sizeClass(bytes, in: state)
             guard !admits(size, in: state) else {
                 add(bytes, as: size, to: &state)
                 return nil
@@ -133,9 +136,14 @@ package final class MemoryBudget: Sendable {
 
     /// Lowers the limit by these bytes, at most to a quarter, in place of an earlier amount.
     ///
-    /// Bytes that are taken stay taken; further callers wait until the use is below the new marks.
+    /// Bytes that are taken stay taken; large amounts wait until the use is below their new mark, and
+    /// smaller ones keep their room.
     package func withhold(_ bytes: Int) {
-        grantWaiters { $0.size = max(limit / 4, limit - bytes) }
+        let size = max(sizeMin, limit - bytes)
+        grantWaiters { state in
+            state.excess = max(0, state.excess + state.size / 2 - size / 2)
+            state.size = size
+        }
     }
 
     /// Changes the state, and grants the requests that fit afterwards.
@@ -157,9 +165,9 @@ package final class MemoryBudget: Sendable {
         for request in granted { request.grant() }
     }
 
-    private func sizeClass(_ bytes: Int) -> Int {
-        if bytes <= min(256 << 10, limit / 64) { return Self.small }
-        return bytes <= min(2 << 20, limit / 16) ? Self.medium : Self.large
+    private func sizeClass(_ bytes: Int, in state: State) -> Int {
+        if bytes <= min(256 << 10, state.size / 64) { return Self.small }
+        return bytes <= min(2 << 20, state.size / 16) ? Self.medium : Self.large
     }
 
     private func isBelowMark(_ size: Int, in state: State) -> Bool {

@@ -35,6 +35,15 @@ struct MemoryBudgetTests {
         #expect(calls.all == [1])
     }
 
+    @Test("keep room for small amounts when they shrink below their use")
+    func shrinkingInUse() {
+        let calls = Calls()
+        #expect(take(8, calls, 0) == nil)
+        budget.withhold(12 * Self.mebibyte)
+        #expect(take(1, calls, 1) != nil)
+        #expect(take(0.0625, calls, 2) == nil)
+    }
+
     @Test("grant in the order of arrival, which a caller that comes back keeps")
     func order() throws {
         let calls = Calls()

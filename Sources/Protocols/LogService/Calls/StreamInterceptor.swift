@@ -68,9 +68,16 @@ struct StreamInterceptor: ServerInterceptor {
         }
     }
 
-    /// Reserves one of the server's streams until the result is released.
-    private func takeSlot() throws(RPCError) -> Reservation {
-        let streams = serviceContext.broker.memory.streams
+    /// Reserves one of the server's streams and its memory until the result is released.
+    private func takeSlot() throws(RPCError) -> (Reservation, ServerMemory.Hold) {
+        let memory = serviceContext.broker.memory
+        guard !memory.refusesClients else {
+            throw Fault(
+                .overloaded, "the server has no memory for another stream within memory.limit",
+                hint: "Close idle consumers and producers, or raise memory.limit."
+            ).rpcError()
+        }
+        let streams = memory.streams
         guard streams.takeIfFree(1) else {
             throw Fault(
                 .overloaded,
@@ -78,7 +85,9 @@ struct StreamInterceptor: ServerInterceptor {
                 hint: "Close idle consumers and producers, or raise memory.limit."
             ).rpcError()
         }
-        return Reservation(in: streams, credit: 1)
+        return (
+            Reservation(in: streams, credit: 1), memory.holdForClient(StandingMemory.streamSize)
+        )
     }
 
     /// The right that a stream needs while it lasts; `nil` if its messages name the resources, and

@@ -85,7 +85,10 @@ struct LogServiceProvider: Cordwood_V1_LogService.ServiceProtocol {
                     request, context, in: scope, to: leader, flow: flow)
             }
             let topics = Set(message.positions.map(\.partition.topic))
+            let memory = broker.memory.holdForClient(
+                message.positions.count * StandingMemory.positionSize)
             return StreamingServerResponse { writer in
+                defer { withExtendedLifetime(memory) {} }
                 let consumption = Consumption(
                     writer: writer, flow: flow, isFollowing: message.follow,
                     isEncoded: message.encoded,

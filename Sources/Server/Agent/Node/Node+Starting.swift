@@ -103,6 +103,7 @@ extension Node {
         let bound = BoundAddress(advertised: settings.listen.grpcAdvertise)
         publishClientPorts(of: settings, to: parts.broker, logger: parts.logger)
         parts.broker.limits.watchConnections { connections.usage }
+        connections.follow(parts.broker.memory)
         let login = passwordLogin(of: parts.broker)
         let services = LogServices.make(
             broker: parts.broker, settings: parts.serviceSettings(at: bound, network.readiness),

@@ -60,6 +60,8 @@ final class ControlThread: @unchecked Sendable {
         // A server without others is judged by nobody.
         if node.isAlone || !settings.layout.hasPeers { parts.replicas.release() }
         parts.access.follow(node.view.state)
+        let schemaBytes = node.view.state.registry.size
+        parts.memory.changeStanding { $0.schemaBytes = schemaBytes }
         endTurn()
     }
 
@@ -114,9 +116,9 @@ final class ControlThread: @unchecked Sendable {
 
     /// Tells the budgets what the partitions take, and warns when that passes `memory.partitions`.
     private func countPartitionMemory() {
-        let before = parts.memory.partitionBytes
+        let before = parts.memory.standing.partitionBytes
         let size = parts.catalog.size
-        parts.memory.partitionBytes = size
+        parts.memory.changeStanding { $0.partitionBytes = size }
         guard let limit = parts.memory.settings.partitionBytes, before <= limit, size > limit
         else { return }
         parts.logger.warning(
@@ -134,6 +136,7 @@ final class ControlThread: @unchecked Sendable {
             guard case .state(let state) = change else { return }
             clock.setHasOthers(state.servers.count > 1)
             parts.access.follow(state)
+            parts.memory.changeStanding { $0.schemaBytes = state.registry.size }
             if !state.mirrors.isEmpty { parts.mirrors?.wake() }
         case .topicsDeleted(let topics):
             parts.catalog.remove(topics)

@@ -79,7 +79,7 @@ package final class ServerLimits: Sendable {
             [Budget(setting: "remote.cache", size: $0.access.cacheBytes, used: $0.usedBytes)]
         }
         let partitions = sizes.partitionBytes.map {
-            [Budget(setting: "memory.partitions", size: $0, used: memory.partitionBytes)]
+            [Budget(setting: "memory.partitions", size: $0, used: memory.standing.partitionBytes)]
         }
         let optional = (cache ?? []) + (partitions ?? [])
         return buffers + optional + [
@@ -139,7 +139,7 @@ package final class ServerLimits: Sendable {
     private var partitions: LimitUsage? {
         memory.settings.partitionBytes.map {
             LimitUsage(
-                "memory.partitions", used: memory.partitionBytes, of: $0,
+                "memory.partitions", used: memory.standing.partitionBytes, of: $0,
                 remedy:
                     "Raise memory.limit, delete unused topics, or move replicas to other servers.")
         }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Budgets
+internal import ClusterCore
+internal import Meters
 internal import Synchronization
 
 /// The budgets that all connections of a server share; any thread may call.
@@ -20,15 +22,38 @@ package final class ServerMemory: Sendable {
     package let fetchSessions: MemoryBudget
     /// The streaming gRPC calls, counted one by one.
     package let streams: MemoryBudget
+    private let residentBytes: @Sendable () -> Int
     private let variable = Mutex(Variable())
 
     private struct Variable {
         var kafkaRequests: MemoryBudget?
-        var partitionBytes = 0
+        var standing = StandingMemory()
     }
 
-    package init(_ settings: MemorySettings = MemorySettings()) {
+    /// Standing memory of a client, which counts as long as this object lives.
+    package final class Hold: Sendable {
+        private let bytes: Int
+        private let memory: ServerMemory
+
+        fileprivate init(_ bytes: Int, in memory: ServerMemory) {
+            self.bytes = bytes
+            self.memory = memory
+            memory.changeStanding { $0.clientBytes += bytes }
+        }
+
+        deinit {
+            let bytes = bytes
+            memory.changeStanding { $0.clientBytes -= bytes }
+        }
+    }
+
+    package convenience init(_ settings: MemorySettings = MemorySettings()) {
+        self.init(settings, residentBytes: { ProcessStats.anonymousBytes })
+    }
+
+    init(_ settings: MemorySettings, residentBytes: @escaping @Sendable () -> Int) {
         self.settings = settings
+        self.residentBytes = residentBytes
         responses = MemoryBudget(limit: settings.responseBytes)
         forwarded = MemoryBudget(limit: settings.forwardingBytes)
         listings = MemoryBudget(limit: settings.responseBytes / 4)
@@ -53,14 +78,31 @@ package final class ServerMemory: Sendable {
         set { resizeBuffers { $0.kafkaRequests = newValue } }
     }
 
-    /// The bytes that topics, partitions and replicas take.
+    /// The memory that partitions, schemas and clients take outside of the budgets.
+    package var standing: StandingMemory { variable.withLock { $0.standing } }
+
+    /// Whether new connections and streams find no memory.
     ///
-    /// Beyond a sixteenth of the limit, the budgets of requests and responses give them up in
-    /// proportion to their sizes.
-    package var partitionBytes: Int {
-        get { variable.withLock { $0.partitionBytes } }
-        set { resizeBuffers { $0.partitionBytes = newValue } }
+    /// The estimate is that of busy clients, so the resident memory has to confirm it. Resident memory
+    /// alone would not do: the allocator keeps pages after a peak.
+    package var refusesClients: Bool {
+        guard settings.limit > 0 else { return false }
+        let latest = variable.withLock { $0 }
+        let spareBytes = buffers(with: latest).reduce(0) { $0 + $1.limit - $1.sizeMin }
+        guard latest.standing.isExhausted(in: settings.limit, yielding: spareBytes) else {
+            return false
+        }
+        return LimitUsage(resident: residentBytes(), of: settings.limit) != nil
     }
+
+    /// Changes the standing memory; the budgets of requests and responses give up its excess in
+    /// proportion to their sizes.
+    package func changeStanding(_ change: (inout StandingMemory) -> Void) {
+        resizeBuffers { change(&$0.standing) }
+    }
+
+    /// Counts bytes of a client as standing memory, until the result is released.
+    package func holdForClient(_ bytes: Int) -> Hold { Hold(bytes, in: self) }
 
     private func resizeBuffers(after change: (inout Variable) -> Void) {
         var applied = variable.withLock { variable in
@@ -73,17 +115,22 @@ package final class ServerMemory: Sendable {
             withhold(for: applied)
             let latest = variable.withLock { $0 }
             guard
-                latest.partitionBytes != applied.partitionBytes
+                latest.standing != applied.standing
                     || latest.kafkaRequests !== applied.kafkaRequests
             else { return }
             applied = latest
         }
     }
 
+    private func buffers(with variable: Variable) -> [MemoryBudget] {
+        [responses, forwarded, grpcRequests, variable.kafkaRequests].compactMap { $0 }
+    }
+
     private func withhold(for variable: Variable) {
-        let buffers = [responses, forwarded, grpcRequests, variable.kafkaRequests].compactMap { $0 }
-        let excess = max(0, variable.partitionBytes - settings.limit / 16)
-        let fraction = min(1, Double(excess) / Double(buffers.reduce(1) { $0 + $1.limit }))
+        let buffers = self.buffers(with: variable)
+        let excess = variable.standing.excess(in: settings.limit)
+        let total = buffers.reduce(0) { $0 + $1.limit }
+        let fraction = min(1, Double(excess) / Double(max(1, total)))
         for budget in buffers { budget.withhold(Int(fraction * Double(budget.limit))) }
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import BrokerRuntime
 import CordwoodClient
 import NIOCore
 import Sockets
@@ -166,6 +167,29 @@ struct ConnectionTests {
 struct ConnectionLimitsTests {
     private func peer(_ address: String) throws -> ConnectionLimits.Peer {
         ConnectionLimits.Peer(try SocketAddress(ipAddress: address, port: 1))
+    }
+
+    @Test("count in the server's memory, and leave room for commands when it is used up")
+    func standingMemory() throws {
+        // The test's own process is far above this limit.
+        var settings = MemorySettings()
+        settings.limit = 1 << 20
+        settings.responseBytes = 4096
+        settings.forwardingBytes = 4096
+        settings.grpcRequestBytes = 4096
+        let memory = ServerMemory(settings)
+        let limits = ConnectionLimits(perAddressMax: 100, totalMax: 100)
+        let client = try peer("192.0.2.1")
+        #expect(limits.open(client) == nil)
+        limits.follow(memory)
+        #expect(limits.open(client) == nil)
+        #expect(limits.open(client) == .memory)
+        #expect(!limits.hasRoom(for: client))
+        #expect(limits.open(client, isGRPC: true) == nil)
+        limits.close(client, isGRPC: true)
+        limits.close(client)
+        #expect(memory.standing.clientBytes == StandingMemory.connectionSize)
+        #expect(limits.hasRoom(for: client))
     }
 
     @Test("an IPv4 address is one peer, an IPv6 /64 is one peer")
