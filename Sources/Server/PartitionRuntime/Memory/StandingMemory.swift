@@ -5,9 +5,9 @@ package struct StandingMemory: Sendable, Equatable {
     /// The size of a connection with the read buffers of a busy one, in bytes.
     package static let connectionSize = 64 << 10
     /// The size of a streaming gRPC call, in bytes.
-    package static let streamSize = 64 << 10
+    package static let streamSize = 72 << 10
     /// The size of a consumer's stream for each partition that it reads, in bytes.
-    package static let positionSize = 1 << 10
+    package static let positionSize = 4 << 10
 
     /// The bytes of topics, partitions and replicas.
     package var partitionBytes = 0
