@@ -8,7 +8,7 @@ internal import ClusterCore
 /// A bucket that loses the identity has probably lost records too. The status reports a problem
 /// until each log is checked.
 struct UncheckedLogs {
-    /// What a server has seen of the identity; a change is a sign of loss.
+    /// A server's observations of the identity; a change is a sign of loss.
     struct Sign: Equatable {
         /// The random number that identifies the cluster's bucket; `nil` without a bucket.
         var token: UInt64?
