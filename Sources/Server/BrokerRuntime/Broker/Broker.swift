@@ -152,6 +152,10 @@ public final class Broker: Sendable {
         hooks.judgeSchema = SchemaValidator(control, view, hasPeers: layout.hasPeers).judge
         // The next turn of the control plane tells the other servers.
         hooks.onClockStep = { control.queue.push(.request { _ in }) }
+        let memory = ServerMemory(settings.memory)
+        hooks.onSegmentCountChange = { count in
+            memory.changeStanding { $0.segmentBytes += count * StandingMemory.segmentSize }
+        }
         let replicas = try ReplicaManager(
             directory: store.directory, identity: identity,
             hasPeers: layout.hasPeers, settings: settings.storage, clock: clock, meters: meters,
@@ -166,7 +170,7 @@ public final class Broker: Sendable {
                 catalog: Catalog(view: view, hasPeers: layout.hasPeers),
                 access: AccessDirectory(settings, usage: ClientUsage(clock: clock), logger: logger),
                 groups: groups, peers: peers, mirrors: mirrors,
-                memory: ServerMemory(settings.memory), hangState: hangState, logger: logger
+                memory: memory, hangState: hangState, logger: logger
             )
             let broker = try Broker(
                 parts, settings, controlSettings, gossip: gossip, members: members)

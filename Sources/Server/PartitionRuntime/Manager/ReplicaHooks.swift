@@ -26,6 +26,8 @@ package struct ReplicaHooks: Sendable {
     package var judgeSchema:
         @Sendable (SchemaTag, SchemaTag.Side, String, SchemaValidation.Strategy) ->
             SchemaRule.Verdict = { _, _, _, _ in .foreign }
+    /// Takes the number of closed segments that a shard has gained, or for a negative number, lost.
+    package var onSegmentCountChange: @Sendable (Int) -> Void = { _ in }
     /// Whether the data directory is still in place; may block.
     package var isInPlace: @Sendable () -> Bool = { true }
     /// Called when the machine's wall clock has been set.

@@ -8,16 +8,19 @@ package struct StandingMemory: Sendable, Equatable {
     package static let streamSize = 72 << 10
     /// The size of a consumer's stream for each partition that it reads, in bytes.
     package static let positionSize = 4 << 10
+    /// The size of a closed segment, in bytes.
+    package static let segmentSize = 1200
 
     /// The bytes of topics, partitions and replicas.
     package var partitionBytes = 0
+    package var segmentBytes = 0
     package var schemaBytes = 0
     /// The bytes of connections, streams and their positions.
     package var clientBytes = 0
 
     /// The bytes beyond a sixteenth of `memory.limit`, which the budgets have to give up.
     func excess(in limit: Int) -> Int {
-        max(0, partitionBytes + schemaBytes + clientBytes - limit / 16)
+        max(0, partitionBytes + segmentBytes + schemaBytes + clientBytes - limit / 16)
     }
 
     /// Whether nothing is left for further clients once the budgets have given up these bytes.

@@ -73,6 +73,8 @@ struct LogThread {
     /// Milliseconds that a client's clock may be ahead without a warning.
     private static let clockTolerance: Int64 = 60_000
     private var nextDiskCheck: Int64 = 0
+    /// The number of closed segments that the hooks were last told of.
+    private var closedSegmentCount = 0
     /// When the running sync round began.
     private var syncBegan: Moment?
 
@@ -221,6 +223,13 @@ struct LogThread {
         }
     }
 
+    private mutating func countSegments(of logs: [PartitionReplica]) {
+        let count = logs.reduce(0) { $0 + $1.log.segmentCount - 1 }
+        guard count != closedSegmentCount else { return }
+        shard.hooks.onSegmentCountChange(count - closedSegmentCount)
+        closedSegmentCount = count
+    }
+
     /// Once a second, looks after the disk and the files on it, and the members of groups.
     private mutating func checkDisk() {
         let now = node.now.milliseconds
@@ -242,6 +251,7 @@ struct LogThread {
         let changes = chores?.look(at: node, isQuiet: active.isEmpty, jobs: &jobs) ?? []
         report(changes + host.takeReports())
         let logs = loop.replicas
+        countSegments(of: logs)
         if jobs.hasRoom(for: .presence), !presence.isDirectoryLost, !disk.isRetired {
             jobs.add(presence.plan(over: logs, active: active))
         }
