@@ -13,10 +13,14 @@ final class AcceptedHandler: ChannelInboundHandler {
     typealias InboundIn = Frame
     typealias OutboundOut = ByteBuffer
 
+    /// The pings of a new connection during which this server may still be connecting back.
+    private static let pingsBeforeComplaint = 2
+
     private let network: NetworkContext
     private let address: String
-    /// Called with the number of a server that has connected.
-    private let onArrival: @Sendable (UInt32) -> Void
+    /// Returns this server's own connections to a server; `nil` if that server is not wanted.
+    private let link: @Sendable (UInt32) -> PeerLink?
+    private var pingCount = 0
     private var peer: PeerIdentity?
     private let window = ReceiveWindow()
     /// The number and the size of the calls that are being answered.
@@ -25,11 +29,11 @@ final class AcceptedHandler: ChannelInboundHandler {
     private var context: ChannelHandlerContext?
 
     init(
-        address: String, network: NetworkContext, onArrival: @escaping @Sendable (UInt32) -> Void
+        address: String, network: NetworkContext, link: @escaping @Sendable (UInt32) -> PeerLink?
     ) {
         self.address = address
         self.network = network
-        self.onArrival = onArrival
+        self.link = link
     }
 
     func handlerAdded(context: ChannelHandlerContext) { self.context = context }
@@ -42,7 +46,8 @@ final class AcceptedHandler: ChannelInboundHandler {
         }
         peer = opened.peer
         network.channels.prove(context.channel)
-        onArrival(opened.peer.server)
+        // A server that was away connects as soon as it is back, and is connected to at once.
+        link(opened.peer.server)?.hurry()
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -56,7 +61,7 @@ final class AcceptedHandler: ChannelInboundHandler {
 
     private func take(_ frame: Frame, from peer: PeerIdentity) throws(FrameFlaw) {
         switch frame.kind {
-        case .ping: send(.frame(.pong))
+        case .ping: answerPing(ofSize: frame.payload.count, from: peer)
         case .call: answer(try Call(decoding: frame.payload), from: peer)
         // A server without a number has no replicas, and no state to tell.
         case .messages where peer.server != 0:
@@ -66,6 +71,15 @@ final class AcceptedHandler: ChannelInboundHandler {
             network.delegate.told(from: peer.server, kind: note.kind, payload: note.payload)
         default: throw .unexpected(frame.kind)
         }
+    }
+
+    private func answerPing(ofSize size: Int, from peer: PeerIdentity) {
+        // Probes come on top of the ping of each second.
+        if size == 0 { pingCount += 1 }
+        let cannotConnect =
+            pingCount > Self.pingsBeforeComplaint
+            && link(peer.server)?.status.noteInboundPing() == true
+        send(.frame(.pong, Pong(cannotConnect: cannotConnect, paddingSize: size).encoded))
     }
 
     private func message(

@@ -19,6 +19,9 @@ extension ByteBuffer {
         setInteger(sum, at: start + 4)
     }
 
+    /// A ping that arrives only if the link passes packets of full size.
+    static var probe: ByteBuffer { .frame(.ping, Array(repeating: 0, count: Pong.probeSize)) }
+
     /// Returns a buffer with one frame.
     static func frame(_ kind: Frame.Kind, _ head: [UInt8] = [], _ payload: [UInt8] = [])
         -> ByteBuffer

@@ -195,17 +195,17 @@ final class FrameHandler: ChannelInboundHandler {
             // The refused server has not read the reason.
             context?.close(promise: nil)
         } else {
-            fail("no handshake within \(network.settings.handshakeMax)")
+            fail("no handshake within \(network.settings.handshakeMax)", isTimeout: true)
         }
     }
 
     /// Closes the connection because of invalid bytes or a silent peer.
-    private func fail(_ reason: String, level: Logger.Level = .warning) {
+    private func fail(_ reason: String, level: Logger.Level = .warning, isTimeout: Bool = false) {
         guard let context, !isClosing else { return }
         isClosing = true
         network.refusals.note(
             "closed a peer connection", server: name, reason: reason, level: level)
-        context.fireErrorCaught(ConnectionFlaw(reason))
+        context.fireErrorCaught(ConnectionFlaw(reason, isTimeout: isTimeout))
         context.close(promise: nil)
     }
 }

@@ -6,6 +6,9 @@ internal import Synchronization
 
 /// Tells the delegate whether a wanted server can be reached, which needs both connections.
 ///
+/// A server that cannot connect back counts as lost too: its messages and notes do not arrive, so both
+/// ends must treat the link as cut.
+///
 /// One event loop makes all changes, so the delegate hears of them in order.
 final class LinkStatus: Sendable {
     private struct State {
@@ -13,7 +16,15 @@ final class LinkStatus: Sendable {
         var isClosed = false
         var isEncrypted = false
 
-        var isConnected: Bool { open.count == Lane.allCases.count }
+        /// Whether the other server has said that it cannot connect to this one.
+        var isOutboundOnly = false
+        /// The last ping of the other server since this one has lost its connections to it.
+        var lastInboundPing: NIODeadline?
+        /// The reasons why the last attempts to connect have timed out.
+        var stalls: [Lane: LinkFault] = [:]
+
+        var hasConnections: Bool { open.count == Lane.allCases.count }
+        var isConnected: Bool { hasConnections && !isOutboundOnly }
     }
 
     private let server: UInt32
@@ -35,16 +46,57 @@ final class LinkStatus: Sendable {
     /// Notes whether the connection that opens next uses TLS.
     func noteEncryption(_ isOn: Bool) { state.withLock { $0.isEncrypted = isOn } }
 
-    /// Notes that a connection has opened or closed.
-    func note(_ lane: Lane, isOpen: Bool, because reason: String = "") {
-        loop.execute { self.change(lane, isOpen: isOpen, because: reason) }
+    /// Why the server is not connected although it shows signs of life, if that is so.
+    var fault: LinkFault? {
+        let earliest = loop.now - TimeAmount(network.settings.silenceMax / 2)
+        return state.withLock { state in
+            if state.hasConnections { return state.isOutboundOnly ? .outboundOnly : nil }
+            if let stall = state.stalls[.bulk] ?? state.stalls[.small] { return stall }
+            return state.lastInboundPing.map { $0 > earliest } == true ? .inboundOnly : nil
+        }
     }
 
-    private func change(_ lane: Lane, isOpen: Bool, because reason: String) {
+    /// Notes why an attempt to connect has timed out; `nil` if it has ended otherwise.
+    func noteStall(_ fault: LinkFault?, of lane: Lane) {
+        state.withLock { $0.stalls[lane] = fault }
+    }
+
+    /// Notes a ping of the other server, and returns whether this server cannot connect to it.
+    func noteInboundPing() -> Bool {
+        let now = loop.now
+        return state.withLock { state in
+            if !state.hasConnections { state.lastInboundPing = now }
+            return !state.hasConnections
+        }
+    }
+
+    /// Notes whether the other server says that it cannot connect to this one.
+    func noteOtherDirection(isBlocked: Bool) {
+        loop.execute {
+            self.change(because: "it cannot connect to this server") {
+                $0.isOutboundOnly = isBlocked
+            }
+        }
+    }
+
+    /// Notes that a connection has opened or closed.
+    func note(_ lane: Lane, isOpen: Bool, because reason: String = "") {
+        if isOpen { noteStall(nil, of: lane) }
+        loop.execute {
+            self.change(because: reason) { state in
+                if isOpen { state.open.insert(lane) } else { state.open.remove(lane) }
+                if state.hasConnections { state.lastInboundPing = nil }
+                // The next connection may lead to a restarted server.
+                if lane == .small { state.isOutboundOnly = false }
+            }
+        }
+    }
+
+    private func change(because reason: String, _ body: (inout State) -> Void) {
         let (before, after) = state.withLock { state in
             guard !state.isClosed else { return (false, false) }
             let before = state.isConnected
-            if isOpen { state.open.insert(lane) } else { state.open.remove(lane) }
+            body(&state)
             return (before, state.isConnected)
         }
         if after, !before {

@@ -17,6 +17,9 @@ enum Lane: CaseIterable {
 
 /// A connection to a wanted server, which is opened again whenever it closes.
 ///
+/// After a timeout, a new connection counts as open only once a probe has crossed it. A link that loses
+/// large packets therefore stays closed, like a cut one, although handshakes and heartbeats would pass.
+///
 /// Any thread adds to the queue. The event loop owns everything else.
 final class OutgoingLane: Sendable {
     private let address: PeerAddress
@@ -37,6 +40,8 @@ final class OutgoingLane: Sendable {
         var isClosed = false
         /// Whether the present or next attempt does without TLS, since one with TLS has failed.
         var isPlain = false
+        /// Whether a connection has timed out, and none has opened since.
+        var needsProbe = false
     }
 
     /// Creates a connection that ``begin()`` opens.
@@ -138,7 +143,7 @@ final class OutgoingLane: Sendable {
 
     private func begin(on channel: any Channel) {
         guard !state.value.isClosed else { return channel.close(promise: nil) }
-        let handler = OutgoingHandler(lane: self)
+        let handler = OutgoingHandler(lane: self, beginsWithProbe: state.value.needsProbe)
         state.value.handler = handler
         state.value.channel = channel
         do {
@@ -151,11 +156,17 @@ final class OutgoingLane: Sendable {
     }
 
     func opened() {
+        state.value.needsProbe = false
         state.value.pause = network.settings.retryPauseMin
         queue.withLock { $0.open() }
         if lane == .small { status.noteEncryption(network.tls != nil && !state.value.isPlain) }
         status.note(lane, isOpen: true)
     }
+
+    /// Whether this connection sends regular probes, and learns about the other direction.
+    var watchesLink: Bool { lane == .small }
+
+    func noteOtherDirection(isBlocked: Bool) { status.noteOtherDirection(isBlocked: isBlocked) }
 
     func next() -> SendQueue.Item? { queue.withLock { $0.next() } }
 
@@ -165,10 +176,13 @@ final class OutgoingLane: Sendable {
     }
 
     /// Connects again after a pause.
-    func closed(because reason: String) {
+    ///
+    /// - Parameter phase: The phase in which the connection has timed out, if it has.
+    func closed(because reason: String, timedOutIn phase: OutgoingHandler.Phase? = nil) {
         state.value.handler = nil
         state.value.channel = nil
         guard !state.value.isClosed else { return }
+        noteTimeout(in: phase)
         let wasOpen = closeQueue()
         if wasOpen { status.note(lane, isOpen: false, because: reason) }
         // A server that has no TLS yet is tried without it in turn.
@@ -179,6 +193,19 @@ final class OutgoingLane: Sendable {
         state.value.pause = max(settings.retryPauseMin, min(pause * 2, settings.retryPauseMax))
         state.value.retry = loop.assumeIsolated().scheduleTask(in: TimeAmount(pause)) {
             self.connect()
+        }
+    }
+
+    private func noteTimeout(in phase: OutgoingHandler.Phase?) {
+        if phase != nil { state.value.needsProbe = true }
+        switch phase {
+        case .probing:
+            network.refusals.note(
+                "the link to a running server loses large packets; check the MTU", server: peerText,
+                reason: "the handshake has succeeded, and \(Pong.probeSize) bytes have not arrived")
+            status.noteStall(.losesLargePackets, of: lane)
+        case .handshake where network.tls != nil: status.noteStall(.stallsTLSHandshakes, of: lane)
+        default: status.noteStall(nil, of: lane)
         }
     }
 

@@ -7,7 +7,7 @@ struct PeerLink: Sendable {
     let address: PeerAddress
     let small: OutgoingLane
     let bulk: OutgoingLane
-    private let status: LinkStatus
+    let status: LinkStatus
 
     /// Creates connections that ``begin()`` opens.
     ///
@@ -27,7 +27,7 @@ struct PeerLink: Sendable {
             on: bulkLoop)
     }
 
-    /// Whether both connections are open.
+    /// Whether both connections are open, and the other server can connect back.
     var isConnected: Bool { status.isConnected }
 
     /// Whether the connection for small messages uses TLS, or did when it was last open.

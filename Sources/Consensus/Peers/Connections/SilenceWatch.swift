@@ -84,7 +84,7 @@ final class SilenceWatch: ChannelDuplexHandler {
         taken = written - waiting
         wasBlocked = waiting > 0
         if context.eventLoop.now - lastSign > limit {
-            context.fireErrorCaught(ConnectionFlaw("keepalive timed out"))
+            context.fireErrorCaught(ConnectionFlaw("keepalive timed out", isTimeout: true))
             context.close(promise: nil)
         } else if asks, !wasBlocked {
             let ping = ByteBuffer.frame(.ping)
@@ -97,6 +97,11 @@ final class SilenceWatch: ChannelDuplexHandler {
 /// Why a connection was closed.
 struct ConnectionFlaw: Error, CustomStringConvertible {
     var description: String
+    /// Whether the other server was silent for too long.
+    var isTimeout: Bool
 
-    init(_ description: String) { self.description = description }
+    init(_ description: String, isTimeout: Bool = false) {
+        self.description = description
+        self.isTimeout = isTimeout
+    }
 }

@@ -105,10 +105,7 @@ public final class PeerNetwork: Sendable {
 
     private var bootstrap: ServerBootstrap {
         let context = context
-        // A server that was away connects as soon as it is back, and is connected to at once.
-        let onArrival: @Sendable (UInt32) -> Void = { [weak self] server in
-            self?.link(to: server)?.hurry()
-        }
+        let link: @Sendable (UInt32) -> PeerLink? = { [weak self] in self?.link(to: $0) }
         return ServerBootstrap(group: loops)
             .serverChannelOption(.backlog, value: 256)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -124,8 +121,7 @@ public final class PeerNetwork: Sendable {
                         FrameHandler(
                             context.listening(), isDialler: false, address: address,
                             certificate: certificate, network: context),
-                        AcceptedHandler(
-                            address: address, network: context, onArrival: onArrival),
+                        AcceptedHandler(address: address, network: context, link: link),
                     ])
                 }
             }
@@ -216,6 +212,9 @@ public final class PeerNetwork: Sendable {
     public func isEncrypted(_ server: UInt32) -> Bool {
         link(to: server)?.isEncrypted ?? false
     }
+
+    /// Why a wanted server is not connected although it shows signs of life, if that is so.
+    package func fault(ofLinkTo server: UInt32) -> LinkFault? { link(to: server)?.status.fault }
 
     /// The waiting and dropped messages of a wanted server; `nil` for any other.
     public func load(of server: UInt32) -> PeerLoad? {

@@ -35,9 +35,9 @@ struct Frame: Sendable {
         case call = 7
         /// The answer to a request: ``Answer``.
         case answer = 8
-        /// A request for a ``pong``; empty.
+        /// A request for a ``pong``; empty, or padded as a probe.
         case ping = 9
-        /// A sign of life; empty.
+        /// A sign of life: ``Pong``, or empty.
         case pong = 10
         /// A refusal for ever: the other server must stop; UTF-8.
         case dismissal = 11

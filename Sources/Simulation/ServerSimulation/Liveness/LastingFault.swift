@@ -12,7 +12,8 @@ enum LastingFault {
     case hungShard(Machine)
     case fullDisk(Machine)
     case cutLink(Machine, Machine)
-    /// The machine's links lose the messages between replicas that exceed ``smallMTU``.
+    /// The machine's links lose the messages between replicas that exceed ``smallMTU``, until the
+    /// servers notice it and close them.
     case smallMTU(Machine)
 
     /// In bytes.
@@ -20,6 +21,11 @@ enum LastingFault {
     /// The most milliseconds until an idle server notices a hang: the pause of its disk probe, the
     /// limit for a file operation, and the interval of the watch.
     private static let hangNoticeTime: Int64 = 2000 + 5000 + 500
+    /// Milliseconds for which a link that loses large packets passes small ones.
+    ///
+    /// The network adds up to 3 s until the servers notice a cut. That makes the 8 s of real
+    /// connections: the pause between two probes, and the limit for silence.
+    private static let lossNoticeTime: Int64 = 5000
     /// Milliseconds that outlast every run.
     private static let forever: Int64 = 1 << 40
 
@@ -48,7 +54,13 @@ enum LastingFault {
             Self.standAside(machine, in: world)
         case .fullDisk(let machine): machine.setFreeSpace(0)
         case .cutLink(let one, let other): world.network.cut(one, other)
-        case .smallMTU(let machine): machine.hasSmallMTU = true
+        case .smallMTU(let machine):
+            machine.hasSmallMTU = true
+            world.timeline.after(Self.lossNoticeTime) { [unowned world] in
+                for other in world.machines where other !== machine {
+                    world.network.cut(machine, other)
+                }
+            }
         }
     }
 
