@@ -27,6 +27,8 @@ def test_commands_go_to_the_next_address(cluster):  # noqa: F811
         run("produce", "orders", text="one\ntwo\n")
         assert sorted(run("consume", "orders").split()) == ["one", "two"]
         assert run("group", "consume", "billing", "orders", "-n", "1").strip() in ("one", "two")
+        assert frozen.settings["node.id"] in run("members", "list")
+        run("members", "event", "deploy")
     finally:
         frozen.process.send_signal(signal.SIGCONT)
     assert "later" in others[0].command("topic", "list")

@@ -166,7 +166,7 @@ package struct ClientOptions: ParsableArguments {
         return (configuration, login, store)
     }
 
-    /// The address of the first server, which answers calls about a server.
+    /// The address of the first server.
     func address(in session: Session) throws(Fault) -> String {
         try sources(in: session).configuration.server
     }

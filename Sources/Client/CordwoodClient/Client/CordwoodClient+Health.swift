@@ -13,9 +13,11 @@ public enum ServerHealth: Sendable, Hashable {
 extension CordwoodClient {
     /// Queries the server's health over the standard `grpc.health.v1` protocol.
     ///
+    /// Of several configured servers, the first one that responds is asked.
+    ///
     /// - Throws: ``CordwoodError/Code/unreachable`` if no server answers.
     public func health() async throws(CordwoodError) -> ServerHealth {
-        let answer = try await connection.call(Grpc_Health_V1_HealthCheckRequest())
+        let answer = try await servers.firstResponding().call(Grpc_Health_V1_HealthCheckRequest())
         return answer.status == .serving ? .serving : .notServing
     }
 }

@@ -11,10 +11,10 @@ internal import Synchronization
 /// service group calls. All its calls throw ``CordwoodError`` and nothing else.
 ///
 /// In a cluster the client finds the servers that lead the partitions, and goes on with others when
-/// one is lost. Calls about the members of the cluster go to the first configured server.
+/// one is lost. Calls about the members of the cluster go to the first configured server that responds.
 public final class CordwoodClient: Sendable, Service {
     let servers: ServerPool
-    /// The first configured server, for calls about a server.
+    /// The first configured server, for calls that no other server may take.
     let connection: ServerConnection
     let configuration: Configuration
     let logger: Logger

@@ -101,6 +101,21 @@ final class ServerPool: Sendable {
     /// The first configured server.
     var first: ServerConnection { state.withLock { $0.servers[0] } }
 
+    /// The first configured server that responds now, or else the first one.
+    ///
+    /// For calls whose answer is a server's own view, which a learned server must not take.
+    func firstResponding() async -> ServerConnection {
+        let configured = state.withLock { Array($0.servers.prefix(configuration.servers.count)) }
+        guard configured.count > 1 else { return first }
+        return await BootstrapRace.winner(of: configured) ?? first
+    }
+
+    /// Disconnects a server if it freezes and another one is configured; runs until cancellation.
+    func watchForFreeze(of server: ServerConnection) async {
+        guard configuration.servers.count > 1 else { return }
+        await freezeWatch.run(for: server) { self.other(than: server) }
+    }
+
     /// A server that is known to answer, if there is one.
     var answering: ServerConnection { state.withLock { $0.answering } }
 

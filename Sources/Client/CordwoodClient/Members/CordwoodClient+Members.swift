@@ -14,7 +14,7 @@ extension CordwoodClient {
     ) async throws(CordwoodError) -> ClusterMembers {
         var request = Cordwood_V1_ListMembersRequest()
         request.statuses = statuses.map(\.rawValue)
-        let answer = try await connection.read(request)
+        let answer = try await servers.firstResponding().read(request)
         return ClusterMembers(
             members: answer.members.map(ClusterMember.init),
             gossip: ClusterMembers.Gossip(answer.gossip))
@@ -34,9 +34,10 @@ extension CordwoodClient {
         var outage = Outage()
         while true {
             let newsCount = members.newsCount
-            var loss = CordwoodError(.unreachable, "\(connection.address) ended the stream")
+            let server = await servers.firstResponding()
+            var loss = CordwoodError(.unreachable, "\(server.address) ended the stream")
             do {
-                try await watchOnce { told in
+                try await watchOnce(at: server) { told in
                     if let news = members.news(in: told) { onChange(news) }
                 }
             } catch {
@@ -51,10 +52,12 @@ extension CordwoodClient {
 
     /// Reports the server's messages until the connection is lost.
     private func watchOnce(
-        onChange: @escaping @Sendable (ClusterMemberChange) -> Void
+        at server: ServerConnection, onChange: @escaping @Sendable (ClusterMemberChange) -> Void
     ) async throws(CordwoodError) {
-        try await connection.stream { options, acceptance in
-            try await self.connection.members.watchMembers(
+        // The end of the stream cancels the watch.
+        async let _: Void = servers.watchForFreeze(of: server)
+        try await server.stream { options, acceptance in
+            try await server.members.watchMembers(
                 Cordwood_V1_WatchMembersRequest(), options: options
             ) { response in
                 acceptance.mark()
@@ -80,13 +83,13 @@ extension CordwoodClient {
         var request = Cordwood_V1_JoinMembersRequest()
         request.addresses = addresses
         request.replayEvents = replayEvents
-        let answer = try await connection.call(request)
+        let answer = try await servers.firstResponding().call(request)
         return JoinOutcome(
             joined: Int(answer.joined),
             failures: answer.failures.map { .init(address: $0.address, reason: $0.reason) })
     }
 
-    /// Makes the server leave its cluster.
+    /// Makes the first configured server leave its cluster, and never another one.
     ///
     /// The server continues to serve records, and rejoins after a restart.
     public func leaveMembers() async throws(CordwoodError) {
@@ -104,7 +107,7 @@ extension CordwoodClient {
         var request = Cordwood_V1_ForceLeaveRequest()
         request.name = member
         request.prune = prune
-        try await connection.call(request)
+        try await servers.firstResponding().call(request)
     }
 
     /// Sends a user event to all members.
@@ -120,7 +123,7 @@ extension CordwoodClient {
         request.name = event
         request.payloadBytes = payload
         request.coalesce = coalesce
-        try await connection.call(request)
+        try await servers.firstResponding().call(request)
     }
 
     /// Sends a query to the members, and reports their responses until it times out.
@@ -128,8 +131,9 @@ extension CordwoodClient {
         _ query: MemberQuery, onNews: @escaping @Sendable (MemberQuery.News) -> Void
     ) async throws(CordwoodError) {
         let request = query.message
-        try await connection.stream { options, acceptance in
-            try await self.connection.members.queryMembers(request, options: options) { response in
+        let server = await servers.firstResponding()
+        try await server.stream { options, acceptance in
+            try await server.members.queryMembers(request, options: options) { response in
                 acceptance.mark()
                 for try await message in response.messages {
                     switch message.what {
@@ -153,8 +157,9 @@ extension CordwoodClient {
         var request = Cordwood_V1_CheckReachabilityRequest()
         request.timeoutMs = timeout.map { max(1, $0.wholeMilliseconds) } ?? 0
         let asked = request
-        try await connection.stream { options, acceptance in
-            try await self.connection.members.checkReachability(asked, options: options) {
+        let server = await servers.firstResponding()
+        try await server.stream { options, acceptance in
+            try await server.members.checkReachability(asked, options: options) {
                 response in
                 acceptance.mark()
                 for try await message in response.messages {
@@ -186,7 +191,7 @@ extension CordwoodClient {
             case .use: .use
             case .remove: .remove
             }
-        let answer = try await connection.call(request)
+        let answer = try await servers.firstResponding().call(request)
         return KeyOutcome(
             askedCount: Int(answer.asked), answeredCount: Int(answer.answered), keys: [],
             failures: answer.failures.map { .init(member: $0.member, reason: $0.reason) })
@@ -196,7 +201,7 @@ extension CordwoodClient {
     ///
     /// - Throws: ``CordwoodError/Code/gossipNotEncrypted``.
     public func listKeys() async throws(CordwoodError) -> KeyOutcome {
-        let answer = try await connection.read(Cordwood_V1_ListKeysRequest())
+        let answer = try await servers.firstResponding().read(Cordwood_V1_ListKeysRequest())
         return KeyOutcome(
             askedCount: Int(answer.asked), answeredCount: Int(answer.answered),
             keys: answer.keys.map {
@@ -219,7 +224,7 @@ extension CordwoodClient {
         var request = Cordwood_V1_GetRoundTripRequest()
         request.from = from
         request.to = to ?? ""
-        let answer = try await connection.read(request)
+        let answer = try await servers.firstResponding().read(request)
         return (answer.from, answer.to, .nanoseconds(answer.roundTripNs))
     }
 }
