@@ -187,7 +187,12 @@ def power_all(cluster, fault):
 
 def full(cluster, fault):
     """The server's disk has no free space."""
-    disk = cluster.hosts[fault.victim].disk.path
+    with filled(cluster.hosts[fault.victim].disk.path):
+        time.sleep(fault.seconds)
+
+
+@contextlib.contextmanager
+def filled(disk):
     filling = disk / "filling"
     with open(filling, "wb") as file:
         while True:
@@ -199,7 +204,7 @@ def full(cluster, fault):
                 os.posix_fallocate(file.fileno(), file.seek(0, os.SEEK_END), free // 2)
             except OSError:
                 break
-    time.sleep(fault.seconds)
+    yield
     filling.unlink()
     # Otherwise a power cut may bring the file back, and the disk stays full.
     folder = os.open(disk, os.O_RDONLY | os.O_DIRECTORY)

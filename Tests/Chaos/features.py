@@ -11,7 +11,7 @@ from hosts import Cluster
 from load import Writer
 from mirroring import Mirroring
 from operators import Operator
-from parts import PACE
+from parts import PACE, Combination
 from shares import SharingWorkload
 from tiering import Tiering
 from transactions import TransactionalWorkload
@@ -21,8 +21,8 @@ from validation import Validation
 SLOWDOWN = 3
 
 
-class AllFeatures:
-    """Takes each step with each workload. `services` ends the bucket, the source and the issuer."""
+class AllFeatures(Combination):
+    """`services` ends the bucket, the source and the issuer."""
 
     def __init__(self, cluster: Cluster, seed: int, writer_kinds: tuple[type[Writer], ...],
                  operators: list[Operator], services: contextlib.ExitStack) -> None:
@@ -39,35 +39,12 @@ class AllFeatures:
         self.parts = [self.tiering, SharingWorkload(usual, seed), self.pipeline, self.mirroring,
                       Validation(cluster, seed, tokens), tokens, Footprint(cluster)]
 
-    @property
-    def writers(self) -> list[Writer]:
-        return [writer for part in self.parts for writer in part.writers]
-
-    def create_topics(self) -> None:
-        for part in self.parts:
-            part.create_topics()
-
-    def start(self) -> None:
-        for part in self.parts:
-            part.start()
-
-    def found(self) -> list[str]:
-        return [violation for part in self.parts for violation in part.found()]
-
-    def end_writing(self) -> None:
-        for part in self.parts:
-            part.end_writing()
-
     def compare(self) -> None:
         if not self.found():
             self.tiering.wait_for_evictions()
-        for part in self.parts:
-            part.compare()
+        super().compare()
         self.tiering.check_status()
 
     def keep(self, folder: pathlib.Path) -> None:
         for part in (self.pipeline, self.mirroring, self.tiering):
             part.keep(folder)
-
-    def summary(self) -> str:
-        return "\n".join(part.summary() for part in self.parts)

@@ -13,6 +13,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from clients import Client, clusters
 from clocks import Clock
 from disks import Disk
+from faulty_disk import FaultyDiskServer
 from load import CONNECTION, SECONDS
 from network import Network
 from server import Server, environment, eventually
@@ -81,6 +82,10 @@ class Host(Server):
         self.network.set_link(self.number, True)
 
 
+class FaultyDiskHost(FaultyDiskServer, Host):
+    """A host whose disk can be slow or hang. Its library replaces the one for wrong clocks."""
+
+
 class Cluster:
     """The hosts, and the network between them. `hosts` are those whose server is in use, by number."""
 
@@ -91,6 +96,9 @@ class Cluster:
         self.hosts = {}
         self.spares = {}
         self.has_disks = has_disks
+        self.host_kind = Host
+        # The hosts that a lasting fault keeps from the majority, and that operators therefore avoid.
+        self.sick = frozenset()
         self.topics = []
         # For each compacted topic, the function that compares the files of a partition's replicas.
         self.compacted = {}
@@ -110,7 +118,7 @@ class Cluster:
     def start(self):
         for number in self.network.hosts:
             disk = Disk(self.directory / f"disk-{number}") if self.has_disks else None
-            self.spares[number] = Host(number, self.binary, self.directory, self.network, disk)
+            self.spares[number] = self.host_kind(number, self.binary, self.directory, self.network, disk)
             self.spares[number].settings |= self.settings | {
                 setting: f"{self.network.address(number)}:{port}" for setting, port in self.ports.items()}
         # One after the other, so that their numbers are known.
@@ -225,8 +233,8 @@ class Cluster:
         return ",".join(f"{self.network.address(number)}:8400" for number in self.network.hosts)
 
     def running(self):
-        """The servers in use that have started at least once. Any thread may call."""
-        return [host for host in list(self.hosts.values()) if host.kafka]
+        """The servers in use that have started at least once, and are not sick. Any thread may call."""
+        return [host for host in list(self.hosts.values()) if host.kafka and host not in self.sick]
 
     def admin(self):
         return AdminClient({"bootstrap.servers": self.kafka, **CONNECTION})

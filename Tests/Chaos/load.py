@@ -102,6 +102,8 @@ def value(number):
 
 class Idempotent(Writer):
     name = "idempotent"
+    # Of each record.
+    headers = None
 
     def run(self):
         client = confluent_kafka.Producer({
@@ -112,8 +114,9 @@ class Idempotent(Writer):
         for number, partition, data in self.values():
             while True:
                 try:
-                    client.produce(self.topic, data, partition=partition, on_delivery=(
-                        lambda error, message, number=number: self.delivered(number, error, message)))
+                    client.produce(self.topic, data, partition=partition, headers=self.headers,
+                                   on_delivery=lambda error, message, number=number: self.delivered(
+                                       number, error, message))
                     break
                 except BufferError:
                     client.poll(0.1)

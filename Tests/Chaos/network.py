@@ -16,6 +16,9 @@ import subprocess
 
 CLIENT = 0
 CLONE_NEWNET = 0x40000000
+# Conditions of nftables. The links have an MTU of 1,500 bytes, so the first acts as a smaller one on
+# the path, without the ICMP messages that would reveal it.
+LARGE_PACKETS, TO_PEER_PORT = "meta length > 1400", "tcp dport 8402"
 
 
 def run(*command, text=None):
@@ -81,7 +84,7 @@ class Network:
     """Hosts by number. Host 0 is this process."""
 
     def __init__(self, count):
-        self.cuts = set()  # (from, to)
+        self.cuts = set()  # (from, to, condition)
         self.switch = Namespace()
         self.hosts = {number: Namespace() for number in range(1, count + 1)}
         self.switch.run("ip", "link", "add", "bridge", "type", "bridge")
@@ -106,20 +109,20 @@ class Network:
         host = self.hosts.get(number)
         return host.run(*command, text=text) if host else run(*command, text=text)
 
-    def cut(self, *pairs):
-        """Drops all packets from one host to another, for each pair."""
-        self._set_cuts(self.cuts.union(pairs))
+    def cut(self, *pairs, only=""):
+        """Drops the packets from one host to another, for each pair: all, or those of a condition."""
+        self._set_cuts(self.cuts.union((*pair, only) for pair in pairs))
 
     def heal(self):
         """Ends all cuts."""
         self._set_cuts(set())
 
     def _set_cuts(self, cuts):
-        changed = {receiver for _, receiver in cuts ^ self.cuts}
+        changed = {receiver for _, receiver, _ in cuts ^ self.cuts}
         self.cuts = cuts
         for receiver in changed:
-            rules = "".join(f"  ip saddr {self.address(sender)} drop\n"
-                            for sender, other in sorted(cuts) if other == receiver)
+            rules = "".join(f"  ip saddr {self.address(sender)} {condition} drop\n"
+                            for sender, other, condition in sorted(cuts) if other == receiver)
             self.on(receiver, "nft", "-f", "-", text=f"""
 table ip cuts
 delete table ip cuts

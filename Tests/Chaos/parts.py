@@ -3,6 +3,7 @@
 
 import time
 from collections.abc import Callable, Iterable
+from typing import Any
 
 import checker
 from hosts import Cluster
@@ -54,3 +55,35 @@ class Part:
                             *checker.check_writer(writer, found),
                             *checker.check_reader(reader, found)]
         return found
+
+
+class Combination:
+    """Takes each step with each of its workloads."""
+
+    parts: list[Any]
+
+    @property
+    def writers(self) -> list[Writer]:
+        return [writer for part in self.parts for writer in part.writers]
+
+    def create_topics(self) -> None:
+        for part in self.parts:
+            part.create_topics()
+
+    def start(self) -> None:
+        for part in self.parts:
+            part.start()
+
+    def found(self) -> list[str]:
+        return [violation for part in self.parts for violation in part.found()]
+
+    def end_writing(self) -> None:
+        for part in self.parts:
+            part.end_writing()
+
+    def compare(self) -> None:
+        for part in self.parts:
+            part.compare()
+
+    def summary(self) -> str:
+        return "\n".join(part.summary() for part in self.parts)

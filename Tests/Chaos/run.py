@@ -25,13 +25,15 @@ import clocks  # noqa: E402
 import disks  # noqa: E402
 import faults  # noqa: E402
 import files  # noqa: E402
+import lasting  # noqa: E402
 import network  # noqa: E402
 from calls import Caller  # noqa: E402
 from compaction import CompactingWorkload  # noqa: E402
 from features import AllFeatures  # noqa: E402
-from hosts import Cluster  # noqa: E402
+from hosts import Cluster, FaultyDiskHost  # noqa: E402
 from load import SECONDS, Idempotent, KafkaPython, Plain  # noqa: E402
 from operators import Retention, Rules, Settings, Topics  # noqa: E402
+from progress import EveryRequest  # noqa: E402
 from report import Timeline  # noqa: E402
 from shares import SharingWorkload  # noqa: E402
 from transactions import PROTOCOLS, TransactionalWorkload  # noqa: E402
@@ -72,7 +74,10 @@ class Run:
             fault = faults.choose(self.cluster, fault)
             self.timeline.add(time.monotonic(), fault)
             self.say(str(fault))
-            faults.carry_out(self.cluster, fault)
+            if fault.kind in lasting.KINDS:
+                self.violations += lasting.carry_out(self.cluster, fault, self.workload.counts, self.say)
+            else:
+                faults.carry_out(self.cluster, fault)
             if fault.waits:
                 self.say("is over; waiting until all replicas are in sync")
                 self.cluster.wait_until_in_sync()
@@ -111,7 +116,18 @@ class Run:
         return f"\n{table}\n\n{self.workload.summary()}"
 
 
+def choose_faults(arguments):
+    """The faults, and how many of them must occur however short the run is."""
+    if arguments.lasting:
+        return lasting.plan(arguments.seed, arguments.kinds), lasting.count_min(arguments.kinds)
+    return (faults.plan(arguments.seed, arguments.minutes, arguments.kinds),
+            len(arguments.kinds) if arguments.all_features else 0)
+
+
 def choose_workload(cluster, arguments, services):
+    if arguments.lasting:
+        cluster.host_kind = FaultyDiskHost
+        return EveryRequest(cluster, arguments.seed, services)
     if arguments.transactions:
         return TransactionalWorkload(cluster, arguments.seed, arguments.transactions)
     operators = [kind(cluster, arguments.seed) for kind in OPERATORS]
@@ -130,7 +146,9 @@ def parse():
     parser.add_argument("--seed", type=int,
                         default=os.environ.get("SEED", random.SystemRandom().randrange(2**32)),
                         help="repeats the faults of a run (SEED, or a random one)")
-    parser.add_argument("--faults", help=f"separated by commas: {', '.join(faults.KINDS)}")
+    parser.add_argument("--faults", help=f"separated by commas: {', '.join(faults.KINDS)}; with "
+                        f"--lasting: {', '.join(lasting.SICKNESSES)}, each also with "
+                        f"{', '.join(filter(None, lasting.OCCASIONS))}")
     workloads = parser.add_mutually_exclusive_group()
     workloads.add_argument("--compaction", action="store_true",
                            help="add a compacted topic that is cleaned all the time")
@@ -140,19 +158,23 @@ def parse():
     workloads.add_argument("--all-features", action="store_true",
                            help="all of these clients, and tiering, a mirror, validated schemas, tokens, "
                                 "a memory limit and rollbacks; runs until each kind of fault has occurred")
+    workloads.add_argument("--lasting", action="store_true",
+                           help="faults that last 30 s or more, during which each kind of request must "
+                                "be served; runs until each has occurred")
     parser.add_argument("--shares", action="store_true", help="add a share group with dead letters")
     parser.add_argument("--keep", type=pathlib.Path, metavar="FOLDER",
                         help="keep the servers' files there, even if nothing is wrong")
     arguments = parser.parse_args()
     if arguments.shares and arguments.transactions:
         parser.error("--shares cannot be combined with --transactions")
-    if arguments.shares and arguments.all_features:
-        parser.error("--all-features includes --shares")
+    if arguments.shares and (arguments.all_features or arguments.lasting):
+        parser.error("--all-features and --lasting include --shares")
+    known = lasting.KINDS if arguments.lasting else faults.KINDS
     arguments.kinds = arguments.faults.split(",") if arguments.faults else [
-        kind for kind in faults.KINDS
+        kind for kind in known
         if (kind not in faults.LONG or arguments.minutes >= faults.LONG_MINUTES_MIN)
         and (kind not in faults.ROLLBACKS or arguments.all_features)]
-    unknown = set(arguments.kinds) - set(faults.KINDS)
+    unknown = set(arguments.kinds) - set(known)
     if unknown:
         parser.error(f"no such fault: {', '.join(sorted(unknown))}")
     return arguments
@@ -171,19 +193,24 @@ def main():
     has_disks = not reason
     if reason:
         print(f"chaos: no power cuts: {reason}")
-        arguments.kinds = [kind for kind in arguments.kinds if kind not in faults.ON_DISKS]
-    elif not os.access(disks.WRITE_LIMITS, os.W_OK):
+        arguments.kinds = [kind for kind in arguments.kinds
+                           if kind not in faults.ON_DISKS | lasting.ON_DISKS]
+    elif not arguments.lasting and not os.access(disks.WRITE_LIMITS, os.W_OK):
         print("chaos: no slow disks: no control groups of version 1 for block devices")
         arguments.kinds = [kind for kind in arguments.kinds if kind != "slow"]
     reason = clocks.build(scratch)
     if reason:
         print(f"chaos: no wrong clocks: {reason}")
         arguments.kinds = [kind for kind in arguments.kinds if kind != "clock"]
+    if not arguments.kinds:
+        print("chaos: skipped: this machine can have none of the faults")
+        return 0
     command = f"scripts/chaos --minutes {arguments.minutes:g} --seed {arguments.seed}" + (
         f" --faults {arguments.faults}" if arguments.faults else "") + (
         " --compaction" if arguments.compaction else "") + (
         " --shares" if arguments.shares else "") + (
         " --all-features" if arguments.all_features else "") + (
+        " --lasting" if arguments.lasting else "") + (
         f" --transactions {arguments.transactions}" if arguments.transactions else "")
     print(command, flush=True)
     cluster = Cluster(pathlib.Path(os.environ["CORDWOOD_BIN"]).resolve(), scratch, has_disks)
@@ -192,8 +219,8 @@ def main():
         run = Run(cluster, choose_workload(cluster, arguments, services))
         try:
             run.start()
-            run.disturb(faults.plan(arguments.seed, arguments.minutes, arguments.kinds),
-                        arguments.minutes * 60, len(arguments.kinds) if arguments.all_features else 0)
+            planned, count_min = choose_faults(arguments)
+            run.disturb(planned, arguments.minutes * 60, count_min)
             run.finish()
             # After a violation the servers are still needed, for their status.
             if not run.found():
@@ -210,7 +237,7 @@ def main():
             folder = os.environ.get("CHAOS_FOLDER", tempfile.gettempdir())
             kept = arguments.keep or pathlib.Path(folder, f"cordwood-chaos-{arguments.seed}")
             cluster.keep(kept)
-            if arguments.transactions or arguments.all_features:
+            if arguments.transactions or arguments.all_features or arguments.lasting:
                 run.workload.keep(kept)
             print(f"kept: {kept}")
         if violations:

@@ -174,8 +174,9 @@ class CommittedReader(Client):
 class TransactionalWorkload:
     """The pipeline. It replaces the usual clients, which keeps the load of long runs light."""
 
-    def __init__(self, cluster, seed, protocol):
+    def __init__(self, cluster, seed, protocol, disturbs_workers=True):
         self.cluster = cluster
+        self.disturbs_workers = disturbs_workers
         self.folder = cluster.directory / "history"
         self.folder.mkdir()
         self.feeder = Feeder(cluster, INPUT, PARTITIONS)
@@ -202,7 +203,8 @@ class TransactionalWorkload:
         for client in self.clients:
             client.start()
         eventually(lambda: self.reader.outputs, SECONDS, "that the pipeline has output")
-        self.workers.disturbs.set()
+        if self.disturbs_workers:
+            self.workers.disturbs.set()
 
     def found(self):
         return [*(violation for client in self.clients for violation in client.violations),

@@ -205,10 +205,10 @@ def test_the_status_of_the_soak_counts_whole_passes_on_the_present_commit(ci, tm
     for document in ("Benchmarks/README.md", "docs/picture.png"):
         (tmp_path / document).touch()
     commit("the passes, and documents")
-    assert status() == (1, ["repairs", "model"], f"2 of 32 stages have passed on {first}")
+    assert status() == (1, ["repairs", "model"], f"2 of 33 stages have passed on {first}")
     ci("soak model", FAIL="^check-model")
     (tmp_path / "change").touch()
-    assert status() == (1, ["repairs"], f"0 of 32 stages have passed on {first}+")
+    assert status() == (1, ["repairs"], f"0 of 33 stages have passed on {first}+")
     write_passes(ci, tmp_path, commit("second"))
     assert status()[0] == 0
 
