@@ -135,9 +135,20 @@ groups:
         annotations:
           summary: Cordwood server {{ $labels.instance }} cannot connect to server {{ $labels.peer }}, which is running
           description: >-
-            Requests go through a third server, but replicas on one of the two get no records from leaders on the
-            other, so the failure of another server would take partitions offline. Check the network and the firewalls
-            between the two machines. `cordwood cluster status` names the link.
+            Requests go through a third server if possible, but replicas on one of the two get no records from leaders
+            on the other, so the failure of another server would take partitions offline. Check the network and the
+            firewalls between the two machines. `cordwood cluster status` names the link.
+
+      - alert: CordwoodLinkLosesPackets
+        expr: cordwood_link_loses_packets == 1
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: The link from Cordwood server {{ $labels.instance }} to server {{ $labels.peer }} loses large packets
+          description: >-
+            The servers treat the link as cut, so the failure of another server could take partitions offline. Check
+            the MTU of both machines and of the network between them, for example with `tracepath`.
 
       # The critical alerts explain missing replicas and failed requests.
       - alert: CordwoodPartitionsUnderReplicated
@@ -183,6 +194,18 @@ groups:
           description: >-
             The "Produce latency by stage" panel of the storage dashboard shows the cause: `queue` indicates overload,
             `sync` this server's disk, and `replicate` the followers' disks or the network.
+
+      - alert: CordwoodDiskSlow
+        expr: cordwood_disk_slow == 1
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: The disk of Cordwood server {{ $labels.instance }} is slow
+          description: >-
+            Every sync takes over 250 ms, and each request waits for several. If all servers are affected, their
+            volumes may have run out of burst credits. `iostat -x 5` shows the load, and `cordwood cluster status` the
+            duration of a sync.
 
       - alert: CordwoodSyncSlow
         expr: >-

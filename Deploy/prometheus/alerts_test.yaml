@@ -425,6 +425,28 @@ tests:
           - labels: ALERTS{alertname="CordwoodLinkCut", alertstate="firing", severity="critical", job="cordwood", instance="one", peer="2"}
             value: 1
 
+  - name: a link loses large packets, and later a disk is slow
+    interval: 1m
+    input_series:
+      - series: cordwood_link_loses_packets{job="cordwood", instance="one", peer="2"}
+        values: 0 1 0 1+0x3 0+0x9
+      - series: cordwood_disk_slow{job="cordwood", instance="one"}
+        values: 0 1 0+0x7 1+0x5
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 1m
+        exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 5m
+        exp_samples:
+          - labels: ALERTS{alertname="CordwoodLinkLosesPackets", alertstate="firing", severity="critical", job="cordwood", instance="one", peer="2"}
+            value: 1
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 13m
+        exp_samples:
+          - labels: ALERTS{alertname="CordwoodDiskSlow", alertstate="firing", severity="warning", job="cordwood", instance="one"}
+            value: 1
+
   - name: a clock is wrong for five minutes
     interval: 1m
     input_series:

@@ -19,7 +19,8 @@ class PeerLinks:
     def __init__(self, servers):
         self.lock = threading.Lock()
         self.cuts = set()  # (dialler, receiver)
-        self.small_mtu = None  # The server whose links lose packets above MTU.
+        self.small_mtu = None  # The server whose links lose packets above `mtu`.
+        self.mtu = MTU
         self.sockets = []  # ((dialler, receiver), socket)
         self.listeners, self.acceptors, self.threads = [], [], []
         for number, server in servers.items():
@@ -76,7 +77,7 @@ class PeerLinks:
         with contextlib.suppress(OSError):
             target.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while data := source.recv(1 << 16):
-                is_stuck = is_stuck or (self.small_mtu in pair and len(data) > MTU)
+                is_stuck = is_stuck or (self.small_mtu in pair and len(data) > self.mtu)
                 if not is_stuck:
                     target.sendall(data)
         hang_up(source)

@@ -116,6 +116,29 @@ def test_grpc_requests_are_forwarded_across_the_link(site):
     site.check_roles()
 
 
+@pytest.mark.parametrize("dialler, receiver", [(COORDINATOR, LEADER), (LEADER, COORDINATOR)])
+def test_a_firewall_in_one_direction_cuts_the_link_for_both_ends(site, dialler, receiver):
+    def detour_count():
+        return site.cluster.servers[receiver].log().count("the link to a running server is cut")
+
+    earlier = detour_count()
+    site.links.cut((dialler, receiver))
+    eventually(lambda: detour_count() > earlier, SECONDS, "a detour at the end that can connect")
+    site.expect_status(f"server {dialler} (server-{dialler}) cannot connect to server {receiver}")
+    with Wire(site.coordinator) as coordinator, Wire(site.leader) as leader:
+        transactor = Transactor.started(coordinator, site.transactional_id)
+        assert transactor.add((site.topic, 0)) == [NONE]
+        transactor.wire = leader
+        assert transactor.produce(site.topic, b"one way") == NONE
+        transactor.wire = coordinator
+        assert transactor.end(True) == NONE
+        transactor.wait_for("CompleteCommit")
+    for server in (site.coordinator, site.leader):
+        server.command("topic", "create", f"from-{dialler}-at-{server.settings['node.id']}")
+        Client(server.channel()).produce(site.topic, [b"forwarded"])
+    site.check_roles()
+
+
 def test_the_status_the_log_and_the_metrics_name_the_link(site):
     site.cut()
     for server, other in [(site.coordinator, LEADER), (site.leader, COORDINATOR)]:

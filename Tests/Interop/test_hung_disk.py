@@ -170,3 +170,24 @@ def test_slow_syncs_on_all_servers_are_no_outage(cluster, milliseconds):
         write(cluster, topic, value)
     assert read(cluster, topic) == [b"fast", *values]
     assert cluster.log().count(HUNG) == hang_count
+
+
+def test_slow_disks_are_named(cluster):
+    def messages():
+        found = status(cluster.servers[1])
+        return not found["healthy"] and [
+            row["message"].split(":")[0] for row in found["problems"] if row["kind"] == "disk-slow"]
+
+    for server in cluster.servers.values():
+        server.set_delays(syncs=400)
+    eventually(lambda: messages() == ["the disks of all servers are slow"], SECONDS, "all disks")
+    slow = cluster.servers[2]
+    assert "the disk is slow" in slow.log()
+    assert "cordwood_disk_slow 1" in get(slow, "/metrics")[1]
+
+    for number in (1, 3):
+        cluster.servers[number].mend_disk()
+    eventually(lambda: messages() == ["the disk of server 2 (server-2) is slow"], SECONDS,
+               "one disk")
+    slow.mend_disk()
+    eventually(lambda: "the disk is no longer slow" in slow.log(), SECONDS, "the end")

@@ -133,7 +133,10 @@ extension MetricDefinition {
         "Servers in the cluster, by whether this server can reach them.", "state")
     package static let linkCut = MetricDefinition(
         "cordwood_link_cut", .gauge,
-        "1 if this server reaches another server only through a third one, otherwise 0.", "peer")
+        "1 if this server cannot connect to another server that is running, otherwise 0.", "peer")
+    package static let linkLosesPackets = MetricDefinition(
+        "cordwood_link_loses_packets", .gauge,
+        "1 if the link to another server loses large packets, otherwise 0.", "peer")
 
     public static let clockError = MetricDefinition(
         "cordwood_clock_error_seconds", .gauge,
@@ -282,6 +285,9 @@ extension MetricDefinition {
         "cordwood_disk_size_bytes", .gauge, "Total size of the data directory's disk.")
     public static let diskState = MetricDefinition(
         "cordwood_disk_state", .gauge, "Disk state: 0 ok, 1 low, 2 full (writes are rejected).")
+    package static let diskSlow = MetricDefinition(
+        "cordwood_disk_slow", .gauge,
+        "1 while every probe of the disk has taken over 250 ms for 20 s, otherwise 0.")
     package static let hung = MetricDefinition(
         "cordwood_hung", .gauge,
         "1 while the server is hung, by cause: disk or thread. Many other metrics are then absent.",
@@ -355,7 +361,8 @@ extension MetricDefinition {
             segments, partitionLeader, queuedBytes, damagedPartitions, failedPartitions, repairs,
             dirtyBytes, horizonAge, cleanedBytes, failedPasses,
             leaderlessPartitions, underReplicatedPartitions, replicaLag, leadershipChanges,
-            servers, linkCut, clockError, groupLagRecords, groupLagSeconds, groupTotalLagRecords,
+            servers, linkCut, linkLosesPackets, clockError, groupLagRecords, groupLagSeconds,
+            groupTotalLagRecords,
             groupMaxLagSeconds, groupMembers, groupRebalancing, shareInFlight, shareFailedRecords,
             shareDeadLetters, sharePendingDeadLetters, transactions,
             orphanedTransactions, transactionalIDs, openTransactions, oldestTransactionAge,
@@ -363,7 +370,7 @@ extension MetricDefinition {
             remoteRequests, remoteFailedAttempts, remoteBytes,
             mirrorLagOffsets, mirrorLagSeconds, mirrorStoppedPartitions, mirrorImportAge,
             memoryLimit, anonymousMemory, budgetSize, budgetUsed, budgetWaiters, limitUsage,
-            diskFree, diskSize, diskState, hung,
+            diskFree, diskSize, diskState, diskSlow, hung,
             certificateEnd, buildInfo, droppedSeries, exportedSpans, droppedSpans, residentMemory,
             processorTime, startTime, openFiles, openFilesMax,
         ] + gossip

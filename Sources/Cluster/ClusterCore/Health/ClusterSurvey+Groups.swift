@@ -127,7 +127,8 @@ extension ClusterSurvey {
         health.problems.append(
             ClusterProblem(
                 .underReplicated, "the metadata log still has fewer than three voters",
-                remedy: "Wait: the other servers become voters once they have caught up."))
+                remedy: remedyOfLastingFault
+                    ?? "Wait: the other servers become voters once they have caught up."))
     }
 
     private func judgeLeaderless(_ partitions: [Group], _ health: inout ClusterHealth) {
@@ -161,10 +162,23 @@ extension ClusterSurvey {
     private func remedy(forLackOf servers: [UInt32]) -> String {
         let hung = servers.filter { hangs[$0] != nil }
         guard hung.isEmpty else { return "Fix the hang of \(Self.list(hung)) first." }
-        return servers.isEmpty
-            ? "Wait a few seconds for a leader election. If none succeeds, check the server logs."
-            : "Start \(Self.list(servers)) again. If the disks are permanently lost: cordwood "
+        let cutOff = servers.filter(isBehindFaultyLink)
+        guard cutOff.isEmpty else { return "Fix the network to \(Self.list(cutOff)) first." }
+        guard servers.isEmpty else {
+            return "Start \(Self.list(servers)) again. If the disks are permanently lost: cordwood "
                 + "cluster recover"
+        }
+        return remedyOfLastingFault
+            ?? "Wait a few seconds for a leader election. If none succeeds, check the server logs."
+    }
+
+    /// The remedy that replaces the advice to wait while a link or a disk holds the cluster up.
+    private var remedyOfLastingFault: String? {
+        if answers.values.contains(where: { $0.report.linkFaults != LinkFaults() }) {
+            return "Fix the network between the servers first."
+        }
+        let slow = slowServers
+        return slow.isEmpty ? nil : "Fix the slow disk of \(Self.list(slow)) first."
     }
 
     // MARK: Replicas
@@ -184,7 +198,8 @@ extension ClusterSurvey {
             var problem = ClusterProblem(
                 .behind,
                 "\(name(server)) is catching up with \(names): \(missing) batches behind",
-                remedy: "Wait, and do not restart any other server: cordwood cluster status --wait",
+                remedy: remedyOfLastingFault
+                    ?? "Wait, and do not restart any other server: cordwood cluster status --wait",
                 servers: [server])
             if let obstacle {
                 problem.message = "\(name(server)) cannot catch up with \(names): \(obstacle)"
@@ -218,7 +233,8 @@ extension ClusterSurvey {
                     "\(unfinished.count) under-replicated "
                         + (unfinished.count == 1 ? "partition: " : "partitions: ")
                         + Self.list(unfinished.map(\.name)),
-                    remedy: "Wait: their leaders copy the records to the new replicas."))
+                    remedy: remedyOfLastingFault
+                        ?? "Wait: their leaders copy the records to the new replicas."))
         }
     }
 

@@ -12,11 +12,28 @@ extension ClusterSurvey {
         health.problems += numbers.compactMap { hangs[$0]?.problem(of: $0, named: name($0)) }
     }
 
+    /// The servers whose disks are slow, ascending.
+    var slowServers: [UInt32] { numbers.filter { report(of: $0)?.slowSyncTime != nil } }
+
+    /// Names slow disks; those of all servers together, since they then have a common cause.
+    func judgeSlowDisks(_ health: inout ClusterHealth) {
+        let slow = slowServers
+        func report(_ subject: String, _ servers: [UInt32]) {
+            let time = servers.compactMap { self.report(of: $0)?.slowSyncTime }.max() ?? 0
+            health.problems.append(
+                ClusterProblem(
+                    "disk-slow", like: .serverSilent, "\(subject) slow: a sync takes \(time) ms",
+                    remedy: SlowDiskDetector.remedy, servers: servers))
+        }
+        if slow.count > 1, slow == numbers { return report("the disks of all servers are", slow) }
+        for server in slow { report("the disk of \(name(server)) is", [server]) }
+    }
+
     func judgeServers(_ health: inout ClusterHealth) {
         for server in numbers {
             guard let report = report(of: server) else {
                 if !isEmptied(server) { health.allowsRestart = false }
-                guard hangs[server] == nil else { continue }
+                guard hangs[server] == nil, !isBehindFaultyLink(server) else { continue }
                 // Without a majority, its replicas cannot move to other servers.
                 let isNeeded = health.problems.contains {
                     [.noController, .noLeader].contains($0.kind) && $0.servers.contains(server)

@@ -51,6 +51,7 @@ public struct ClusterSurvey: Sendable, Equatable {
         var health = ClusterHealth()
         judgeLinks(&health)
         judgeHangs(&health)
+        judgeSlowDisks(&health)
         judgeGroups(&health)
         judgeServers(&health)
         judgeModes(&health)

@@ -33,7 +33,10 @@ package import Bytes
 ///         u64 bytes to upload, list of failures: text, list of lost objects: topic id,
 ///         u32 partition, text
 ///      …  list of failures of mirrors: text
-///      …  list of servers that it reaches only through a third server: u32
+///      …  list of running servers to which it cannot connect: u32
+///      …  three lists of servers, u32: with links that lose large packets, that only connect to it,
+///         and that it only connects to
+///      …  1 if its disk is slow, else 0: u32 milliseconds of a sync
 /// ```
 ///
 /// Each release may append fields. A report can therefore end after any field from the refusals on.
@@ -73,6 +76,8 @@ extension ServerReport: ByteCodable {
         if !reader.isAtEnd { bucket = try reader.read() }
         if !reader.isAtEnd { mirrorFailures = try reader.read() }
         if !reader.isAtEnd { cutLinks = try reader.read() }
+        if !reader.isAtEnd { linkFaults = try reader.read() }
+        if !reader.isAtEnd { slowSyncTime = try reader.read() }
         // Skip the fields of later releases.
         _ = reader.rest()
     }
@@ -106,6 +111,8 @@ extension ServerReport: ByteCodable {
         bytes.write(bucket)
         bytes.write(mirrorFailures.map(\.shortened))
         bytes.write(cutLinks)
+        bytes.write(linkFaults)
+        bytes.write(slowSyncTime)
     }
 }
 

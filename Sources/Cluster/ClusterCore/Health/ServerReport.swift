@@ -158,8 +158,11 @@ public struct ServerReport: Sendable, Equatable {
     package var bucket: BucketReport?
     /// The reasons why mirrors do not work on the server.
     package var mirrorFailures: [String] = []
-    /// The servers that the server reaches only through a third server.
+    /// The running servers to which the server cannot connect.
     package var cutLinks: [UInt32] = []
+    package var linkFaults = LinkFaults()
+    /// The milliseconds that a sync takes; `nil` unless the disk is slow.
+    package var slowSyncTime: UInt32?
 
     /// The id of the metadata log's group, which belongs to no topic.
     public static let controller = TopicID(high: 0x636f_7264_6d65_7461, low: 0)

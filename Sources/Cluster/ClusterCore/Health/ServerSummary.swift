@@ -6,7 +6,7 @@ public struct ServerSummary: Sendable, Equatable {
     public enum State: String, Sendable, Equatable, CaseIterable {
         /// The server answers.
         case connected
-        /// The server is connected, but does not answer in time.
+        /// The server is connected or known to run, but does not answer in time.
         case silent
         /// The asker reaches the server neither directly nor through a third server.
         case down
@@ -34,9 +34,10 @@ extension ClusterSurvey {
         return numbers.map { number in
             let server = cluster.server(number)
             let report = report(of: number)
+            let isRunning = connected.contains(number) || isBehindFaultyLink(number)
             return ServerSummary(
                 number: number, name: server?.name ?? "", mode: server?.mode ?? .open,
-                state: report != nil ? .connected : connected.contains(number) ? .silent : .down,
+                state: report != nil ? .connected : isRunning ? .silent : .down,
                 start: server?.start,
                 replicaCount: placements.count { $0.replicas.contains { $0.server == number } },
                 leaderCount: report?.leaderships.count { topics.contains($0.topic) } ?? 0,

@@ -44,6 +44,11 @@ package struct PeerAddressResolver: Sendable {
         goneInGossip = members.filter { $0.status != .alive }.compactMap(PublishedServer.init)
     }
 
+    /// Whether gossip shows the server with a data directory as alive.
+    package func isAliveInGossip(_ store: StoreID) -> Bool {
+        aliveInGossip.contains { $0.store == store }
+    }
+
     /// The servers to connect to, ascending by number, as far as their addresses are known.
     ///
     /// - Parameters:

@@ -116,6 +116,7 @@ final class NodeCluster: Sendable {
     ) async throws(Fault) -> Int {
         guard !broker.clusterState.hasRemoved(membership.server) else { throw removal }
         gate.setBroker(broker)
+        broker.setLinkInspector { [links] in links.faults }
         let port = try await network.start()
         var identity = gate.identity
         identity.address = address(port) ?? ""

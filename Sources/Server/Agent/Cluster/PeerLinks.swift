@@ -62,6 +62,26 @@ final class PeerLinks: ClusterLink {
         return state.withLock { $0.present }.filter { !connected.contains($0.server) }
     }
 
+    /// The faults of the links to servers that run.
+    var faults: LinkFaults {
+        let (present, resolver) = state.withLock { ($0.present, $0.resolver) }
+        var faults = LinkFaults()
+        for address in present {
+            let server = address.server
+            switch network.fault(ofLinkTo: server) {
+            case .losesLargePackets: faults.lossy.append(server)
+            // Gossip has small packets, and a frozen server would not answer them either.
+            case .stallsTLSHandshakes
+            where resolver.isAliveInGossip(StoreID(rawValue: address.store)):
+                faults.lossy.append(server)
+            case .inboundOnly: faults.inboundOnly.append(server)
+            case .outboundOnly: faults.outboundOnly.append(server)
+            case .stallsTLSHandshakes, nil: break
+            }
+        }
+        return faults
+    }
+
     private func change(_ body: (inout State) -> Void) {
         state.withLock { state in
             body(&state)

@@ -19,6 +19,10 @@ internal import Threading
 final class ServerReporter: Sendable {
     /// The server's ports for clients, once it listens.
     let clientPorts = Mutex<[ServerReport.ClientPort]>([])
+    /// The time that a sync takes while the disk is slow; set by the ``HangWatch``.
+    let slowSyncTime = Mutex<Duration?>(nil)
+    /// Returns the present faults of the links to other servers.
+    let linkInspector = Mutex<@Sendable () -> LinkFaults>({ LinkFaults() })
 
     /// The most share groups with blocked dead letters that a report names.
     private static let groupsMax = 100
@@ -165,8 +169,22 @@ final class ServerReporter: Sendable {
             shares.stats.withLock { $0.failures }.prefix(Self.groupsMax))
         report.bucket = bucketReport(of: replicas)
         report.mirrorFailures = mirrors?.failures ?? []
-        report.cutLinks = view.read { $0.cutLinks }
+        report.linkFaults = linkFaults
+        report.cutLinks = cutLinks(given: report.linkFaults)
+        report.slowSyncTime = slowSyncTime.withLock { $0 }.map {
+            UInt32(clamping: Int64($0 / .milliseconds(1)))
+        }
         return report
+    }
+
+    var linkFaults: LinkFaults {
+        let inspect = linkInspector.withLock { $0 }
+        return inspect()
+    }
+
+    /// The running servers to which this one cannot connect.
+    func cutLinks(given faults: LinkFaults) -> [UInt32] {
+        view.read { $0.cutLinks }.filter { !faults.contains($0) } + faults.inboundOnly
     }
 
     /// The report on the bucket, from a response with the leaderships; `nil` if none is used.

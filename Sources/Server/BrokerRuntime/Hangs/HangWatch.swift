@@ -4,11 +4,14 @@ internal import ClusterCore
 internal import HostCore
 internal import Logging
 internal import PartitionRuntime
+internal import Synchronization
 internal import Threading
 
 /// Watches the threads that can block, from a task that cannot, and sets the ``SharedHangState``.
 ///
 ///     threads, probe ──readings──▶ HangDetector ──hang──▶ survey of the others ──▶ HangState
+///
+/// It also tells the ``ServerReporter`` while the probes show a slow disk.
 struct HangWatch: Sendable {
     private static let interval = Duration.milliseconds(500)
 
@@ -30,11 +33,15 @@ struct HangWatch: Sendable {
 
     private func run() async {
         var detector = HangDetector()
+        var slowDisk = SlowDiskDetector()
         // The sleep fails when the task is cancelled.
         while (try? await Task.sleep(for: Self.interval)) != nil {
+            let syncTime = probe.duration
+            let isSlow = slowDisk.look(at: syncTime, after: Self.interval)
+            setSlowSyncTime(isSlow ? syncTime : nil)
             // A look counts as one interval however late it is: the threads may not have run either.
             let finding = detector.look(
-                at: disk.threads.readings, after: Self.interval, syncTime: probe.duration)
+                at: disk.threads.readings, after: Self.interval, syncTime: syncTime)
             guard let hang = finding.map(hang) else {
                 enter(.working)
                 continue
@@ -45,6 +52,21 @@ struct HangWatch: Sendable {
         }
         // Only a closed pool refuses the job.
         try? await disk.readers.run { probe.stop() }
+    }
+
+    private func setSlowSyncTime(_ new: Duration?) {
+        let old = reporter.slowSyncTime.withLock { exchange(&$0, with: new) }
+        if let new, old == nil {
+            let milliseconds = Int(new / .milliseconds(1))
+            logger.warning(
+                "the disk is slow",
+                metadata: [
+                    "error": "a sync in \(disk.directory.path) takes \(milliseconds) ms",
+                    "hint": "\(SlowDiskDetector.remedy)",
+                ])
+        } else if new == nil, old != nil {
+            logger.notice("the disk is no longer slow")
+        }
     }
 
     private func hang(of finding: HangDetector.Finding) -> Hang {

@@ -38,6 +38,11 @@ extension Broker {
         await peers.answer(kind: kind, payload: payload, from: PeerCaller(dismissal: dismissal))
     }
 
+    /// Sets the source of the faults of links, for the cluster's status and the metrics.
+    package func setLinkInspector(_ inspect: @escaping @Sendable () -> LinkFaults) {
+        reporter.linkInspector.withLock { $0 = inspect }
+    }
+
     /// A server can be reached: tells it what this one leads.
     public func connected(to server: UInt32) { observe(.connected(server)) }
 

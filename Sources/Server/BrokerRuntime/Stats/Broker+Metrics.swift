@@ -27,6 +27,7 @@ extension Broker {
         for cause in Hang.Cause.allCases {
             page.add(.hung, hang?.cause == cause ? 1 : 0, [cause.rawValue])
         }
+        page.add(.diskSlow, reporter.slowSyncTime.withLock { $0 } == nil ? 0 : 1)
         // The other metrics may need the thread that hangs.
         guard hang == nil else { return }
         await addReplicas(to: &page)
@@ -92,11 +93,15 @@ extension Broker {
 
     private func addReplicas(to page: inout MetricPage) async {
         let servers = servers
+        let faults = reporter.linkFaults
+        let cutLinks = reporter.cutLinks(given: faults)
         let connected = servers.isEmpty ? 1 : servers.count(where: \.isReachable)
         page.add(.servers, Double(connected), ["connected"])
         page.add(.servers, Double(max(0, servers.count - connected)), ["down"])
         for server in servers where server.number != serverNumber {
-            page.add(.linkCut, server.detour == nil ? 0 : 1, ["\(server.number)"])
+            let peer = ["\(server.number)"]
+            page.add(.linkCut, cutLinks.contains(server.number) ? 1 : 0, peer)
+            page.add(.linkLosesPackets, faults.lossy.contains(server.number) ? 1 : 0, peer)
         }
         let clockError = replicas.disk.clock.time.verdict.error ?? 0
         page.add(.clockError, Double(clockError) / 1000)

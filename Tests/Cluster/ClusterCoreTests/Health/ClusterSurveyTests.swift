@@ -161,6 +161,52 @@ struct ClusterSurveyTests {
         #expect(messages.first?.hasPrefix("server 3 (c) cannot connect to server 2 (b)") == true)
     }
 
+    @Test("names links that lose large packets, and does not call the server behind them down")
+    func lossyLinks() {
+        var survey = survey()
+        lose(3, &survey)
+        survey.answers[1]?.report.linkFaults.lossy = [3]
+        survey.answers[2]?.report.linkFaults.lossy = [3]
+        let problems = survey.health.problems
+        #expect(problems.map(\.name) == ["link-loses-packets", "link-loses-packets"])
+        #expect(problems.map(\.servers) == [[1, 3], [2, 3]])
+        #expect(survey.servers.last?.state == .silent)
+        #expect(!survey.health.allowsRestart)
+    }
+
+    @Test("blames the network at a server to which no other server can connect")
+    func blockedPort() {
+        var survey = survey()
+        lose(2, &survey)
+        lose(3, &survey)
+        survey.answers[1]?.report.leaderships = []
+        survey.answers[1]?.report.linkFaults.outboundOnly = [2, 3]
+        let problems = survey.health.problems
+        #expect(problems.map(\.name) == ["link-cut", "link-cut", "no-controller", "no-leader"])
+        #expect(
+            problems.first?.message.hasPrefix("server 2 (b) cannot connect to server 1") == true)
+        #expect(problems.last?.remedy == "Fix the network to servers 2 and 3 first.")
+    }
+
+    @Test("names slow disks, and does not advise waiting for them")
+    func slowDisks() {
+        var survey = survey()
+        survey.answers[3]?.report.slowSyncTime = 700
+        survey.answers[1]?.report.leaderships[1].followers[1].isInSync = false
+        survey.answers[1]?.report.leaderships[1].followers[1].missingCount = 5
+        let problems = survey.health.problems
+        #expect(problems.map(\.name) == ["disk-slow", "behind"])
+        #expect(problems.first?.message == "the disk of server 3 (c) is slow: a sync takes 700 ms")
+        #expect(problems.last?.remedy == "Fix the slow disk of server 3 first.")
+
+        survey = self.survey()
+        for server in [UInt32(1), 2, 3] { survey.answers[server]?.report.slowSyncTime = 400 }
+        #expect(
+            survey.health.problems.map(\.message)
+                == ["the disks of all servers are slow: a sync takes 400 ms"])
+        #expect(!survey.health.isHealthy)
+    }
+
     @Test("reminds of servers that are out of use, with the next step")
     func modes() {
         var survey = survey(voters: [1])

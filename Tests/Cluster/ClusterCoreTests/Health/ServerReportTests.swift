@@ -36,9 +36,15 @@ struct ServerReportTests {
         00
         00000000
         00000000
+        00000000 00000000 00000000
+        00
         """
+    /// The last bytes of a report without faults of links and without a slow disk.
+    private static let faultless = [UInt8](repeating: 0, count: 13)
     /// The last bytes that earlier releases do not send.
-    private static let laterCounts = [4, 8, 9, 13, 17, 21, 25, 29, 33, 35, 37, 45, 50, 56, 57, 65]
+    private static let laterCounts = [
+        1, 13, 17, 21, 22, 26, 30, 34, 38, 42, 46, 48, 50, 58, 63, 69, 70, 78,
+    ]
 
     @Test("has these bytes, which later versions may continue")
     func bytes() {
@@ -71,15 +77,15 @@ struct ServerReportTests {
     func earlier() {
         var earlier = report
         earlier.clientPorts = []
-        #expect(ServerReport(Array(report.encoded.dropLast(45))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(58))) == earlier)
         earlier.ruleFiles = nil
-        #expect(ServerReport(Array(report.encoded.dropLast(50))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(63))) == earlier)
         earlier.key = []
-        #expect(ServerReport(Array(report.encoded.dropLast(56))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(69))) == earlier)
         earlier.plaintext = .refused
-        #expect(ServerReport(Array(report.encoded.dropLast(57))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(70))) == earlier)
         earlier.oldCopies = []
-        #expect(ServerReport(Array(report.encoded.dropLast(65))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(78))) == earlier)
     }
 
     @Test("has the topic defaults and the shared settings of the server's configuration")
@@ -89,11 +95,11 @@ struct ServerReportTests {
         let earlier = report
         report.sharedSettings = [TopicOverride(name: "h", value: "i")]
         #expect(
-            report.encoded.dropLast(33).suffix(16)
+            report.encoded.dropLast(46).suffix(16)
                 == [0, 1, 0, 1, 0x66, 0, 1, 0x67, 0, 1, 0, 1, 0x68, 0, 1, 0x69])
         #expect(ServerReport(report.encoded) == report)
-        #expect(ServerReport(Array(report.encoded.dropLast(41))) == earlier)
-        #expect(ServerReport(Array(report.encoded.dropLast(49))) == self.report)
+        #expect(ServerReport(Array(report.encoded.dropLast(54))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(62))) == self.report)
     }
 
     @Test("has the server's limits, of which the status names those above 80 %")
@@ -101,7 +107,7 @@ struct ServerReportTests {
         var report = ServerReport(time: 0)
         report.limits = [80, 81].map { LimitUsage("l\($0)", used: $0, of: 100, remedy: "r") }
         #expect(
-            report.encoded.dropLast(17).suffix(10) == [0, 3, 0x6c, 0x38, 0x31, 0, 81, 0, 1, 0x72])
+            report.encoded.dropLast(30).suffix(10) == [0, 3, 0x6c, 0x38, 0x31, 0, 81, 0, 1, 0x72])
         #expect(ServerReport(report.encoded)?.limits == report.limits)
         var cluster = ClusterState()
         cluster.apply(.server(.found(store: StoreID(rawValue: 1), name: "a")))
@@ -122,7 +128,7 @@ struct ServerReportTests {
     func issuers() {
         var report = ServerReport(time: 0)
         report.issuerFailures = [IssuerFailure(issuer: "a", reason: "b", hasKeys: true)]
-        #expect(report.encoded.dropLast(13).suffix(11) == [0, 0, 0, 1, 0, 1, 0x61, 0, 1, 0x62, 1])
+        #expect(report.encoded.dropLast(26).suffix(11) == [0, 0, 0, 1, 0, 1, 0x61, 0, 1, 0x62, 1])
         #expect(ServerReport(report.encoded)?.issuerFailures == report.issuerFailures)
     }
 
@@ -132,19 +138,20 @@ struct ServerReportTests {
         (bucket.backlog, bucket.failures, bucket.lostObjects) = (3, ["a"], report.failures)
         var later = report
         later.bucket = bucket
-        let earlier = Array(report.encoded.dropLast(9))
+        let earlier = Array(report.encoded.dropLast(22))
         let digits = later.encoded.dropFirst(earlier.count).map { byte in
             (byte < 16 ? "0" : "") + String(byte, radix: 16)
         }
         let golden = """
             01 0000000000000001 0000000000000002 0000000000000003 00000001 0001 61
             00000001 000000000000000a 000000000000000b 0000000c 0001 62 00000000 00000000
+            00000000 00000000 00000000 00
             """
         #expect(digits.joined() == golden.filter(\.isHexDigit))
         #expect(later.encoded.starts(with: earlier))
         #expect(ServerReport(later.encoded) == later)
         #expect(ServerReport(earlier) == report)
-        #expect(ServerReport(Array(later.encoded.dropLast())) == nil)
+        #expect(ServerReport(Array(later.encoded.dropLast(14))) == nil)
     }
 
     @Test("has refused copies, failures of compaction, delayed purges and blocked dead letters")
@@ -161,8 +168,9 @@ struct ServerReportTests {
             00000000 00000000
             00000001 0001 69 0001 6a
             00 00000000 00000000
+            00000000 00000000 00000000 00
             """
-        let earlierSize = report.encoded.count - 33
+        let earlierSize = report.encoded.count - 46
         #expect(Array(later.encoded.dropFirst(earlierSize)) == Hexadecimal.bytes(golden))
         #expect(ServerReport(later.encoded) == later)
     }
@@ -171,18 +179,34 @@ struct ServerReportTests {
     func mirrors() {
         var later = report
         later.mirrorFailures = ["a"]
-        #expect(later.encoded == report.encoded.dropLast(8) + [0, 0, 0, 1, 0, 1, 0x61, 0, 0, 0, 0])
+        let end: [UInt8] = [0, 0, 0, 1, 0, 1, 0x61, 0, 0, 0, 0] + Self.faultless
+        #expect(later.encoded == report.encoded.dropLast(21) + end)
         #expect(ServerReport(later.encoded) == later)
-        #expect(ServerReport(Array(later.encoded.dropLast(11))) == report)
+        #expect(ServerReport(Array(later.encoded.dropLast(24))) == report)
     }
 
     @Test("has the cut links, which an earlier release omits")
     func cutLinks() {
         var later = report
         later.cutLinks = [2]
-        #expect(later.encoded == report.encoded.dropLast(4) + [0, 0, 0, 1, 0, 0, 0, 2])
+        let end: [UInt8] = [0, 0, 0, 1, 0, 0, 0, 2] + Self.faultless
+        #expect(later.encoded == report.encoded.dropLast(17) + end)
         #expect(ServerReport(later.encoded) == later)
-        #expect(ServerReport(Array(later.encoded.dropLast(8))) == report)
+        #expect(ServerReport(Array(later.encoded.dropLast(21))) == report)
+    }
+
+    @Test("has the faults of links and a slow disk, which an earlier release omits")
+    func faults() {
+        var later = report
+        later.linkFaults.lossy = [2]
+        later.linkFaults.inboundOnly = [3]
+        later.linkFaults.outboundOnly = [4]
+        later.slowSyncTime = 700
+        let earlier = Array(report.encoded.dropLast(13))
+        let golden = "00000001 00000002 00000001 00000003 00000001 00000004 01 000002bc"
+        #expect(Array(later.encoded.dropFirst(earlier.count)) == Hexadecimal.bytes(golden))
+        #expect(ServerReport(later.encoded) == later)
+        #expect(ServerReport(earlier) == report)
     }
 
     @Test("shortens texts that are longer than a report allows")

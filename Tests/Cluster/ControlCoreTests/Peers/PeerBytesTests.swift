@@ -202,7 +202,8 @@ struct PeerBytesTests {
             """
         // Earlier releases ignore the shared settings, and all fields after them.
         let golden = GoldenPayload(
-            earlier + "0000" + String(repeating: "00000000", count: 6) + "00" + "00000000 00000000")
+            earlier + "0000" + String(repeating: "00000000", count: 6) + "00"
+                + "00000000 00000000 00000000 00000000 00000000 00")
         #expect(StatusReportCall.Response(report).encoded == golden.bytes)
         for bytes in [GoldenPayload(earlier).bytes, golden.bytes, golden.bytes + [1]] {
             #expect(StatusReportCall.Response(decoding: bytes)?.report == report)
