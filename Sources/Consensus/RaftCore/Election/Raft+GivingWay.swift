@@ -12,10 +12,13 @@ internal import Positions
 extension Raft {
     // MARK: A slow disk
 
-    /// Whether the followers have overtaken the leader's stalled disk, by more than a running sync
-    /// and the next one would explain.
+    /// The syncs that an entry may wait for on a sound disk: those of a running checkpoint, and its own.
+    private static let syncsInARow = 8
+
+    /// Whether the followers have overtaken the leader's stalled disk, by more than a run of syncs at
+    /// their speed would explain.
     var isSlowerThanFollowers: Bool {
-        stalledTicks >= settings.electionTicks + 3 * leadership.followerLatency.ticks
+        stalledTicks >= settings.electionTicks + Self.syncsInARow * leadership.followerLatency.ticks
             && followersHaveMajority(for: durableIndex.next)
     }
 
