@@ -25,7 +25,7 @@ final class DescriptorBudget: Sendable {
     private let idleMax: Int
     /// The most descriptors in all; written ones displace idle ones.
     private let totalMax: Int
-    private let state = Mutex(State())
+    private let state = SleepingMutex(State())
 
     init(idleMax: Int, totalMax: Int) {
         self.idleMax = idleMax

@@ -15,7 +15,7 @@ final class Namespace: Sendable {
         var vanishing: [String: Int] = [:]
     }
 
-    private let tables = Mutex(Tables())
+    private let tables = SleepingMutex(Tables())
     private let gate = RenameGate()
 
     /// Registers a descriptor at its path, without opening it.
