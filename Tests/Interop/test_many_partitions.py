@@ -61,6 +61,7 @@ def read_everywhere(poll):
 def test_partitions_that_do_not_fit_are_refused_with_the_number_that_does(make_server):
     server = make_server({"memory.partitions": "1MiB"})
     client, admin = Client(server.channel()), AdminClient({"bootstrap.servers": server.kafka})
+    internal = metric(server, "cordwood_memory_used_bytes", "memory.partitions")
     with pytest.raises(grpc.RpcError, match="memory.partitions") as raised:
         client.create("many", partitions=100)
     assert raised.value.code() == grpc.StatusCode.INVALID_ARGUMENT
@@ -78,7 +79,7 @@ def test_partitions_that_do_not_fit_are_refused_with_the_number_that_does(make_s
     eventually(lambda: re.search("cannot auto-create.*memory.partitions", server.log()))
 
     admin.delete_topics(["many"])["many"].result(SECONDS)
-    assert metric(server, "cordwood_memory_used_bytes", "memory.partitions") == [0]
+    assert metric(server, "cordwood_memory_used_bytes", "memory.partitions") == internal
     client.create("more", partitions=fitting)
 
 
@@ -131,6 +132,7 @@ def test_the_status_names_resident_memory_near_the_limit(make_server):
 
     server.settings["memory.limit"] = "64MiB"
     server.start(SECONDS)
+    server.command("cluster", "status", "--wait", within=SECONDS)
     assert "% of memory.limit" in warnings(server)
     assert metric(server, "cordwood_memory_resident_bytes")[0] > 0.9 * 64 * MIB
 
