@@ -214,7 +214,7 @@ public nonisolated struct Cordwood_V1_CreateTopicRequest: Sendable {
   /// The name: 1 to 249 characters of A-Z a-z 0-9 . _ -
   public var name: String = String()
 
-  /// The number of partitions, 1 to 1024. 0 means the server's default.
+  /// The number of partitions, 1 to 10000. 0 means the server's default.
   public var partitionCount: Int32 = 0
 
   /// Settings that differ from the server's defaults.
@@ -370,7 +370,7 @@ public nonisolated struct Cordwood_V1_ConfigureTopicRequest: Sendable {
   /// The names of settings to reset to the server's default.
   public var reset: [String] = []
 
-  /// A higher number of partitions, up to 1024; 0 keeps the number. Existing records stay in their
+  /// A higher number of partitions, up to 10000; 0 keeps the number. Existing records stay in their
   /// partitions. Requires alter on the topic, and cannot be combined with `set` or `reset`.
   public var partitionCount: Int32 = 0
 
