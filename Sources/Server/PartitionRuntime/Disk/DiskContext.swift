@@ -69,7 +69,9 @@ package final class DiskContext: Sendable {
         syncers = JobPool(threadCount: Self.syncerCount * (settings.shardCount + 1) / 2) {
             [threads] in threads.addCurrent(as: .pooled("sync"))
         }
-        decompression = DecompressionQueue(settings.memory)
+        decompression = DecompressionQueue(settings.memory) { [threads] in
+            threads.addCurrent(as: .pooled("decompression"))
+        }
         remoteDecompression = remote.map { _ in DecompressionQueue(settings.memory) }
         self.remote = remote.map { RemoteStorage($0, clock: clock) }
         queues = QueueLimits(settings)

@@ -25,11 +25,13 @@ package final class DecompressionQueue: Sendable {
     private let jobCount = Atomic(0)
     private let isClosed = Atomic(false)
 
-    init(_ settings: MemorySettings) {
+    /// - Parameter onStart: Runs first on each of the threads.
+    init(_ settings: MemorySettings, onStart: @escaping @Sendable () -> Void = {}) {
         let half = settings.limit / 2
         producedSizeMax = settings.limit == 0 ? RecordBatch.openedSizeMax : half
         // Each further thread needs room for another batch of the largest size.
-        pool = JobPool(threadCount: min(max(half / RecordBatch.openedSizeMax, 1), 8))
+        pool = JobPool(
+            threadCount: min(max(half / RecordBatch.openedSizeMax, 1), 8), onStart: onStart)
     }
 
     /// Queues a job, and calls back once with its result, on any thread.
