@@ -224,6 +224,19 @@ def test_small_batches_do_not_overtake_large_ones(make_server):
     assert [answer.base_offset for answer in answers] == list(range(8, 16))
 
 
+def test_requests_without_acks_are_stored_although_their_client_closes_at_once(make_server):
+    server = make_server({"memory.limit": "256MiB"})
+    Client(server.channel()).create("packed")
+    requests = [produce("packed", batch([b"x" * size], codec="gzip"), acks=0)
+                for size in (8 * MIB, 1) * 2]
+    with Wire(server) as wire:
+        for request in requests:
+            wire.send(request)
+    with Wire(server) as wire:
+        eventually(lambda: listed(wire.ask(list_offsets("packed", -1))).offset == 4,
+                   what="all four records")
+
+
 def test_a_batch_may_decompress_to_half_of_the_memory_limit(make_server):
     server = make_server({"memory.limit": "64MiB"})
     Client(server.channel()).create("packed")

@@ -84,6 +84,8 @@ final class KafkaConnection: ChannelDuplexHandler {
     private var isBeginning = false
     private var isClosing = false
     private var isDraining = false
+    /// Whether the channel has closed; requests with `acks=0` may still wait in ``received``.
+    private(set) var hasDisconnected = false
     /// In seconds of the registry's clock.
     private var lastActivity: Int64 = 0
     private var frameBegan: Int64?
@@ -191,6 +193,18 @@ final class KafkaConnection: ChannelDuplexHandler {
     }
 
     func channelInactive(context: ChannelHandlerContext) {
+        hasDisconnected = true
+        releaseIfDone()
+        context.fireChannelInactive()
+    }
+
+    /// Ends all work after a disconnection, unless requests wait behind one with `acks=0`.
+    ///
+    /// Such a producer may close at once after sending, and never sends these requests again.
+    private func releaseIfDone() {
+        guard hasDisconnected, context != nil else { return }
+        let isHeld = isHeldByRequest && underWay.last?.produce?.wantsAnswer == false
+        guard isClosing || !isHeld || !hasWholeFrame else { return }
         isClosing = true
         pieces.close()
         registry.remove(self)
@@ -207,8 +221,7 @@ final class KafkaConnection: ChannelDuplexHandler {
         // Pending callbacks may keep this object alive, so release its memory.
         received = ByteBuffer()
         session = nil
-        self.context = nil
-        context.fireChannelInactive()
+        context = nil
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
@@ -252,7 +265,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     }
 
     private func shouldHoldReading() -> Bool {
-        if isClosing || isDraining || waitsForQuota > 0 { return true }
+        if isClosing || isDraining || hasDisconnected || waitsForQuota > 0 { return true }
         // Over the connection's limit, stop reading while a request is under way or a whole one is
         // waiting. A single larger request must still be read to its end.
         if intake.held > settings.connectionBytesMax, !underWay.isEmpty || hasWholeFrame {
@@ -313,6 +326,7 @@ final class KafkaConnection: ChannelDuplexHandler {
         isBeginning = true
         defer { isBeginning = false }
         while !isClosing, !isDraining, let frame = takeFrame() { begin(frame) }
+        releaseIfDone()
         if received.readableBytes == 0 {
             // No budget counts an empty buffer, and the next bytes come with their own.
             received = ByteBuffer()
@@ -351,7 +365,7 @@ final class KafkaConnection: ChannelDuplexHandler {
             login.isOpen
             ? settings.requestBytesMax : min(settings.requestBytesMax, Login.requestBytesMax)
         guard length > 0, Int(length) <= sizeMax else {
-            close(because: Self.describe(badLength: length, max: sizeMax))
+            close(because: BadLength(length: length, lengthMax: sizeMax).reason)
             return nil
         }
         let total = 4 + Int(length)
@@ -372,7 +386,7 @@ final class KafkaConnection: ChannelDuplexHandler {
 
     private func canBegin(isProduce: Bool) -> Bool {
         guard !isHeldByRequest, waitsForQuota == 0, pieces.isEmpty,
-            context?.channel.isWritable == true
+            hasDisconnected ? isProduce : context?.channel.isWritable == true
         else {
             return false
         }
@@ -515,7 +529,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     private func closeChannel() {
         isClosing = true
         if isFlushDue { flush() }
-        context?.close(promise: nil)
+        if hasDisconnected { releaseIfDone() } else { context?.close(promise: nil) }
     }
 
     private func requestKind(_ key: ApiKey) -> RequestWatch.Kind {
@@ -673,17 +687,6 @@ final class KafkaConnection: ChannelDuplexHandler {
         } else if underWay.isEmpty, idle > (settings.idleMax + lockDuration) / 1000 {
             logger.debug("closed an idle Kafka connection", metadata: ["client": "\(clientHost)"])
             closeChannel()
-        }
-    }
-
-    private static func describe(badLength length: Int32, max: Int) -> String {
-        switch UInt32(bitPattern: length) {
-        case 0x1603_0000...0x1603_04ff: "received a TLS handshake on a plaintext listener"
-        // "GET ", "POST", "HEAD", "PUT ".
-        case 0x4745_5420, 0x504f_5354, 0x4845_4144, 0x5055_5420:
-            "received an HTTP request on a Kafka listener"
-        case 0x5052_4920: "received an HTTP/2 preface: gRPC uses a separate port"
-        default: "invalid request size \(length): expected 1 to \(max) bytes"
         }
     }
 }

@@ -53,7 +53,7 @@ final class ProduceCall: AppendReceiver {
 
     private let answer: Answer
     private let version: Int16
-    private let wantsAnswer: Bool
+    let wantsAnswer: Bool
     private let entries: [Entry]
     private let trace: TraceContext?
     private let pipeline: AppendPipeline
@@ -300,12 +300,12 @@ extension KafkaConnection {
     }
 
     private func queue(_ call: ProduceCall, from first: ProduceCall.Position, _ answer: Answer) {
+        // The producer may have aborted since, and the batches would join its next transaction.
+        guard !hasDisconnected || !call.isTransactional else { return }
         let isQueued = call.queue(from: first) { position in
             answer.loop.execute {
                 let connection = answer.connection.value
                 connection.isHeldByRequest = false
-                // The producer may have aborted since, and the batches would join its next transaction.
-                guard connection.context != nil || !call.isTransactional else { return }
                 connection.queue(call, from: position, answer)
                 connection.goOn()
             }

@@ -735,4 +735,4 @@ public enum DescriptorSet {
         """
 }
 
-// Hash of the inputs and output: d86577bdf871e02ac59443ac5eccdaa3160860c6b264a6b1ede743216abe515b
+// Hash of the inputs and output: d0271f3ab5262f6919fc89d56f587e1f0327b67b21a2eb76a2f6ebbcdfb2d58d
