@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RaftCore
+import Records
 import Replication
 import Testing
 
