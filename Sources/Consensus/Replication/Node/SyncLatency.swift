@@ -17,24 +17,31 @@ struct SyncLatency {
     let timeout: Int
     /// Ticks since the disk last completed a sync, while syncs are running.
     private var waitTicks = 0
-    /// The longest recent wait.
-    private var peakTicks = 0
-    /// Ticks since ``peakTicks`` was set.
-    private var peakAge = 0
+    /// The longest wait in the current timeout and in each remembered one, as a ring.
+    ///
+    /// With a single peak, the grace would vanish when that peak expires, although the disk is slow.
+    private var peaks = [Int](repeating: 0, count: SyncLatency.timeoutsRemembered + 1)
+    /// The position of the current timeout in ``peaks``.
+    private var current = 0
+    /// Ticks since the current timeout began.
+    private var currentTicks = 0
 
     init(timeout: Int) { self.timeout = timeout }
 
     /// The ticks for which a peer may be silent beyond ``timeout``.
     var graceTicks: Int {
-        min(max(0, Self.syncsInARow * peakTicks - timeout), Self.timeoutsMax * timeout)
+        let peakTicks = peaks.reduce(0, max)
+        return min(max(0, Self.syncsInARow * peakTicks - timeout), Self.timeoutsMax * timeout)
     }
 
     mutating func tick(isSyncing: Bool) {
         waitTicks = isSyncing ? waitTicks + 1 : 0
-        peakAge += 1
-        guard waitTicks >= peakTicks || peakAge > Self.timeoutsRemembered * timeout else { return }
-        peakTicks = waitTicks
-        peakAge = 0
+        peaks[current] = max(peaks[current], waitTicks)
+        currentTicks += 1
+        guard currentTicks >= timeout else { return }
+        current = (current + 1) % peaks.count
+        peaks[current] = 0
+        currentTicks = 0
     }
 
     mutating func syncEnded() { waitTicks = 0 }
