@@ -32,9 +32,11 @@ package struct ClientOptions: ParsableArguments {
     var context: String?
 
     @Option(
-        help: ArgumentHelp("Request timeout, such as 250ms, 10s or 2m.", valueName: "duration"),
-        transform: DurationText.duration)
-    var timeout = Duration.seconds(30)
+        name: .customLong("timeout"),
+        help: ArgumentHelp(
+            "Request timeout, such as 250ms, 10s or 2m. (default: 30s; 2m to create a topic)",
+            valueName: "duration"), transform: DurationText.duration)
+    var chosenTimeout: Duration?
 
     @Option(
         help: ArgumentHelp(
@@ -87,6 +89,8 @@ package struct ClientOptions: ParsableArguments {
     var verbose = false
 
     package init() {}
+
+    var timeout: Duration { chosenTimeout ?? .seconds(30) }
 
     /// The client's servers, files for TLS, credentials and timeouts.
     func configuration(in session: Session) throws(Fault) -> CordwoodClient.Configuration {

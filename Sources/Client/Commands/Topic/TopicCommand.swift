@@ -69,6 +69,9 @@ struct TopicCreateCommand: Verb {
     func perform(in session: Session) async throws {
         var settings = TopicSettingText.values(set)
         if let replicas { settings["replicas"] = "\(replicas)" }
+        // A new topic needs about ten syncs in a row, and more with many partitions.
+        var connection = connection
+        connection.chosenTimeout = connection.chosenTimeout ?? .seconds(120)
         let created: Topic? = try await connection.withClient(in: session) { client in
             do {
                 return try await client.createTopic(
