@@ -158,6 +158,26 @@ def test_a_server_without_peers_keeps_its_clients_waiting(binary, tmp_path):
         server.kill()
 
 
+def test_a_new_topic_on_a_slow_disk_holds_up_no_producer(binary, tmp_path):
+    server = FaultyDiskServer(binary, tmp_path).start()
+    try:
+        client = Client(server.channel())
+        client.create("old")
+        server.set_delays(syncs=300)
+        with ThreadPoolExecutor() as pool:
+            creation = pool.submit(server.command, "topic", "create", "new", "-p", 500)
+
+            def log_count():
+                return sum(1 for _ in server.data.glob("partitions/*/checkpoint"))
+            eventually(lambda: log_count() > 10, SECONDS, "the first new logs")
+            client.produce("old", [b"x"])
+            assert log_count() < 400
+            server.mend_disk()
+            creation.result()
+    finally:
+        server.kill()
+
+
 @pytest.mark.parametrize("milliseconds", [700, 3000])
 def test_slow_syncs_on_all_servers_are_no_outage(cluster, milliseconds):
     topic = cluster.create(f"slow-{milliseconds}")

@@ -21,6 +21,8 @@ package final class DiskContext: Sendable {
     package let readers: JobPool
     /// The threads that sync and remove files.
     package let syncers: JobPool
+    /// The threads that open logs; on the sync threads, a new topic would hold up all producers.
+    let openers: JobPool
     /// `nil` for a server without a bucket.
     package let remote: RemoteStorage?
     package let clock: ClusterClock
@@ -69,6 +71,9 @@ package final class DiskContext: Sendable {
         syncers = JobPool(threadCount: Self.syncerCount * (settings.shardCount + 1) / 2) {
             [threads] in threads.addCurrent(as: .pooled("sync"))
         }
+        openers = JobPool(threadCount: syncers.threadCount) { [threads] in
+            threads.addCurrent(as: .pooled("opener"))
+        }
         decompression = DecompressionQueue(settings.memory) { [threads] in
             threads.addCurrent(as: .pooled("decompression"))
         }
@@ -89,6 +94,7 @@ package final class DiskContext: Sendable {
         remote?.join()
         decompression.close()
         readers.close()
+        openers.close()
         syncers.close()
     }
 

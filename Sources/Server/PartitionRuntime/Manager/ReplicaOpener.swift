@@ -7,7 +7,7 @@ internal import HostCore
 internal import Replication
 internal import Threading
 
-/// Opens replicas on the calling thread and the sync threads, and hands them to their shards.
+/// Opens replicas on the calling thread and the opener threads, and hands them to their shards.
 struct ReplicaOpener: Sendable {
     /// A partition whose log is to be opened.
     typealias Opening = (partition: Partition, spec: ReplicaSpec)
@@ -73,7 +73,7 @@ struct ReplicaOpener: Sendable {
         } catch {
             return openings.map { _ in .failure(Fault(error)) }
         }
-        return disk.syncers.map(openings.count) { openLog(openings[$0]) }
+        return disk.openers.map(openings.count) { openLog(openings[$0]) }
     }
 
     private func openLog(_ opening: Opening) -> Result<LogThread.Handover, Fault> {
