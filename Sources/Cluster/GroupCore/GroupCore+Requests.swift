@@ -43,7 +43,8 @@ extension GroupCore {
             }
         case .offsetFetch(let request):
             let group = groups[request.groupID] ?? Group(id: request.groupID, at: turn.time)
-            var answer = group.fetch(request)
+            let offsets = request.isShare ? group.startOffsets(turn.topics) : group.offsets
+            var answer = group.fetch(request, from: offsets)
             if request.requiresStable { group.markUnstable(&answer, turn) }
             turn.answer(id, .offsetFetch(answer))
         case .describeGroups(let request): describe(request, id)
@@ -130,7 +131,13 @@ extension GroupCore {
         if let error = refusalOfOutdated(request) ?? refusalOfNew(request) {
             return turn.answer(id, GroupRequest.offsetCommit(request).refused(error))
         }
-        change(request.groupID) { $0.commit(id, request, in: transaction, &$1) }
+        change(request.groupID) { group, turn in
+            if request.isShare, let round = request.importRound {
+                group.importShares(id, request, round: round, &turn)
+            } else {
+                group.commit(id, request, in: transaction, &turn)
+            }
+        }
         if request.retention != nil { scheduleRetentionCheck() }
     }
 
@@ -153,6 +160,7 @@ extension GroupCore {
         guard !groups.contains(request.groupID) else { return nil }
         guard !request.hasGeneration else { return .illegalGeneration }
         guard request.groupID.utf8.count <= Group.textSizeMax else { return .invalidGroupID }
+        guard !(request.isShare && request.groupID.isEmpty) else { return .invalidGroupID }
         return makeGroup(request.groupID) ? nil : .invalidCommitOffsetSize
     }
 

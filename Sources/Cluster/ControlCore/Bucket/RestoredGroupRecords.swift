@@ -122,9 +122,14 @@ struct RestoredGroupRecords {
             }
             return .offset(group: group, partition, committed)
         case .shareState(let group, let partition, let state?) where storesGroup(group):
-            let end = endOffset(of: TopicID(number: partition.topicID), partition.partition)
-            return .shareState(
-                group: group, partition, ShareState(start: min(state.start, end.rawValue)))
+            let id = TopicID(number: partition.topicID)
+            let end = endOffset(of: id, partition.partition)
+            // An imported start offset is treated like an imported committed offset.
+            let isMirror = source.point.state.topic(id: id)?.isMirror == true
+            var restored = ShareState(
+                start: isMirror ? state.start : min(state.start, end.rawValue))
+            restored.importRound = state.importRound.map { min($0, 1) }
+            return .shareState(group: group, partition, restored)
         case .consumerGroup(let group, let metadata) where metadata.isShare && storesGroup(group):
             return record
         default: return nil

@@ -136,7 +136,7 @@ extension Group {
         }
     }
 
-    func fetch(_ request: OffsetFetch) -> OffsetFetch.Answer {
+    func fetch(_ request: OffsetFetch, from offsets: OffsetTable) -> OffsetFetch.Answer {
         if let error = membership.consumer?.refusal(of: request) {
             return OffsetFetch.Answer(error: error)
         }

@@ -38,6 +38,7 @@ internal import Records
 ///        45    … text metadata
 ///
 /// imported offset: version 2, the fields of an offset, u64 round
+/// imported share state: version 2, the state, u64 round
 /// pending offset: the fields of an offset, the transaction as in a begin entry, u64 order
 /// ```
 ///
@@ -114,7 +115,10 @@ extension GroupRecord {
         if key.starts(with: [Self.version, 6]) {
             let key = try Self.decode(key, "the key", Self.shareKey)
             let state = try value.map { bytes throws(GroupRecordError) in
-                try Self.decode(bytes, "the share state", ShareState.init(_:))
+                bytes.first == Self.importedVersion
+                    ? try Self.decode(
+                        bytes, "the share state", version: Self.importedVersion, Self.importedState)
+                    : try Self.decode(bytes, "the share state", ShareState.init(_:))
             }
             self = .shareState(group: key.group, key.partition, state)
             return
@@ -190,7 +194,20 @@ extension GroupRecord {
     private static func encode(_ state: ShareState) -> [UInt8] {
         var bytes = begin()
         state.append(to: &bytes)
+        guard let importRound = state.importRound else { return bytes }
+        bytes[0] = importedVersion
+        bytes.appendBigEndian(importRound)
         return bytes
+    }
+
+    private static func importedState(_ reader: inout ByteReader) throws(ByteReader.Malformed)
+        -> ShareState
+    {
+        var state = try ShareState(&reader)
+        let importRound = try reader.integer(UInt64.self)
+        guard importRound > 0 else { throw ByteReader.Malformed() }
+        state.importRound = importRound
+        return state
     }
 
     /// Reads a key: the group, the partition of an offset, and the producer id of a pending one.

@@ -60,7 +60,7 @@ public struct ListGroups: Sendable, Equatable {
         public var memberCount: Int
         /// For a share group the closest type, ``GroupType/consumer``; its protocol type is `share`.
         public var type = GroupType.classic
-        var isShare = false
+        package var isShare = false
 
         /// The name of the type: `classic`, `consumer` or `share`.
         package var typeName: String { isShare ? ConsumerGroup.shareType : type.rawValue }

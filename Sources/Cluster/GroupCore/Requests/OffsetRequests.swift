@@ -81,6 +81,10 @@ public struct OffsetCommit: Sendable, Equatable {
     ///
     /// Rounds are numbered from 1, and a later round has a higher number.
     package var importRound: UInt64?
+    /// Whether an import sets the start offsets of a share group.
+    package var isShare = false
+    /// Whether an import also replaces positions that were stored here, if no member reads the topic.
+    package var overwrites = false
 
     public init(
         groupID: String, generation: Int32 = -1, memberID: String = "", instanceID: String? = nil,
@@ -128,6 +132,8 @@ public struct OffsetFetch: Sendable, Equatable {
     public var memberEpoch: Int32 = -1
     /// Whether to mark the offsets that an open transaction has written too.
     package var requiresStable = false
+    /// Whether to return the start offsets of a share group instead.
+    package var isShare = false
 
     public init(groupID: String, topics: [Topic]?) {
         self.groupID = groupID

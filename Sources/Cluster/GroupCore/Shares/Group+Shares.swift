@@ -72,12 +72,12 @@ extension Group {
     func shareCommits(_ topics: GroupTopics) -> [GroupOverview.Commit] {
         zip(shares.states.keys, shares.states.values).compactMap { key, state in
             guard let topic = topics[id: key.topicID] else { return nil }
+            var committed = CommittedOffset(
+                topicID: key.topicID, offset: Offset(state.start), commitTime: .none)
+            committed.importRound = state.importRound
             return GroupOverview.Commit(
                 partition: TopicPartition(topic: topic.name, partition: key.partition),
-                committed: CommittedOffset(
-                    topicID: key.topicID, offset: Offset(state.start), leaderEpoch: -1,
-                    metadata: "",
-                    commitTime: .none, expireTime: nil), share: state)
+                committed: committed, share: state)
         }.sorted { $0.partition < $1.partition }
     }
 }

@@ -65,6 +65,10 @@ public struct ShareState: Sendable, Equatable {
     package var end: Int64
     package var counts = Counts()
     package var spans: [Span] = []
+    /// The round in which a mirror has imported the start offset; `nil` after a load or a reset.
+    ///
+    /// Only the coordinator knows it: it is part of the ``GroupRecord``, not of the bytes above.
+    package var importRound: UInt64?
 
     package init(start: Int64) { end = start }
 
@@ -80,7 +84,11 @@ public struct ShareState: Sendable, Equatable {
     }
 
     /// Whether the leader has work to do although no member may be fetching.
-    var needsLeader: Bool { term == nil || spans.contains(where: \.status.isArchiving) }
+    ///
+    /// An imported state waits for a member, since a load would end its imports.
+    var needsLeader: Bool {
+        importRound == nil && (term == nil || spans.contains(where: \.status.isArchiving))
+    }
 
     /// An estimate of the memory at the coordinator in bytes, with that of a write and a snapshot.
     var footprint: Int { 384 + 64 * spans.count }

@@ -43,6 +43,13 @@ struct ShareTable: Sendable {
         }
     }
 
+    /// The states as they will be once the pending changes are durable.
+    func projectedStates(_ turn: Turn) -> [GroupPartition: ShareState] {
+        var projected = Dictionary(uniqueKeysWithValues: zip(states.keys, states.values))
+        for change in pending(turn) { projected[change.partition] = change.state }
+        return projected
+    }
+
     // MARK: Decisions
 
     /// The state to store for a leader's request.
@@ -64,6 +71,7 @@ struct ShareTable: Sendable {
             state.epoch = turn.generator.next()
             state.leaderTerm = term
             state.sequence = 0
+            state.importRound = nil
         case .write(let written):
             guard let former, written.epoch == former.epoch, written.sequence > former.sequence
             else { throw .fencedState }
@@ -74,9 +82,9 @@ struct ShareTable: Sendable {
         return state
     }
 
-    /// The records of a reset, which forgets the records in flight and keeps the counts.
+    /// The records of a reset or an import, which forgets the records in flight and keeps the counts.
     func resets(
-        to starts: [GroupPartition: Int64], _ turn: inout Turn
+        to starts: [GroupPartition: Int64], importRound: UInt64? = nil, _ turn: inout Turn
     ) throws(GroupError) -> [GroupRecord] {
         let size = footprint(of: ShareState(start: 0))
         let newCount = starts.keys.count { !states.contains($0) }
@@ -89,6 +97,7 @@ struct ShareTable: Sendable {
             state.term = nil
             state.end = start
             state.spans = []
+            state.importRound = importRound
             // The terms of a partition that has lost all its replicas may have begun again.
             state.leaderTerm = .zero
             return .shareState(group: group, partition, state)

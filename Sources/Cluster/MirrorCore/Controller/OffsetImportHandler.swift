@@ -181,7 +181,7 @@ final class OffsetImportHandler {
             }
             var highest = [Int64](repeating: 0, count: topic.partitionCount)
             gather(listed.groups) { (group, done: @escaping Completion<Void>) in
-                readImportedOffsets(of: group.groupID, in: topic, at: coordinator) { result in
+                readImportedOffsets(of: group, in: topic, at: coordinator) { result in
                     for (partition, offset) in result.value ?? [] {
                         highest[partition] = max(highest[partition], offset)
                     }
@@ -194,12 +194,15 @@ final class OffsetImportHandler {
     }
 
     private static func readImportedOffsets(
-        of group: String, in topic: ClusterState.Topic, at coordinator: MirrorHost.Coordinator,
+        of group: ListGroups.Group, in topic: ClusterState.Topic,
+        at coordinator: MirrorHost.Coordinator,
         then completion: @escaping Completion<[(partition: Int, offset: Int64)]>
     ) {
         let partitions = Array(0..<Int32(topic.partitionCount))
         let asked = OffsetFetch.Topic(name: topic.name, partitions: partitions)
-        coordinator(.offsetFetch(OffsetFetch(groupID: group, topics: [asked]))) { response in
+        var request = OffsetFetch(groupID: group.groupID, topics: [asked])
+        request.isShare = group.isShare
+        coordinator(.offsetFetch(request)) { response in
             guard case .offsetFetch(let answer) = response, answer.error == nil else {
                 return completion(.failure(noCoordinator))
             }

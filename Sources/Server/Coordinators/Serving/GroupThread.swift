@@ -217,6 +217,8 @@ extension GroupRequest {
     fileprivate var dependsOnTopics: Bool {
         switch self {
         case .consumerHeartbeat, .describeConsumerGroups, .joinGroup, .heartbeat, .shareState: true
+        case .offsetCommit(let commit): commit.isShare
+        case .offsetFetch(let fetch): fetch.isShare
         default: false
         }
     }

@@ -182,7 +182,7 @@ final class CoordinatorHost {
     }
 
     private func passTopics(to coordinator: CoordinatorTerm, isConfirmed: Bool = false) {
-        guard process.world.plan.hasMembers else { return }
+        guard process.world.plan.hasMembers || process.world.mirror != nil else { return }
         let topics = process.groups.topics
         guard isConfirmed || topics != coordinator.topics else { return }
         coordinator.topics = topics

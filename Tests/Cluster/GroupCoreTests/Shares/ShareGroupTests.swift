@@ -96,6 +96,56 @@ struct ShareGroupTests {
                 == (isReset ? 1 : nil))
     }
 
+    @Test("an import creates the group, survives a failover, and yields only to later rounds")
+    func imports() throws {
+        var driver = Driver.consuming()
+        #expect(driver.importStart(10, round: 2) == nil)
+        driver.failOver()
+        #expect(driver.importStart(5, round: 1) == nil)
+        #expect(driver.startOffset()?.offset == Offset(10))
+        #expect(driver.importStart(7, round: 3) == nil)
+        #expect(driver.importStart(-1, round: 4) == .invalidRequest)
+        #expect(driver.startOffset()?.importRound == 3)
+        // A reminder would make the leader load the state.
+        driver.pass(60_000)
+        #expect(driver.core.takeTasks() == [])
+        driver.share("a", 0)
+        #expect(try load(&driver).start == 7)
+    }
+
+    @Test("an import replaces a used state only on request, and never while members subscribe")
+    func importsIntoUsedGroup() throws {
+        var driver = Driver.consuming()
+        #expect(driver.importStart(10, round: 1) == nil)
+        driver.share("a", 0)
+        #expect(driver.importStart(20, round: 2, overwrites: true) == .groupSubscribedToTopic)
+        let state = try load(&driver)
+        driver.share("a", -1)
+        #expect(driver.importStart(20, round: 3) == .groupSubscribedToTopic)
+        #expect(driver.startOffset()?.importRound == nil)
+        #expect(driver.importStart(20, round: 4, overwrites: true) == nil)
+        #expect(write(state, 1, &driver) == .fencedState)
+        #expect(driver.startOffset()?.offset == Offset(20))
+    }
+
+    @Test("a consumer group takes no start offsets")
+    func importsIntoConsumerGroup() {
+        var driver = Driver.consuming()
+        driver.commit(to: 1)
+        #expect(driver.importStart(10, round: 1) == .groupIDNotFound)
+    }
+
+    @Test("an imported state has version 2, and ends with its round")
+    func importedBytes() throws {
+        var state = ShareState(start: 9)
+        let local = try #require(GroupRecord.shareState(group: "g", partition, state).value)
+        state.importRound = 3 << 32 | 4
+        let record = GroupRecord.shareState(group: "g", partition, state)
+        let expected: [UInt8] = [2] + local.dropFirst() + [0, 0, 0, 3, 0, 0, 0, 4]
+        #expect(record.value == expected)
+        #expect(try GroupRecord(key: record.key, value: expected) == record)
+    }
+
     @Test("a deleted topic loses its states, and no late write restores them")
     func topicDeletion() throws {
         var driver = joined()
@@ -149,6 +199,28 @@ extension Driver {
         .Answer?
     {
         beat(member, epoch) { $0.isShare = true }
+    }
+
+    fileprivate mutating func importStart(_ offset: Int64, round: UInt64, overwrites: Bool = false)
+        -> GroupError?
+    {
+        let entry = OffsetCommit.Entry(
+            topic: "t", topicID: Self.topicID, partition: 0, offset: Offset(offset))
+        var request = OffsetCommit(groupID: "g", entries: [entry])
+        request.importRound = round
+        request.isShare = true
+        request.overwrites = overwrites
+        guard case .offsetCommit(let answer)? = ask(.offsetCommit(request)) else {
+            return .notCoordinator
+        }
+        return answer.errors[0]
+    }
+
+    fileprivate mutating func startOffset() -> CommittedOffset? {
+        var request = OffsetFetch(groupID: "g", topics: nil)
+        request.isShare = true
+        guard case .offsetFetch(let answer)? = ask(.offsetFetch(request)) else { return nil }
+        return answer.topics.first?.rows.first?.committed
     }
 
     fileprivate mutating func change(_ action: ShareStateRequest.Action) -> ShareStateRequest
