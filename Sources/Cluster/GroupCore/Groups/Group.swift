@@ -94,7 +94,10 @@ struct Group: Sendable {
         guard var consumer = membership.consumer else { return }
         membership = .classic(ClassicGroup(id: id, at: turn.time))
         body(&consumer, &turn)
-        let records = consumer.finishInput(&turn)
+        var records = consumer.finishInput(&turn)
+        if case .consumerGroup(_, let metadata)? = records.first, metadata.isShare {
+            records += statesOfAddedPartitions(in: metadata.topics, &turn)
+        }
         if !records.isEmpty { append(records, .membership(group: id), &turn) }
         membership = .consumer(consumer)
     }

@@ -59,10 +59,34 @@ extension Group {
         }
     }
 
+    /// The records that start the partitions that were added to the group's topics at offset 0.
+    ///
+    /// With `latest`, jobs that reach such a partition before its first fetch would be skipped
+    /// (KAFKA-20742). The records are stored with the assignment, so no member fetches before them.
+    func statesOfAddedPartitions(in topics: [GroupTopic], _ turn: inout Turn) -> [GroupRecord] {
+        let storedTopics = durable.consumer?.topics ?? []
+        guard topics != storedTopics else { return [] }
+        let states = shares.projectedStates(turn)
+        // A group keeps the topics of its members only. The states show the size of the others.
+        var knownCounts = Dictionary(
+            states.keys.map { ($0.topicID, Int($0.partition) + 1) }, uniquingKeysWith: max)
+        for topic in storedTopics { knownCounts[topic.id] = topic.partitionCount }
+        var starts: [GroupPartition: Int64] = [:]
+        for topic in topics where turn.topics[id: topic.id] != nil {
+            guard let knownCount = knownCounts[topic.id] else { continue }
+            for number in stride(from: knownCount, to: topic.partitionCount, by: 1) {
+                let partition = GroupPartition(topicID: topic.id, partition: Int32(number))
+                if states[partition] == nil { starts[partition] = 0 }
+            }
+        }
+        // If the groups' memory is used up, the members keep working in the other partitions.
+        return (try? shares.resets(to: starts, &turn)) ?? []
+    }
+
     /// Has the leaders reminded of states that have just become durable, if these need it.
     mutating func scheduleReminders(for records: [GroupRecord], _ turn: inout Turn) {
         for case .shareState(_, _, let state?) in records where state.needsLeader {
-            // Only a reset is stored together with the group.
+            // Only resets and added partitions are stored together with the group.
             shares.scheduleReminder(
                 after: records.count > 1 ? 0 : ShareTable.reminderInterval, &turn)
         }

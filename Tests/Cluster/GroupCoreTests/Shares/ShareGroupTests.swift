@@ -96,6 +96,21 @@ struct ShareGroupTests {
                 == (isReset ? 1 : nil))
     }
 
+    @Test("added partitions start at offset 0, whatever the setting is", arguments: [true, false])
+    func addedPartitions(hasMembers: Bool) throws {
+        func start(_ number: Int32, _ driver: inout Driver) -> Int64? {
+            let partition = GroupPartition(topicID: Driver.topicID, partition: number)
+            return driver.change(.step(partition, .load(Term(1), start: 5)))?.state?.start
+        }
+        var driver = joined()
+        #expect(start(3, &driver) == 5)
+        if !hasMembers { driver.share("a", -1) }
+        driver.learn([GroupTopic(id: Driver.topicID, name: "t", partitionCount: 6)])
+        driver.share("a", hasMembers ? nil : 0)
+        let starts = (0..<6).map { start($0, &driver) }
+        #expect(starts == [5, 5, 5, 5, 0, 0])
+    }
+
     @Test("an import creates the group, survives a failover, and yields only to later rounds")
     func imports() throws {
         var driver = Driver.consuming()
