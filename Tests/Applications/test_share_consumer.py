@@ -110,6 +110,21 @@ def test_rejected_and_exhausted_records_get_dead_letters(queue: Queue, cluster: 
     assert {record.value for record in read(cluster, DEAD_LETTERS)} == {b"b", b"c"}
 
 
+@pytest.mark.parametrize("codec", ["none", "zstd"])
+def test_deliveries_are_narrowed_as_in_kafka(queue: Queue, codec: str) -> None:
+    queue.create()
+    values = [f"{number:020}" for number in range(40)]
+    queue.write(values, codec=codec)
+    queue.join("one", EXPLICIT)
+    last = [[f"{value}#5"] for value in values]
+    expected = [[f"{value}#{count}" for value in values] for count in (1, 2, 3, 4)]
+    halved = expected.pop()
+    for deliveries in [*expected, halved[:20], *last[:20], halved[20:], *last[20:]]:
+        assert queue.take("one") == deliveries
+        assert queue.commit("one", "RELEASE") == "{0=ok}"
+    queue.wait_for("offsets", "[40+0]")
+
+
 def test_a_renewed_lock_holds_and_an_expired_one_moves(queue: Queue) -> None:
     queue.create()
     queue.do(f"set {LOCK} {LOCK_SECONDS * 1000}")

@@ -164,6 +164,32 @@ def test_a_poison_record_does_not_take_its_neighbours_along(queue):
             for letter in queue.letters()} == {(b"3", "5", EXHAUSTED)}
 
 
+def test_retries_from_trimmed_batches_of_each_codec(queue):
+    failing = set(range(3, 200, 20))
+    for number, codec in enumerate(("none", "gzip", "snappy", "lz4", "zstd")):
+        # The zeros make the client compress, and the digits keep a batch larger than its retries.
+        values = [f"{value:040}" for value in range(40 * number, 40 * number + 40)]
+        produce_batch(queue, values, codec)
+    failed = set()
+
+    def decide(value, _):
+        if value not in failing - failed:
+            return ACCEPT
+        failed.add(value)
+        return RELEASE
+
+    team = Team(queue, decide=decide).drain(range(200))
+    assert {row.value for row in team.deliveries if row.count == 2} == failing
+
+
+def produce_batch(queue, values, codec):
+    producer = producer_of(queue, **{"compression.type": codec, "linger.ms": 60_000})
+    producer.list_topics(queue.name, SECONDS)
+    for value in values:
+        producer.produce(queue.name, value, partition=0)
+    assert producer.flush(SECONDS) == 0
+
+
 def test_the_backoff_doubles(queue):
     backoff = 100
     queue.configure({BACKOFF: backoff})

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Share groups (KIP-932) on one server, request by request."""
 
+import random
 import socket
 import time
 import uuid
@@ -196,6 +197,43 @@ def test_the_record_limit_is_exact_on_request(queue):
     assert first.take(max_records=2, share_acquire_mode=1) == {3: 2, 4: 2}
 
 
+def sent_batches(response):
+    return b"".join(bytes(row.records or b"") for row in rows(response))
+
+
+def work_off(queue, failures):
+    """Releases each record some times, and then accepts it; returns the responses with records."""
+    worker, responses = queue.worker(), []
+    while not responses or not queue.is_drained():
+        response = worker.fetch(wait=SECONDS)
+        assert acquired(response), error(response)
+        responses.append(response)
+        worker.acknowledge(*((offset, offset, RELEASE if count <= failures else ACCEPT)
+                             for offset, count in acquired(response).items()))
+    return responses
+
+
+def test_one_retry_of_a_batch_takes_one_more_poll(queue):
+    queue.configure({DELIVERIES: 3})
+    jobs = batch([bytes(1000)] * 900)
+    queue.append(jobs)
+    responses = work_off(queue, failures=1)
+    assert [len(sent_batches(response)) for response in responses] == [len(jobs)] * 2
+
+
+@pytest.mark.parametrize(("codec", "padding"), [("none", 0), ("gzip", 0), ("gzip", 3 * MIB)])
+def test_a_last_delivery_has_only_its_record(queue, codec, padding):
+    """With the padding, the batch is too large to be opened on the share thread."""
+    queue.configure({DELIVERIES: 3})
+    values = [random.Random(number).randbytes(1000) for number in range(10)] + [bytes(padding)]
+    queue.append(batch(values, codec))
+    responses = work_off(queue, failures=2)
+    assert [len(acquired(response)) for response in responses] == [11, 11] + [1] * 11
+    for offset, response in enumerate(responses[2:12]):
+        assert list(read_batches(sent_batches(response))) == [(offset, None, values[offset], [])]
+        assert len(sent_batches(response)) < 1100
+
+
 def test_only_unfinished_records_count_as_in_flight(queue):
     queue.configure({IN_FLIGHT: 3})
     worker = holding(queue, 1)
@@ -304,6 +342,25 @@ def test_the_first_start_offset(queue, setting, start):
     queue.wait_for_start(start)
     queue.produce(1)
     assert min(acquired(receive()) or worker.take()) == start
+
+
+@pytest.mark.parametrize("has_members", [True, False])
+def test_an_added_partition_starts_at_its_first_record(queue, has_members):
+    queue.configure({START: "latest"})
+    queue.produce(1)
+    worker = queue.worker()
+    eventually(lambda: not acquired(worker.fetch()) and queue.progress() == [(1, 0)])
+    if not has_members:
+        worker.leave()
+    queue.command("topic", "add-partitions", queue.name, "--total", 2)
+    queue.produce(3, partition=1)
+    if not has_members:
+        worker = queue.worker()
+    eventually(lambda: 1 in worker.beat())
+    worker.partitions = [1]
+    worker.fetch(max_records=1, share_acquire_mode=1)
+    eventually(lambda: len(queue.progress()) == 2)
+    assert queue.progress() == [(1, 0), (0, 3)]
 
 
 def test_invalid_settings_are_rejected(queue):

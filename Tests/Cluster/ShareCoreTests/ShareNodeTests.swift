@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ClusterCore
+import CommitLog
 import Faults
 import GroupCore
 import Records
@@ -114,6 +115,69 @@ struct ShareNodeTests {
         }
         #expect(deliveries == [[0, 1, 2], [0, 1, 2], [0, 1, 2], [0], [1], [1], [2]])
         #expect(server.coordinator.state?.counts.exhausted == 1)
+    }
+
+    @Test(
+        "deliveries are halved after half of the limit, and the last one has a single record",
+        arguments: [
+            (2, [512, 512]), (3, [512, 512, 1]), (4, [512, 512, 256, 1]),
+            (5, [512, 512, 512, 256, 1]), (10, [512, 512, 512, 512, 512, 256, 128, 64, 32, 1]),
+        ])
+    func narrowing(limit: Int, sizes: [Int]) throws {
+        let server = try ShareServer(records: 512, settings: [.deliveryLimit: "\(limit)"])
+        for size in sizes {
+            #expect(server.fetch(isRecordLimitStrict: false).offsets == Array(0..<Int64(size)))
+            server.end(0...Int64(size - 1), .release)
+        }
+        #expect(server.coordinator.state?.start == Int64(sizes[limit - 1]))
+    }
+
+    @Test("a narrowed delivery spans batches, takes no new record, and outlasts a failover")
+    func narrowedBatches() throws {
+        let old = try ShareServer(records: 1, settings: [.deliveryLimit: "6"])
+        for _ in 1..<8 { old.produce(1) }
+        for _ in 0..<3 {
+            #expect(old.fetch().offsets.count == 8)
+            old.end(0...7, .release)
+        }
+        old.produce(1)
+        #expect(old.fetch().offsets == [0, 1, 2, 3])
+        old.end(0...3, .release)
+        let new = try ShareServer(
+            records: 9, term: 2, old.coordinator, settings: [.deliveryLimit: "6"])
+        #expect(new.fetch().offsets == [0, 1])
+        #expect(new.fetch().offsets == [2, 3])
+        #expect(new.fetch().offsets == [4, 5])
+        #expect(new.fetch().offsets == [6, 7])
+        #expect(new.fetch().offsets == [8])
+    }
+
+    @Test("a trimmed response has the acquired records unchanged, and no others")
+    func trimming() throws {
+        let server = try ShareServer(records: 10)
+        server.produce(2)
+        server.fetch()
+        server.end(2...3, .release)
+        server.end(7...7, .release)
+        server.end(10...11, .release)
+        var response = try #require(server.fetch().response)
+        let whole = try records(in: response)
+        #expect(whole.count == 12)
+        #expect(response.trimBatches(inflatedSizeMax: 0) == true)
+        #expect(try records(in: response) == [2, 3, 7, 10, 11].map { whole[$0] })
+    }
+
+    /// Checks the batches of a response as a client does, and returns their records.
+    private func records(in response: ShareResponse) throws -> [Record] {
+        var records: [Record] = []
+        try response.partitions[TestCoordinator.partition]?.batches?.forEachBatch { batch in
+            let header = BatchHeader(reading: batch)
+            #expect(header.totalSize == batch.count)
+            #expect(header.checksum == RecordBatch.checksum(of: batch))
+            try RecordBatch.checkRecords(RecordBatch.records(of: batch), of: header)
+            records += try RecordBatch.decode(batch)
+        }
+        return records
     }
 
     @Test("a record's delivery count does not rise if the server itself closes the connection")

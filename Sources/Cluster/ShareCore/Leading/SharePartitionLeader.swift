@@ -472,6 +472,7 @@ final class SharePartitionLeader {
             acquisition.bytesLeft -= slice.count
         }
         records?.skipOffsets(next..<max(next, found.nextOffset.rawValue))
+        records?.noteDelivery(of: acquisition.acquired)
         // Read more bytes next time if this read found only transaction markers and aborted
         // batches.
         bytesPerOffset = min(

@@ -13,8 +13,8 @@ struct Acquisition {
     let sessionID: UInt64
     /// When the acquisition locks expire, in milliseconds of the monotonic clock.
     let lockDeadline: Int64
-    /// The maximum number of records that the response may acquire.
-    var recordsMax: Int
+    /// The maximum number of records that the fetch asks for.
+    let recordsMax: Int
     /// Whether ``recordsMax`` is a strict limit, rather than rounded up to whole batches.
     let isRecordLimitStrict: Bool
     /// The number of bytes that still fit into the response.
@@ -23,12 +23,19 @@ struct Acquisition {
     var recordCount = 0
     /// The records acquired in the current partition.
     var acquired: [AcquiredRecords] = []
+    /// The narrowing of the response, if its first record needs one.
+    var narrowing: Narrowing?
+
+    /// The number of further records that may be taken from the current batch.
+    var recordRoom: Int {
+        min(isRecordLimitStrict ? recordsMax : .max, narrowing?.recordsMax ?? .max) - recordCount
+    }
 
     /// Whether the response has room for another batch.
     ///
     /// The first batch of a response may have any size.
     func hasRoom(forBatchOf size: Int) -> Bool {
-        recordCount < recordsMax && (recordCount == 0 || size <= bytesLeft)
+        recordCount < recordsMax && recordRoom > 0 && (recordCount == 0 || size <= bytesLeft)
     }
 
     mutating func add(_ offsets: Range<Int64>, deliveryCount: Int16) {

@@ -14,6 +14,8 @@ struct InFlightRecords: Sendable {
         var status = ShareState.Status.available
         /// The number of completed deliveries.
         var deliveries: Int16 = 0
+        /// The number of the partition's records that the latest delivery of these records had.
+        var deliverySize: Int32 = 1
         /// The id of the share session that has acquired the records.
         var lockOwner: UInt64?
         /// When the acquisition lock or the redelivery backoff expires; `nil` if the records have
@@ -21,6 +23,10 @@ struct InFlightRecords: Sendable {
         var deadline: Int64?
 
         var isDeliverable: Bool { status == .available && lockOwner == nil }
+        /// The same records as available ones, without a lock or a backoff.
+        var unlocked: DeliveryState {
+            DeliveryState(deliveries: deliveries, deliverySize: deliverySize)
+        }
 
         func hasExpired(at now: Int64) -> Bool { deadline.map { $0 <= now } ?? false }
     }

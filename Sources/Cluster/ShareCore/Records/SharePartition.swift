@@ -20,9 +20,8 @@ struct SharePartition: Sendable {
     /// The offsets that are ready for delivery, which a share session reads from the log next.
     struct DeliverableRange {
         var offsets: Range<Int64>
-        /// Whether the range is one record that is near its delivery limit and must be delivered
-        /// alone.
-        var isDeliveredAlone = false
+        /// The limit of a delivery that begins with these records, which has no others.
+        var narrowing: Narrowing?
         /// Whether the records were delivered before.
         ///
         /// A fetch returns such records at once, without waiting for its minimum number of bytes.
@@ -50,8 +49,10 @@ struct SharePartition: Sendable {
         endOffset = min(stored.end, truncationOffset)
         counts = stored.counts
         for span in stored.spans {
+            // The size of a delivery is not stored, and that of the span comes closest.
             var state = InFlightRecords.DeliveryState(
-                status: span.status, deliveries: span.deliveries)
+                status: span.status, deliveries: span.deliveries,
+                deliverySize: Int32(span.offsets.count))
             if span.status == .delayed {
                 state.deadline = now + settings.backoff(afterDeliveries: span.deliveries)
             }
@@ -101,22 +102,15 @@ struct SharePartition: Sendable {
             $0.state.isDeliverable && $0.offsets.lowerBound < readEnd
         }
         if let first = returned.first, let last = returned.last {
-            let start = first.offsets.lowerBound
-            let isDeliveredAlone = mustDeliverAlone(first.state)
+            let narrowing = Narrowing(for: first.state, deliveryLimit: settings.deliveryLimit)
+            let end =
+                narrowing?.recordsMax == 1
+                ? first.offsets.lowerBound + 1 : last.offsets.upperBound
             return DeliverableRange(
-                offsets: start..<(isDeliveredAlone ? start + 1 : last.offsets.upperBound),
-                isDeliveredAlone: isDeliveredAlone,
-                isRedelivery: true)
+                offsets: first.offsets.lowerBound..<end, narrowing: narrowing, isRedelivery: true)
         }
         let count = min(readEnd - endOffset, Int64(inFlightLimit - inFlight.recordCount))
         return count > 0 ? DeliverableRange(offsets: endOffset..<(endOffset + count)) : nil
-    }
-
-    /// Whether a record must be delivered alone, because it is within two deliveries of the limit.
-    ///
-    /// Otherwise a record that makes consumers fail would use up the deliveries of its neighbours.
-    private func mustDeliverAlone(_ state: InFlightRecords.DeliveryState) -> Bool {
-        state.deliveries > 0 && state.deliveries >= settings.deliveryLimit - 2
     }
 
     /// Skips offsets that have no record to deliver, such as offsets removed by compaction.
@@ -142,8 +136,6 @@ struct SharePartition: Sendable {
     mutating func acquire(
         _ batch: Range<Int64>, inFlightLimit: Int, into acquisition: inout Acquisition
     ) {
-        // Unless the fetch's record limit is strict, the response acquires the whole batch.
-        let wanted = acquisition.isRecordLimitStrict ? acquisition.recordsMax : .max
         func lock(_ offsets: Range<Int64>, deliveries: Int16) -> InFlightRecords.DeliveryState {
             acquisition.add(offsets, deliveryCount: deliveries + 1)
             return .init(
@@ -151,20 +143,29 @@ struct SharePartition: Sendable {
                 deadline: acquisition.lockDeadline)
         }
         for span in inFlight.overlapping(batch) where span.state.isDeliverable {
-            let isDeliveredAlone = mustDeliverAlone(span.state)
-            guard !isDeliveredAlone || acquisition.recordCount == 0 else { continue }
-            let taken = span.offsets.clamped(to: batch).prefix(
-                isDeliveredAlone ? 1 : wanted - acquisition.recordCount)
+            let narrowing = Narrowing(for: span.state, deliveryLimit: settings.deliveryLimit)
+            if acquisition.recordCount == 0 { acquisition.narrowing = narrowing }
+            guard narrowing?.deliveries == acquisition.narrowing?.deliveries else { continue }
+            let taken = span.offsets.clamped(to: batch).prefix(acquisition.recordRoom)
             inFlight.update(taken) { lock($0.offsets, deliveries: $0.state.deliveries) }
-            guard isDeliveredAlone else { continue }
-            acquisition.recordsMax = 1
-            return
         }
-        let room = min(inFlightLimit - inFlight.recordCount, wanted - acquisition.recordCount)
-        if batch.contains(endOffset), room > 0 {
+        let room = min(inFlightLimit - inFlight.recordCount, acquisition.recordRoom)
+        if acquisition.narrowing == nil, batch.contains(endOffset), room > 0 {
             let taken = (endOffset..<batch.upperBound).prefix(room)
             inFlight.append(taken, lock(taken, deliveries: 0))
             endOffset = taken.upperBound
+        }
+    }
+
+    /// Notes that records were acquired together, for the ``Narrowing`` of their next delivery.
+    mutating func noteDelivery(of acquired: [AcquiredRecords]) {
+        let size = Int32(acquired.reduce(0) { $0 + $1.offsets.count })
+        for records in acquired {
+            inFlight.update(records.offsets) { span in
+                var state = span.state
+                state.deliverySize = size
+                return state
+            }
         }
     }
 
@@ -206,7 +207,7 @@ struct SharePartition: Sendable {
     /// A leader failover has the same effect.
     mutating func unlockRecords(of sessionID: UInt64) {
         inFlight.update {
-            $0.state.lockOwner == sessionID ? .init(deliveries: $0.state.deliveries) : $0.state
+            $0.state.lockOwner == sessionID ? $0.state.unlocked : $0.state
         }
     }
 
@@ -218,7 +219,7 @@ struct SharePartition: Sendable {
             $0.lockOwner != nil && $0.hasExpired(at: now)
         }
         inFlight.update {
-            $0.state.hasExpired(at: now) ? .init(deliveries: $0.state.deliveries) : $0.state
+            $0.state.hasExpired(at: now) ? $0.state.unlocked : $0.state
         }
         return true
     }
@@ -233,8 +234,8 @@ struct SharePartition: Sendable {
     ) -> Bool {
         inFlight.update(offsets) { span in
             guard isSelected(span.state) else { return span.state }
-            var state = InFlightRecords.DeliveryState(
-                deliveries: min(span.state.deliveries + 1, .max - 1))
+            var state = span.state.unlocked
+            state.deliveries = min(state.deliveries + 1, .max - 1)
             switch kind {
             case .accept, .gap: return nil
             case .renew:

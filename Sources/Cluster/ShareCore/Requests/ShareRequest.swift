@@ -78,6 +78,8 @@ package struct ShareResponse: Sendable {
         package var fetchFault: Fault?
         package var acquired: [AcquiredRecords] = []
         /// The batches that contain the acquired records; they may contain other records too.
+        ///
+        /// ``ShareResponse/trimBatches(inflatedSizeMax:)`` removes those.
         package var batches: FetchedBatches?
     }
 

@@ -28,15 +28,15 @@ struct ReadPlan {
 
     /// Adds a read for a partition's deliverable records.
     ///
-    /// - Returns: `false` if no read was added, because the record must be delivered alone and the
-    ///   plan already has other reads.
+    /// - Returns: `false` if no read was added, because the delivery is narrowed and the plan
+    ///   already has other reads.
     mutating func add(
         _ deliverable: SharePartition.DeliverableRange, of leader: SharePartitionLeader
     ) -> Bool {
-        guard reads.isEmpty || !deliverable.isDeliveredAlone else { return false }
+        guard reads.isEmpty || deliverable.narrowing == nil else { return false }
         let count = min(deliverable.offsets.count, fetch.recordsMax - recordCount)
         let bytes = min(count * leader.bytesPerOffset, fetch.bytesMax - size)
-        recordCount = deliverable.isDeliveredAlone ? fetch.recordsMax : recordCount + count
+        recordCount = deliverable.narrowing == nil ? recordCount + count : fetch.recordsMax
         size += bytes
         hasRedeliveries = hasRedeliveries || deliverable.isRedelivery
         leaders.append(leader)

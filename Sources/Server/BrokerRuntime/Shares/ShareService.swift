@@ -22,6 +22,9 @@ final class ShareService: Sendable {
         var failures: [DeadLetterFailure] = []
     }
 
+    /// The most bytes that are decompressed to trim one response.
+    private static let inflatedSizeMax = 64 << 20
+
     let router: ShareRouter
     let thread = NodeThread<BrokerShareHost>()
     let stats = Mutex(Stats())
@@ -44,8 +47,31 @@ final class ShareService: Sendable {
     /// Handles a client's request, and responds once, on any thread.
     func perform(_ request: ShareRequest, then respond: @escaping @Sendable (ShareResponse) -> Void)
     {
-        let isQueued = thread.submit { $0.node.receive(request, then: respond) }
+        let isQueued = thread.submit { [self] host in
+            host.node.receive(request) { self.trim($0, then: respond) }
+        }
         if !isQueued { respond(ShareResponse(error: .sessionNotFound)) }
+    }
+
+    /// Trims the batches of a response: small ones at once, and large ones in their turn.
+    private func trim(
+        _ response: ShareResponse, then respond: @escaping @Sendable (ShareResponse) -> Void
+    ) {
+        var response = response
+        if response.trimBatches(inflatedSizeMax: DecompressionQueue.inlineSizeMax) {
+            return respond(response)
+        }
+        let untrimmed = response
+        disk.decompression.submit {
+            var response = untrimmed
+            response.trimBatches(inflatedSizeMax: Self.inflatedSizeMax)
+            return response
+        } if: {
+            true
+        } then: {
+            // The member has the locks, so it gets whole batches if the queue refuses the job.
+            respond($0.value ?? untrimmed)
+        }
     }
 
     /// Responds to the requests that wait, and ends the thread.

@@ -28,7 +28,7 @@ package final class DiskContext: Sendable {
     package let clock: ClusterClock
     package let meters: ServerMeters
     package let traces: SpanRecorder
-    let decompression: DecompressionQueue
+    package let decompression: DecompressionQueue
     /// The queue for lookups that wait for the bucket in their turn; `nil` without a bucket.
     let remoteDecompression: DecompressionQueue?
     let queues: QueueLimits

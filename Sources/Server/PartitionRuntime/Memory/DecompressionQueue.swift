@@ -37,7 +37,7 @@ package final class DecompressionQueue: Sendable {
     /// Queues a job, and calls back once with its result, on any thread.
     ///
     /// - Parameter isWanted: Asked when it is the job's turn; if not, the job fails without running.
-    func submit<Value>(
+    package func submit<Value>(
         _ job: @escaping @Sendable () -> Value, if isWanted: @escaping @Sendable () -> Bool,
         then complete: @escaping @Sendable (Result<Value, Fault>) -> Void
     ) {

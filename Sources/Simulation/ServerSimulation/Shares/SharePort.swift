@@ -105,6 +105,8 @@ final class SharePort: ShareHost, SimulatedNodeHost {
             let call = ledger.begin(outcomes, in: session, epochs: epochs)
             node.receive(request) { [self] response in
                 guard process.isAlive else { return }
+                var response = response
+                response.trimBatches(inflatedSizeMax: 1 << 20)
                 ledger.end(call, response, epochs: epochs)
                 respond(response)
             }

@@ -107,6 +107,17 @@ public final class FetchedBatches: @unchecked Sendable {
             highWatermark: highWatermark, uncommittedEnd: uncommittedEnd, aborted: aborted)
     }
 
+    /// Other batches in place of these, under the same claim on memory.
+    func replacing(with bytes: [UInt8], slices: [Range<Int>]) -> FetchedBatches {
+        precondition(bytes.count <= byteCount, "\(bytes.count) bytes replace \(byteCount)")
+        var copy = BatchMemory.heap(bytes.count)
+        unsafe copy.bytes.copyBytes(from: bytes)
+        copy.claim = emptied.memory.claim
+        return FetchedBatches(
+            memory: copy, slices: slices, nextOffset: nextOffset, logStartOffset: logStartOffset,
+            highWatermark: highWatermark, uncommittedEnd: uncommittedEnd, aborted: aborted)
+    }
+
     /// The leading batches as the result of a read from another snapshot, in the caller's memory.
     ///
     /// - Returns: No batches if the source has no memory.
