@@ -72,7 +72,9 @@ def avro_type(shape, variation, path="R"):
         fields = [{"name": name, "type": inner(name)} for name in "abc" if variation.random() > 0.1]
         for field in fields:
             if field["type"] == "string" or variation.random() < 0.3:
-                field["default"] = ""
+                value = avro_value(field["type"], random.Random(0), branches=1)
+                text = json.dumps(value, default=lambda data: data.decode("latin-1"))
+                field["default"] = json.loads(text)
         return {"type": "record", "name": path, "fields": fields}
     if kind == "union":
         branch = inner("u")
@@ -90,9 +92,12 @@ def avro_type(shape, variation, path="R"):
     }[kind]()
 
 
-def avro_value(schema, draw):
+def avro_value(schema, draw, branches=None):
+    def inner(part):
+        return avro_value(part, draw, branches)
+
     if isinstance(schema, list):
-        return avro_value(draw.choice(schema), draw)
+        return inner(draw.choice(schema[:branches]))
     count = range(draw.randint(0, 3))
     return {
         "null": lambda: None,
@@ -105,18 +110,15 @@ def avro_value(schema, draw):
         "string": lambda: draw.choice(["", 'a"\\\n\x00', "žlutý 🐎"]),
         "enum": lambda: draw.choice(schema["symbols"]),
         "fixed": lambda: draw.randbytes(schema["size"]),
-        "array": lambda: [avro_value(schema["items"], draw) for _ in count],
-        "map": lambda: {f"k{n}": avro_value(schema["values"], draw) for n in count},
-        "record": lambda: {f["name"]: avro_value(f["type"], draw) for f in schema["fields"]},
+        "array": lambda: [inner(schema["items"]) for _ in count],
+        "map": lambda: {f"k{n}": inner(schema["values"]) for n in count},
+        "record": lambda: {f["name"]: inner(f["type"]) for f in schema["fields"]},
     }[schema if isinstance(schema, str) else schema["type"]]()
 
 
 def avro_bytes(schema, value):
     stream = io.BytesIO()
-    # fastavro refuses the wrong defaults that a registry takes.
-    fastavro.schemaless_writer(
-        stream, json.loads(json.dumps(schema).replace(', "default": ""', "")), value
-    )
+    fastavro.schemaless_writer(stream, schema, value)
     return stream.getvalue()
 
 
@@ -214,6 +216,11 @@ def json_schema(draw, depth=0):
             "patternProperties": lambda: {draw.choice(["^a", "."]): inner()},
             "items": inner,
             "not": inner,
+            "if": inner,
+            "then": inner,
+            "else": inner,
+            "contains": inner,
+            "propertyNames": inner,
             "anyOf": lambda: [inner(), inner()],
             "allOf": lambda: [inner(), inner()],
         }
@@ -248,8 +255,19 @@ message Old {
   optional int32 hex = 2 [default = -0x10];
   optional Kind kind = 3 [default = SECRET];
   repeated int32 packed = 4 [packed = true];
+  repeated group Part = 5 [deprecated = true] { optional int32 size = 1; }
   extensions 100 to max;
 }"""
+EDITION = """edition = "2024"; package ed; import option "options.proto";
+option features.message_encoding = DELIMITED;
+export message Tree {
+  reserved old; local enum Kind { KIND_LEAF = 0; }
+  int32 id = 1 [features.field_presence = LEGACY_REQUIRED, (opt.weight) = 2];
+  repeated Tree children = 2; repeated Kind kinds = 3; map<string, Tree> named = 4;
+  repeated int32 sizes = 5 [features.repeated_field_encoding = EXPANDED];
+}"""
+ACCOUNT = """syntax = "proto3"; message Account { map<string,string> labels = 1;
+message Deposit {int64 cents = 1;} message Withdrawal {int64 cents = 1;} }"""
 ORDER = """\ufeff// An order.\r\nsyntax = 'proto3';\r\npackage shop.v1;\r\n
 import "options.proto"; import public "google/protobuf/timestamp.proto";
 option java_package = "com." "shop";
@@ -257,8 +275,8 @@ option java_package = "com." "shop";
    lines. */
 message Order {
   reserved 20 to 22, 30; reserved "old";
-  map<string, Line> lines = 2;
   message Line { sint64 count = 1; repeated fixed32 codes = 2; float share = 3; }
+  map<string, Line> lines = 2;
   map<int32, bool> flags = 1;
   optional string note = 3 [(opt.rule).min = -1, (opt.rule).tags = "é", json_name = "remark"];
   oneof payment { bytes card = 4;
@@ -308,7 +326,7 @@ def comparable(pool, data):
 def protos(registry, tmp_path_factory):
     """Registers files as text; returns their folder, pool, descriptors and requests."""
     folder = tmp_path_factory.mktemp("protos")
-    texts = {"options.proto": OPTIONS, "order.proto": ORDER}
+    texts = {"options.proto": OPTIONS, "order.proto": ORDER, "tree.proto": EDITION}
     for name in ("records", "remote", "log_service", "topic_service"):
         path = f"cordwood/v1/{name}.proto"
         texts[path] = (ROOT / "proto" / path).read_text()
@@ -320,7 +338,7 @@ def protos(registry, tmp_path_factory):
     for name in (name for name in files if name in texts):
         references = [
             {"name": path, "subject": path, "version": 1}
-            for path in files[name].dependency
+            for path in [*files[name].dependency, *files[name].option_dependency]
             if path in texts
         ]
         requests[name] = (
@@ -390,4 +408,15 @@ def test_generated_protobuf_values_agree_with_the_library(registry, protos):
         "--message",
         "Order.Line",
     )
-    assert nested == [prefix[:5] + bytes([4, 0, 2, 8, 1])]
+    assert nested == [prefix[:5] + bytes([4, 0, 0, 8, 1])]
+
+
+def test_values_of_an_edition_agree_with_the_library(registry, protos):
+    _, pool, _, requests = protos
+    tree = message_factory.GetMessageClass(pool.FindMessageTypeByName("ed.Tree"))
+    leaf = {"id": 0, "kinds": [0, 0], "sizes": [1, 2]}
+    message = tree(id=1, children=[leaf, {"id": 2, "children": [leaf]}], named={"a": leaf})
+    value = framed(requests["tree.proto"][0], b"\0" + message.SerializeToString())
+    lines = decoded(registry.server, "trees", [value])
+    assert [json_format.Parse(line, tree()) for line in lines] == [message]
+    assert encoded(registry.server, "trees-2", lines, "--schema", "tree.proto") == [value]

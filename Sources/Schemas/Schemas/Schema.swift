@@ -42,7 +42,7 @@ package struct Schema: Sendable {
     /// The limit of a payload as JSON, in bytes.
     package static let outputSizeMax = 16 << 20
 
-    private let content: Content
+    private var content: Content
 
     /// Parses a schema.
     ///
@@ -61,23 +61,44 @@ package struct Schema: Sendable {
             }
     }
 
+    /// Throws unless the schema may become a new version; stored and imported ones need only parse.
+    package func checkAsNew() throws(SchemaError) {
+        if case .avro(let schema) = content { try AvroChecks.check(schema) }
+    }
+
     // MARK: Forms
+
+    /// Whether the source was a Protobuf descriptor, whose senders always count map entries as messages.
+    package var isDescriptor: Bool {
+        if case .protobuf(let schema) = content { schema.file.isDescriptor } else { false }
+    }
+
+    /// The schema with the message indexes of Confluent's normal form, which has no map entries.
+    package var skippingMapEntries: Schema {
+        guard case .protobuf(let schema) = content else { return self }
+        var changed = self
+        changed.content = .protobuf(schema.skippingMapEntries)
+        return changed
+    }
 
     /// The text without comments and layout; the normal form also without arbitrary orders.
     package func text(isNormal: Bool) -> String {
         switch content {
         case .avro(let schema): AvroPrinter.text(of: schema, isNormal: isNormal)
-        case .json(let schema): (isNormal ? schema.source.sortingMembers : schema.source).text
+        case .json(let schema):
+            (isNormal ? schema.source.sortingMembers : schema.source).respellingExponents(plus: "+")
+                .text
         case .protobuf(let schema): schema.text(isNormal: isNormal)
         }
     }
 
-    /// A text that is equal for schemas with equal normal forms and equal resolved references.
+    /// A text that is equal for schemas with equal normal forms, resolved references and message indexes.
     package var identity: String {
         switch content {
         case .avro(let schema): AvroPrinter.identity(of: schema)
         case .json(let schema):
-            JSON.array([schema.source, .object(schema.referenced)]).sortingMembers.text
+            JSON.array([schema.source, .object(schema.referenced)]).canonicalText(
+                keepsIntegers: true)
         case .protobuf(let schema): schema.identity
         }
     }

@@ -35,6 +35,35 @@ struct CompatibilityTests {
                 == reason)
     }
 
+    @Test("in Avro cannot use a default of another type")
+    func wrongDefault() throws {
+        let record = #"{"type":"record","name":"R","fields":[]}"#
+        let reader = record.replacing("[]", with: #"[{"name":"b","type":"string","default":null}]"#)
+        #expect(try Self.reason(.avro, reader, record).hasSuffix("has a default of another type"))
+        #expect(try Self.reason(.avro, reader, reader) == "")
+    }
+
+    @Test(
+        "in JSON Schema may gain a value, unless it then refuses more",
+        arguments: [
+            ("then", true, false), ("else", true, false), ("propertyNames", true, false),
+            ("contains", true, false),
+            ("not", false, true), ("if", false, false),
+        ])
+    func conditions(keyword: String, mayGain: Bool, mayLose: Bool) throws {
+        let (narrow, wide) = (
+            #""\#(keyword)":{"enum":["a"]}"#, #""\#(keyword)":{"enum":["a","b"]}"#
+        )
+        let other = keyword == "if" ? #""then":{"maxLength":0}"# : #""if":{"minLength":1}"#
+        let gain = try Self.reason(.json, "{\(other),\(wide)}", "{\(other),\(narrow)}")
+        let loss = try Self.reason(.json, "{\(other),\(narrow)}", "{\(other),\(wide)}")
+        let wider =
+            "at /\(keyword): the reader's \"\(keyword)\" matches values that the writer's does not"
+        #expect(gain == (mayGain ? "" : wider))
+        #expect(
+            loss == (mayLose ? "" : #"at /\#(keyword): the reader does not accept the value "b""#))
+    }
+
     @Test(
         "in JSON Schema accepts at least as much",
         arguments: [
@@ -157,6 +186,19 @@ struct CompatibilityTests {
                 "oneof o { bool a = 1; } optional bool b = 2;", false
             ),
             ("oneof o { bool a = 1; }", "optional bool a = 1;", true),
+            (
+                "oneof o { bool a = 1; } optional bool b = 2;",
+                "oneof o { bool a = 1; bool b = 2; }", true
+            ),
+            ("optional bool a = 1;", "oneof o { bool a = 1; bool b = 2; }", false),
+            ("", "oneof o { bool a = 1; bool b = 2; }", true),
+            ("enum F { X = 0; } optional F a = 1;", "enum E { X = 0; } optional E a = 1;", true),
+            (
+                "message B { enum E { X = 0; } } map<bool, B.E> a = 1;",
+                "enum E { X = 0; } map<bool, E> a = 1;", true
+            ),
+            ("optional string a = 1;", "required string a = 1;", true),
+            ("required string a = 1;", "optional string a = 1;", false),
             ("oneof o { bool b = 2; }", "oneof o { bool a = 1; }", false),
             (
                 "oneof o { bool a = 1; bool b = 2; }", "optional bool a = 1; optional bool b = 2;",

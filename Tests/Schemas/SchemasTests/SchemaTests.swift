@@ -78,8 +78,16 @@ struct SchemaTests {
                 .protobuf, "message A { reserved 1; optional bool b = 1; }",
                 "line 1, column 34: the number 1"
             ),
-            (.protobuf, "import 'a.proto';", "line 1, column 1: 'a.proto' is neither built in"),
-            (.protobuf, "edition = '2023';", "line 1, column 1: editions are not supported"),
+            (
+                .protobuf, "import 'a.proto'; message A { optional B b = 1; }",
+                "line 1, column 40: unknown type 'B'; 'a.proto' is neither built in"
+            ),
+            (.protobuf, "edition = '1999';", "line 1, column 11: the edition is 2023 or"),
+            (
+                .protobuf, "edition = '2023'; message A { required bool b = 1; }",
+                "line 1, column 40: an edition has features.field_presence"
+            ),
+            (.protobuf, "message A-B {}", "line 1, column 9: expected a name"),
         ])
     func mistakes(type: SchemaType, text: String, message: String) {
         let error = #expect(throws: SchemaError.self) { try Schema(type, text) }
@@ -120,6 +128,50 @@ struct SchemaTests {
     }
 
     @Test(
+        "of Avro need names and defaults that Java takes, if they are new",
+        arguments: [
+            (#""b","type":"string","default":null"#, false), (#""a-b","type":"int""#, false),
+            (#""b","type":"int","default":2147483648"#, false),
+            (#""b","type":"long","default":1.0"#, false),
+            (#""b","type":{"type":"array","items":"int"},"default":["1"]"#, false),
+            (#""b","type":["null","int"],"default":"null""#, false),
+            (#""b","type":{"type":"enum","name":"E","symbols":["A"]},"default":"B""#, false),
+            (#""b","type":{"type":"enum","name":"E","symbols":["A"],"default":"B"}"#, false),
+            (#""b","type":{"type":"fixed","name":"F-1","size":1}"#, false),
+            (#""b","type":"R","default":{}"#, false), (#""b","type":"int","order":"up""#, false),
+            (#""é","type":["string","null"],"default":null"#, true),
+            (#""b","type":"double","default":"1.5""#, true),
+            (
+                #""b","type":{"type":"record","name":"S","fields":[{"name":"c","type":"int","default":1}]},"default":{}"#,
+                true
+            ),
+        ])
+    func avroChecks(field: String, isValid: Bool) throws {
+        let text =
+            #"{"type":"record","name":"R","namespace":"db-1.inv","fields":[{"name":\#(field)}]}"#
+        let schema = try Schema(.avro, text)
+        #expect(((try? schema.checkAsNew()) != nil) == isValid)
+        try Schema(.avro, #"["db-1.inv.R"]"#, dependencies: [.init(name: "R", text: text)])
+            .checkAsNew()
+    }
+
+    @Test("are the same in any spelling of a number", arguments: [SchemaType.avro, .json])
+    func numbers(type: SchemaType) throws {
+        func schema(_ number: String) throws -> Schema {
+            try Schema(type, #"{"type":"string","enum":[\#(number)]}"#)
+        }
+        #expect(try schema("1e308").text(isNormal: false) == schema("1e+308").text(isNormal: false))
+        for other in ["1e+308", "1.0E308", "0.010e310"] {
+            #expect(try schema(other).identity == schema("1e308").identity)
+            try schema(other).checkReading(schema("1e308"))
+        }
+        let distinct = [
+            "1e308", "1e-308", "-1e308", "1.00000000000000000001e308", "1", "1.0", "1e99999999999",
+        ]
+        #expect(try Set(distinct.map { try schema($0).identity }).count == distinct.count)
+    }
+
+    @Test(
         "of Avro encode no value as another one",
         arguments: [#""d": "12,50""#, #""d": 100.00"#, #""d": 0.125"#, #""f": 1e60"#, #""f": "x""#])
     func avroMismatch(member: String) throws {
@@ -141,10 +193,8 @@ struct SchemaTests {
             schema.text(isNormal: true), descriptor.text(isNormal: false),
             descriptor.text(isNormal: true),
         ] {
-            #expect(try Schema(.protobuf, text).selector(ofMessage: "Order.Line") == [4, 0, 2])
+            #expect(try Schema(.protobuf, text).selector(ofMessage: "Order.Line") == [4, 0, 0])
         }
-        // Java would not count the entry of a `map<…>`.
-        #expect(descriptor.text(isNormal: false).contains("message OthersEntry"))
         #expect(throws: SchemaError.self) { try schema.selector(ofMessage: "Order.Missing") }
     }
 

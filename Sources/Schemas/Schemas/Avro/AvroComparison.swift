@@ -11,6 +11,7 @@ struct AvroComparison {
     private let reader: AvroSchema
     private let writer: AvroSchema
     private var walk = Walk(depthMax: 400)
+    private var defaults: AvroChecks
     private var assumed = Assumptions()
 
     static func check(_ reader: AvroSchema, _ writer: AvroSchema) throws(SchemaError) {
@@ -21,6 +22,7 @@ struct AvroComparison {
     private init(reader: AvroSchema, writer: AvroSchema) {
         self.reader = reader
         self.writer = writer
+        defaults = AvroChecks(reader)
     }
 
     /// - Parameter hint: The branch of a reader's union to try first.
@@ -98,9 +100,10 @@ struct AvroComparison {
             try walk.spend(1 + field.aliases.count)
             if let type = types[field.name] ?? field.aliases.compactMap({ types[$0] }).first {
                 try compare(field.type, type, at: field.name)
-            } else if field.defaultValue == nil {
+            } else if try !defaults.hasDefault(field) {
+                let lack = field.defaultValue == nil ? "no default" : "a default of another type"
                 throw walk.error(
-                    "the writer lacks this field, and the reader has no default", at: field.name)
+                    "the writer lacks this field, and the reader has \(lack)", at: field.name)
             }
         }
     }

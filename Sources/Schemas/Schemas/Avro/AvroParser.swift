@@ -4,7 +4,7 @@ internal import Bytes
 
 /// Reads Avro schemas (Avro 1.12, "Schema Declaration").
 ///
-/// Defaults and namespaces are not validated, since registries hold many wrong ones.
+/// It takes what registries hold, such as wrong defaults; ``AvroChecks`` has the rules for new versions.
 struct AvroParser {
     private typealias Node = AvroSchema.Node
 

@@ -35,7 +35,7 @@ struct AvroPrinter {
 
     static func text(of schema: AvroSchema, isNormal: Bool) -> String {
         var printer = AvroPrinter(schema, isNormal ? .normal : .stored)
-        return printer.use(schema.root, in: "").text
+        return printer.use(schema.root, in: "").respellingExponents(plus: "").text
     }
 
     static func resolved(_ schema: AvroSchema) -> String {
@@ -46,11 +46,11 @@ struct AvroPrinter {
     /// A text that does not depend on where the named types are defined.
     static func identity(of schema: AvroSchema) -> String {
         var printer = AvroPrinter(schema, .flat)
-        var lines = [printer.use(schema.root, in: "").text]
+        var lines = [printer.use(schema.root, in: "")]
         while lines.count <= printer.used.count {
-            lines.append(printer.definition(printer.used[lines.count - 1], in: "").text)
+            lines.append(printer.definition(printer.used[lines.count - 1], in: ""))
         }
-        return lines.joined(separator: "\n")
+        return JSON.array(lines).canonicalText(keepsIntegers: true)
     }
 
     private mutating func use(_ index: Int, in namespace: String) -> JSON {

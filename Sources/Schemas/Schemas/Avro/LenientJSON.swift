@@ -2,7 +2,8 @@
 
 /// The additions to JSON that Avro's libraries accept in schemas.
 enum LenientJSON {
-    private static let words = ["NaN", "Infinity", "-Infinity"].map { Array($0.utf8) }
+    static let numberWords = ["NaN", "Infinity", "-Infinity"]
+    private static let words = numberWords.map { Array($0.utf8) }
 
     /// Replaces comments by spaces, so that lines and columns stay, and quotes `NaN` and `Infinity`.
     static func strict(_ text: [UInt8]) -> [UInt8] {

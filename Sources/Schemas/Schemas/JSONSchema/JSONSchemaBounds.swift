@@ -50,8 +50,8 @@ struct JSONSchemaBounds {
         guard let values = written.values["enum"]?.asArray else {
             return "the reader's \"enum\" or \"const\" is new"
         }
-        let known = Set(accepted.map(\.sortingMembers.text))
-        return values.first { !known.contains($0.sortingMembers.text) }
+        let known = Set(accepted.map(Self.key))
+        return values.first { !known.contains(Self.key(of: $0)) }
             .map { "the reader does not accept the value \($0.summary)" }
     }
 
@@ -85,8 +85,10 @@ struct JSONSchemaBounds {
 
     private func isChanged(_ keyword: String) -> Bool {
         guard let value = read.values[keyword], value != .bool(false) else { return false }
-        return value.sortingMembers != written.values[keyword]?.sortingMembers
+        return Self.key(of: value) != written.values[keyword].map(Self.key)
     }
+
+    private static func key(of value: JSON) -> String { value.canonicalText(keepsIntegers: false) }
 
     private func number(_ keyword: String, of node: JSONSchema.Node) -> Double? {
         node.values[keyword]?.asDouble
@@ -99,7 +101,8 @@ extension JSONSchema.Node {
         if let type = values["type"] { return type.asStrings ?? type.asString.map { [$0] } ?? [] }
         guard let allowed = values["enum"]?.asArray else { return JSONSchema.typeNames }
         let names = allowed.map { value in
-            value.asInteger == nil ? "\(AvroSchema.Shape(of: value))" : "integer"
+            value.asDouble.map { $0 == $0.rounded() } == true
+                ? "integer" : "\(AvroSchema.Shape(of: value))"
         }
         return Set(names).sorted()
     }

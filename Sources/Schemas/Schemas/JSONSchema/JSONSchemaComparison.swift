@@ -10,12 +10,6 @@ internal import Expressions
 struct JSONSchemaComparison {
     private typealias Node = JSONSchema.Node
 
-    /// The constraints with subschemas that are not analyzed, and so have to stay as they are.
-    private static let opaque = [
-        "not", "if", "then", "else", "contains", "propertyNames", "unevaluatedItems",
-        "unevaluatedProperties",
-    ]
-
     /// The nodes of both schemas, so that either can take the reader's part; and the writer's first.
     private let nodes: [Node]
     private var walk = Walk(depthMax: 400)
@@ -177,16 +171,56 @@ struct JSONSchemaComparison {
         }
         if written.types.contains("array") { try compareItems(read, written) }
         if written.types.contains("object") { try compareProperties(read, written) }
-        for keyword in Self.opaque where read.lists[keyword] != nil {
+        try compareConditions(read, written)
+        try compareUnevaluated(read, written)
+    }
+
+    private mutating func compareConditions(_ read: Node, _ written: Node) throws(SchemaError) {
+        for keyword in ["not", "if", "contains"]
+        where read.lists[keyword] != nil && written.lists[keyword] == nil {
+            throw walk.error("the reader adds \"\(keyword)\"")
+        }
+        if read.lists["not"] != nil { try requireNoWider("not", read, written) }
+        if read.lists["if"] != nil {
+            try requireNoWider("if", read, written)
+            for keyword in ["if", "then", "else"] {
+                try compare(read[keyword], written[keyword], at: keyword)
+            }
+        }
+        if read.lists["contains"] != nil {
+            try compare(read["contains"], written["contains"], at: "contains")
+            if read.values["maxContains"] != nil { try requireNoWider("contains", read, written) }
+        }
+        if read.lists["propertyNames"] != nil, written.types.contains("object") {
+            try compare(read["propertyNames"], written["propertyNames"], at: "propertyNames")
+        }
+    }
+
+    /// Compares a subschema by which the reader refuses more, the more it matches.
+    private mutating func requireNoWider(_ keyword: String, _ read: Node, _ written: Node)
+        throws(SchemaError)
+    {
+        let depth = walk.depth
+        do {
+            try compare(written[keyword], read[keyword], at: keyword)
+        } catch {
+            try walk.back(to: depth, after: error)
+            throw SchemaError(
+                "the reader's \"\(keyword)\" matches values that the writer's does not",
+                path: error.path)
+        }
+    }
+
+    private mutating func compareUnevaluated(_ read: Node, _ written: Node) throws(SchemaError) {
+        for keyword in ["unevaluatedItems", "unevaluatedProperties"]
+        where read.lists[keyword] != nil {
             guard written.lists[keyword] != nil else {
                 throw walk.error("the reader adds \"\(keyword)\"")
             }
             try compare(read[keyword], written[keyword], at: keyword)
-            try compare(written[keyword], read[keyword], at: keyword)
-            guard keyword.hasPrefix("unevaluated"),
-                let lost = try evaluated(by: written).subtracting(evaluated(by: read)).min()
-            else { continue }
-            throw walk.error("the reader leaves \(lost) to \"\(keyword)\"")
+            if let lost = try evaluated(by: written).subtracting(evaluated(by: read)).min() {
+                throw walk.error("the reader leaves \(lost) to \"\(keyword)\"")
+            }
         }
     }
 

@@ -4,33 +4,66 @@ internal import Bytes
 
 /// A Protobuf schema: a linked file, and the declarations of all that it imports.
 struct ProtoSchema: Sendable {
-    let file: ProtoFile
+    private(set) var file: ProtoFile
     let pool: ProtoPool
-    private let imported: [(path: String, file: ProtoFile)]
+    private var imported: [(path: String, file: ProtoFile)] = []
+    /// The imports that are neither built in nor among the references.
+    private let missing: Set<String>
 
     init(_ text: String, _ dependencies: [Schema.Dependency]) throws(SchemaError) {
         var linker = ProtoLinker.base
-        imported = try dependencies.map { dependency throws(SchemaError) in
-            (dependency.name, try linker.add(dependency.text, at: dependency.name))
+        var seen: Set<[String]> = []
+        for dependency in dependencies
+        where seen.insert([dependency.name, dependency.text]).inserted {
+            imported.append((dependency.name, try linker.add(dependency.text, at: dependency.name)))
         }
         file = try linker.add(text, at: nil)
         pool = linker.pool
+        missing = Set(file.imports.map(\.path).filter { !linker.has($0) })
     }
 
+    /// The schema for a writer that does not count map entries.
+    var skippingMapEntries: ProtoSchema {
+        var schema = self
+        schema.file.body.postponeMessages(where: \.isMapEntry)
+        return schema
+    }
+
+    /// A descriptor stays one if its text would fail Java's deserializer, which reads base64 too:
+    /// that parses no edition, and counts no group.
     func text(isNormal: Bool) -> String {
-        isNormal
+        if file.isDescriptor, file.syntax.isEdition || file.body.hasEarlyGroup {
+            return Base64.encode(descriptor(of: file))
+        }
+        return isNormal
             ? ProtoPrinter.text(of: normal(file), .normal) : ProtoPrinter.text(of: file, .stored)
     }
 
+    /// The normal forms of the file and its imports, and the positions by which records name messages.
+    ///
     /// Built-in files are left out: some serializers send them as references, and others do not.
     var identity: String {
         let own = imported.filter { item in !BuiltInProtos.files.contains { $0.path == item.path } }
-        return ([file] + own.sorted { $0.path < $1.path }.map(\.file))
-            .map { ProtoPrinter.text(of: normal($0), .identity) }.joined()
+        var seen: Set<String> = []
+        let texts = ([file] + own.sorted { $0.path < $1.path }.map(\.file))
+            .map { ProtoPrinter.text(of: normal($0), .identity) }
+        return texts.filter { seen.insert($0).inserted }.joined() + Self.positions(in: file.body)
+    }
+
+    private static func positions(in parent: ProtoMessage) -> String {
+        parent.messages.enumerated().filter(\.element.isOrdinary)
+            .map { "\($0){\(positions(in: $1))}" }.joined()
+    }
+
+    /// Missing imports are left out, since libraries refuse a descriptor with them.
+    var descriptor: [UInt8] {
+        var file = file
+        file.imports.removeAll { missing.contains($0.path) }
+        return descriptor(of: file)
     }
 
     /// Options that no file declares are left out, since only their numbers could be written.
-    var descriptor: [UInt8] {
+    private func descriptor(of file: ProtoFile) -> [UInt8] {
         var file = file
         // Encoding does not throw.
         try? file.changeOptions { OptionCodec(pool: pool).encode(&$0, of: $1, in: $2) }
@@ -56,47 +89,23 @@ struct ProtoSchema: Sendable {
 
     // MARK: Messages in records
 
-    /// The positions of a message and of those around it: their number and each one, in zigzag varints.
-    ///
-    /// A single 0 stands for the first message of the file.
+    /// The file whose messages the records name: the imported one, if the schema only passes that on.
+    var recordFile: ProtoFile {
+        guard file.body.messages.isEmpty, file.imports.map(\.kind) == ["public"] else {
+            return file
+        }
+        return imported.first { $0.path == file.imports[0].path }?.file ?? file
+    }
+
+    /// The ``MessageIndexes`` of a message, or of the first one for `nil`.
     func selector(of name: String?) throws(SchemaError) -> [UInt8] {
         guard let name else { return [0] }
-        let full = pool.resolve(name, in: file.package) { $0 == .message } ?? name
-        var (positions, messages) = ([Int](), file.body.messages)
-        for part in full.split(separator: ".").dropFirst(file.package.split(separator: ".").count) {
-            guard let index = messages.firstIndex(where: { $0.name == part }) else { break }
-            positions.append(index)
-            messages = messages[index].messages
-        }
-        var bytes: [UInt8] = []
-        for number in positions == [0] ? [0] : [positions.count] + positions {
-            bytes.appendZigZag(Int64(number))
-        }
-        var rest = bytes[...]
-        guard try message(selectedBy: &rest) == full else {
-            throw SchemaError("the schema has no message \(name.quoted)")
-        }
-        return bytes
+        let full = pool.resolve(name, in: recordFile.package) { $0 == .message } ?? name
+        return try MessageIndexes(of: full, in: recordFile).bytes
     }
 
     /// Reads a selector, and returns the full name of its message.
     func message(selectedBy bytes: inout ArraySlice<UInt8>) throws(SchemaError) -> String {
-        func number() throws(SchemaError) -> Int {
-            let end = bytes.prefix(5).firstIndex { $0 < 0x80 }
-            guard let end else { throw SchemaError("the data selects no message") }
-            defer { bytes = bytes[(end + 1)...] }
-            return Int(
-                Varint.unZigZag(bytes[...end].reversed().reduce(0) { $0 << 7 | UInt64($1 & 0x7f) }))
-        }
-        let count = try number()
-        var (name, messages) = (file.package, file.body.messages)
-        for _ in 0..<max(1, count) {
-            let index = count == 0 ? 0 : try number()
-            guard count >= 0, messages.indices.contains(index) else {
-                throw SchemaError("the schema has no message at position \(index)")
-            }
-            (name, messages) = (name.qualifying(messages[index].name), messages[index].messages)
-        }
-        return name
+        try MessageIndexes(from: &bytes).message(in: recordFile)
     }
 }

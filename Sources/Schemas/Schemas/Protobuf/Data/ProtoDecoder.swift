@@ -88,7 +88,8 @@ struct ProtoDecoder {
     {
         try output.check()
         switch (value ?? (field.type.wire == .bytes ? .bytes([]) : .integer(0)), field.type) {
-        case (.bytes(let bytes), .message): try message(field.target, bytes)
+        case (.bytes(let bytes), .message), (.bytes(let bytes), .group):
+            try message(field.target, bytes)
         case (.bytes(let bytes), .string): try output.write(utf8: bytes)
         case (.bytes(let bytes), _): output.write(string: Base64.encode(Array(bytes)))
         case (.integer(let bits), .double): output.write(real: Double(bitPattern: bits))

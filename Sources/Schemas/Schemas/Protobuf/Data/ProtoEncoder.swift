@@ -38,7 +38,7 @@ struct ProtoEncoder {
             }
             try walk.enter(member.name)
             if field.label == .repeated {
-                try appendRepeated(member.value, field, isProto3: message.isProto3, to: &bytes)
+                try appendRepeated(member.value, field, to: &bytes)
             } else {
                 try append(member.value, field, to: &bytes)
             }
@@ -48,7 +48,7 @@ struct ProtoEncoder {
     }
 
     private mutating func appendRepeated(
-        _ value: JSON, _ field: ProtoField, isProto3: Bool, to bytes: inout [UInt8]
+        _ value: JSON, _ field: ProtoField, to bytes: inout [UInt8]
     ) throws(SchemaError) {
         if let entry = pool.messages[field.target], entry.isMapEntry {
             guard let members = value.asObject else { throw mismatch(value, "an object") }
@@ -63,13 +63,10 @@ struct ProtoEncoder {
             return
         }
         guard let items = value.asArray else { throw mismatch(value, "an array") }
-        let option = field.options.last { $0.path == ["packed"] }
-        let isPacked =
-            field.type.wire != .bytes && option.map { $0.value == .word("true") } ?? isProto3
         var packed: [UInt8] = []
         for (number, item) in items.enumerated() {
             try walk.enter("\(number)")
-            if isPacked {
+            if field.isPacked {
                 packed.append(bits: try bits(of: item, field), as: field.type.wire)
             } else {
                 try append(item, field, to: &bytes)
@@ -83,8 +80,8 @@ struct ProtoEncoder {
         throws(SchemaError)
     {
         switch field.type {
-        case .message:
-            bytes.append(field: field.number, bytes: try self.bytes(of: value, named: field.target))
+        case .message, .group:
+            bytes.append(message: try self.bytes(of: value, named: field.target), of: field)
         case .string:
             guard let text = value.asString else { throw mismatch(value, "a string") }
             bytes.append(field: field.number, bytes: text.utf8)

@@ -65,21 +65,19 @@ struct DescriptorReader {
         }
     }
 
-    private let isProto3: Bool
+    private let syntax: ProtoSyntax
 
     static func file(_ bytes: ArraySlice<UInt8>) throws(SchemaError) -> ProtoFile {
         let fields = try Fields(bytes)
-        let syntax = fields.texts(12).last ?? ""
-        guard ["", "proto2", "proto3"].contains(syntax) else {
-            throw SchemaError("the syntax is proto2 or proto3, not \(syntax.quoted)")
-        }
-        let reader = DescriptorReader(isProto3: syntax == "proto3")
+        let reader = DescriptorReader(syntax: try syntax(of: fields))
         let (exported, weak) = (Set(fields.integers(10)), Set(fields.integers(11)))
-        var file = ProtoFile(isProto3: reader.isProto3, package: try fields.name(2, isFull: true))
+        var file = ProtoFile(
+            syntax: reader.syntax, isDescriptor: true, package: try fields.name(2, isFull: true))
         file.imports = fields.texts(3).enumerated().map {
             .init(
                 path: $1, kind: exported.contains($0) ? "public" : weak.contains($0) ? "weak" : "")
         }
+        file.imports += fields.texts(15).map { .init(path: $0, kind: "option") }
         file.body.messages = try fields.each(4) { own throws(SchemaError) in
             try reader.message(own, depth: 1)
         }
@@ -87,7 +85,44 @@ struct DescriptorReader {
         file.services = try fields.each(6, service)
         file.body.extensions = try fields.each(7, reader.field)
         file.body.options = fields.options(8)
+        try reader.markGroups(in: &file.body, named: file.package)
         return file
+    }
+
+    private static func syntax(of fields: Fields) throws(SchemaError) -> ProtoSyntax {
+        let name = fields.texts(12).last ?? ""
+        guard name != "editions" else {
+            let number = fields.integers(14).last ?? 0
+            guard let syntax = ProtoSyntax.allCases.first(where: { $0.edition == number }) else {
+                throw ProtoSyntax.unknown("number \(number)", after: "edition")
+            }
+            return syntax
+        }
+        guard let syntax = name.isEmpty ? .proto2 : ProtoSyntax(rawValue: name), !syntax.isEdition
+        else { throw ProtoSyntax.unknown(name, after: "syntax") }
+        return syntax
+    }
+
+    /// Finds the message of each group, which a text has to be able to declare with it.
+    private func markGroups(in parent: inout ProtoMessage, named scope: String) throws(SchemaError)
+    {
+        var places = Dictionary(parent.messages.enumerated().map { ($1.name, $0) }) { $1 }
+        for field in parent.fields + parent.extensions where field.type == .group {
+            let name = field.typeName.qualifierAndName.name
+            guard syntax == .proto2, field.name == name.lowercased(),
+                [name, ".\(scope.qualifying(name))"].contains(field.typeName),
+                let index = places.removeValue(forKey: name)
+            else {
+                throw SchemaError(
+                    "the group \(field.name.quoted) needs proto2, and a message of its name beside it"
+                )
+            }
+            parent.messages[index].isGroup = true
+        }
+        for index in parent.messages.indices {
+            let inner = scope.qualifying(parent.messages[index].name)
+            try markGroups(in: &parent.messages[index], named: inner)
+        }
     }
 
     private func message(_ fields: Fields, depth: Int) throws(SchemaError) -> ProtoMessage {
@@ -103,6 +138,7 @@ struct DescriptorReader {
         message.extensionRanges = try fields.ranges(5, gap: 1)
         message.extensions = try fields.each(6, field)
         message.options = fields.options(7)
+        message.visibility = fields.integers(11).last.flatMap(ProtoVisibility.init)
         // The oneofs that only stand for `optional` come last.
         let oneofCount = (message.fields.compactMap(\.oneof).max() ?? -1) + 1
         message.oneofs = try fields.each(8) { own throws(SchemaError) in
@@ -123,14 +159,14 @@ struct DescriptorReader {
         )
         let type = fields.integers(5).last.map { ProtoType(rawValue: UInt64(clamping: $0)) }
         guard let type = type ?? .message, type.isNamed != field.typeName.isEmpty else {
-            throw SchemaError("\(field.name.quoted) has an unsupported type, such as a group")
+            throw SchemaError("\(field.name.quoted) has an invalid type")
         }
         let hasPresence = fields.integers(17).last == 1
         field.type = type
         field.oneof = hasPresence ? nil : fields.integers(9).last
         field.label =
             fields.integers(4).last.flatMap { .init(rawValue: UInt64(clamping: $0)) } ?? .optional
-        if field.oneof != nil || isProto3 && !hasPresence && field.label == .optional {
+        if field.oneof != nil || syntax != .proto2 && !hasPresence && field.label == .optional {
             field.label = nil
         }
         if let text = fields.texts(7).last {
@@ -148,6 +184,7 @@ struct DescriptorReader {
     private static func enumeration(_ fields: Fields) throws(SchemaError) -> ProtoEnum {
         ProtoEnum(
             name: try fields.name(),
+            visibility: fields.integers(6).last.flatMap(ProtoVisibility.init),
             values: try fields.each(2) { own throws(SchemaError) in
                 .init(
                     name: try own.name(), number: own.integers(2).last ?? 0, options: own.options(3)

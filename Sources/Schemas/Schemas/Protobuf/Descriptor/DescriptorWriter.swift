@@ -7,11 +7,12 @@ struct DescriptorWriter {
     private let isProto3: Bool
 
     static func bytes(of file: ProtoFile) -> [UInt8] {
-        let writer = DescriptorWriter(isProto3: file.isProto3)
+        let writer = DescriptorWriter(isProto3: file.syntax == .proto3)
         // A schema has no file name, and some libraries demand one.
         var bytes = named("default")
         if !file.package.isEmpty { bytes.append(field: 2, bytes: file.package.utf8) }
-        for item in file.imports { bytes.append(field: 3, bytes: item.path.utf8) }
+        let imports = file.imports.filter { $0.kind != "option" }
+        for item in imports { bytes.append(field: 3, bytes: item.path.utf8) }
         for message in file.body.messages {
             bytes.append(field: 4, bytes: writer.bytes(of: message))
         }
@@ -21,10 +22,18 @@ struct DescriptorWriter {
         for service in file.services { bytes.append(field: 6, bytes: Self.bytes(of: service)) }
         for field in file.body.extensions { bytes.append(field: 7, bytes: writer.bytes(of: field)) }
         bytes.append(field: 8, options: file.body.options)
-        for (index, item) in file.imports.enumerated() where !item.kind.isEmpty {
+        for (index, item) in imports.enumerated() where !item.kind.isEmpty {
             bytes.append(field: item.kind == "public" ? 10 : 11, integer: index)
         }
-        if file.isProto3 { bytes.append(field: 12, bytes: "proto3".utf8) }
+        if let edition = file.syntax.edition {
+            bytes.append(field: 12, bytes: "editions".utf8)
+            bytes.append(field: 14, integer: edition)
+        } else if file.syntax == .proto3 {
+            bytes.append(field: 12, bytes: "proto3".utf8)
+        }
+        for item in file.imports where item.kind == "option" {
+            bytes.append(field: 15, bytes: item.path.utf8)
+        }
         return bytes
     }
 
@@ -55,6 +64,7 @@ struct DescriptorWriter {
         }
         bytes.append(field: 9, ranges: message.reserved.ranges, gap: 1)
         for name in message.reserved.names { bytes.append(field: 10, bytes: name.utf8) }
+        if let keyword = message.visibility { bytes.append(field: 11, integer: keyword.rawValue) }
         return bytes
     }
 
@@ -90,6 +100,9 @@ struct DescriptorWriter {
         bytes.append(field: 3, options: enumeration.options)
         bytes.append(field: 4, ranges: enumeration.reserved.ranges, gap: 0)
         for name in enumeration.reserved.names { bytes.append(field: 5, bytes: name.utf8) }
+        if let keyword = enumeration.visibility {
+            bytes.append(field: 6, integer: keyword.rawValue)
+        }
         return bytes
     }
 

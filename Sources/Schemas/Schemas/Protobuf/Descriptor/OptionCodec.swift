@@ -38,14 +38,14 @@ struct OptionCodec {
             guard let inner = encode(path.dropFirst(), value, field.target, scope) else {
                 return nil
             }
-            bytes.append(field: field.number, bytes: inner)
+            bytes.append(message: inner, of: field)
         case .list(let items):
             let parts = items.compactMap { encode(path, $0, message, scope) }
             return parts.count == items.count ? Array(parts.joined()) : nil
         case .message(let members):
             let parts = members.compactMap { encode($0.path[...], $0.value, field.target, scope) }
-            guard field.type == .message, parts.count == members.count else { return nil }
-            bytes.append(field: field.number, bytes: Array(parts.joined()))
+            guard field.type.isMessage, parts.count == members.count else { return nil }
+            bytes.append(message: Array(parts.joined()), of: field)
         case .string(let text):
             guard field.type.wireGroup == .bytes else { return nil }
             bytes.append(field: field.number, bytes: text)
@@ -78,7 +78,7 @@ struct OptionCodec {
                 let text: ProtoOption.Value =
                     switch value {
                     case .integer(let bits): .word(pool.word(of: bits, for: field))
-                    case .bytes(let bytes) where field.type == .message:
+                    case .bytes(let bytes) where field.type.isMessage:
                         .message(try decode(bytes, field.target, depth: depth + 1))
                     case .bytes(let bytes): .string(Array(bytes))
                     }

@@ -4,16 +4,22 @@ internal import Bytes
 
 /// The rules of the language that hold within one message or enum.
 struct ProtoChecks {
-    let isProto3: Bool
+    let syntax: ProtoSyntax
 
     func check(_ message: ProtoMessage) throws(SchemaError) {
         var members = Members(message.reserved)
         for field in message.fields {
             try members.add(field.name, field.number, at: field.offset, allowsAlias: false)
-            guard !isProto3 || field.label != .required && field.defaultValue == nil else {
+            guard syntax != .proto3 || field.label != .required && field.defaultValue == nil else {
                 throw SchemaError(
                     "proto3 has neither required fields nor defaults", offset: field.offset)
             }
+        }
+        for field in message.fields + message.extensions
+        where syntax.isEdition && field.label != nil && field.label != .repeated {
+            throw SchemaError(
+                "an edition has features.field_presence instead of 'optional' and 'required'",
+                offset: field.offset)
         }
         guard Set(message.fields.compactMap(\.oneof)).count == message.oneofs.count else {
             throw SchemaError("a oneof of \(message.name.quoted) is empty", offset: message.offset)
@@ -25,7 +31,8 @@ struct ProtoChecks {
 
     private func checkEntry(_ entry: ProtoMessage) throws(SchemaError) {
         guard entry.fields.map(\.number) == [1, 2], entry.messages.isEmpty, entry.enums.isEmpty,
-            entry.fields.allSatisfy({ $0.label != .repeated }), let key = entry.fields.first?.type,
+            entry.fields.allSatisfy({ $0.label != .repeated && $0.type != .group }),
+            let key = entry.fields.first?.type,
             !key.isNamed, ![.float, .double, .bytes].contains(key)
         else {
             throw SchemaError(
@@ -35,7 +42,7 @@ struct ProtoChecks {
     }
 
     private func check(_ enumeration: ProtoEnum) throws(SchemaError) {
-        guard let first = enumeration.values.first, first.number == 0 || !isProto3 else {
+        guard let first = enumeration.values.first, first.number == 0 || syntax != .proto3 else {
             throw SchemaError(
                 "an enum needs a first value, which is 0 in proto3", offset: enumeration.offset)
         }

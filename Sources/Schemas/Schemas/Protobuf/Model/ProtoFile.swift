@@ -4,17 +4,24 @@
 struct ProtoFile: Sendable {
     struct Import: Sendable {
         var path: String
-        /// `public`, `weak` or empty.
+        /// `public`, `weak`, `option` or empty.
         var kind = ""
-        var offset: Int?
     }
 
-    var isProto3 = false
+    var syntax = ProtoSyntax.proto2
+    /// Whether the source was a descriptor, and not a text.
+    var isDescriptor = false
     var package = ""
     var imports: [Import] = []
     /// The top-level declarations and the options of the file; it has no name and no fields.
     var body = ProtoMessage(name: "")
     var services: [ProtoService] = []
+}
+
+/// The keyword before a message or an enum, with the numbers of `descriptor.proto`.
+enum ProtoVisibility: Int, Sendable, CaseIterable {
+    case local = 1
+    case export
 }
 
 struct ProtoMessage: Sendable {
@@ -28,17 +35,35 @@ struct ProtoMessage: Sendable {
     var offset: Int?
     var fields: [ProtoField] = []
     var oneofs: [Oneof] = []
-    /// In the order of declaration, with the entries of maps: records name messages by position.
+    /// Records name these by position. Those that a text only implies come last, as in Confluent's registry.
     var messages: [ProtoMessage] = []
     var enums: [ProtoEnum] = []
     var extensions: [ProtoField] = []
     var extensionRanges: [ClosedRange<Int>] = []
     var reserved = ProtoReserved()
     var options: [ProtoOption] = []
+    var visibility: ProtoVisibility?
     /// Whether the message stands for `map<…>` in a text.
     var isImplied = false
+    /// Whether the message is the content of a group.
+    var isGroup = false
 
     var isMapEntry: Bool { options.contains(.mapEntry) }
+
+    /// Whether a text needs a `message` statement for it.
+    var isOrdinary: Bool { !isMapEntry && !isGroup }
+
+    /// Whether a group comes before an ordinary message, at any depth; no text has that order.
+    var hasEarlyGroup: Bool {
+        messages.drop { !$0.isGroup }.contains(where: \.isOrdinary)
+            || messages.contains(where: \.hasEarlyGroup)
+    }
+
+    /// Moves some messages behind the others, at any depth.
+    mutating func postponeMessages(where isLate: (ProtoMessage) -> Bool) {
+        messages = messages.filter { !isLate($0) } + messages.filter(isLate)
+        for index in messages.indices { messages[index].postponeMessages(where: isLate) }
+    }
 }
 
 struct ProtoField: Sendable {
@@ -52,7 +77,7 @@ struct ProtoField: Sendable {
     var name: String
     var number: Int
     var offset: Int?
-    /// `nil` for a field of proto3 without presence, and in a oneof.
+    /// `nil` for a field of proto3 without presence, a singular one of an edition, and in a oneof.
     var label: Label?
     var type = ProtoType.message
     /// The name of a message or an enum as it was written; empty for a scalar.
@@ -65,6 +90,8 @@ struct ProtoField: Sendable {
     var defaultValue: ProtoOption.Value?
     var jsonName: String?
     var options: [ProtoOption] = []
+    /// Whether repeated values share one tag; set in a pool only.
+    var isPacked = false
 
     /// The name in lower camel case.
     var defaultJSONName: String {
@@ -90,6 +117,7 @@ struct ProtoEnum: Sendable {
 
     var name: String
     var offset: Int?
+    var visibility: ProtoVisibility?
     var values: [Value] = []
     var reserved = ProtoReserved()
     var options: [ProtoOption] = []

@@ -9,7 +9,8 @@ struct ProtoLinker: Sendable {
     private var paths: Set<String> = []
     /// The imports of the built-in files, by path.
     private var builtIns: [String: [String]] = [:]
-    private var isProto3 = false
+    /// The first import of the present file that is neither built in nor added.
+    private var missingImport: String?
 
     /// A linker that knows the built-in files, which ``BuiltInProtos`` lists after their imports.
     static let base: ProtoLinker = {
@@ -20,7 +21,7 @@ struct ProtoLinker: Sendable {
                 var file = try DescriptorReader.file(bytes[...])
                 linker.builtIns[path] = file.imports.map(\.path)
                 linker.pool.imported.insert(path)
-                try linker.add(&file, isDescriptor: true, builtIn: path)
+                try linker.add(&file, at: path, isBuiltIn: true)
             } catch {
                 preconditionFailure("the built-in file \(path) is invalid: \(error)")
             }
@@ -29,7 +30,12 @@ struct ProtoLinker: Sendable {
         return linker
     }()
 
+    /// Whether a file is built in or was added.
+    func has(_ path: String) -> Bool { paths.contains(path) || builtIns[path] != nil }
+
     /// Parses and links a text, or a descriptor in base64.
+    ///
+    /// Several subjects may have a file of one path. The first definition of each name then counts.
     mutating func add(_ text: String, at path: String?) throws(SchemaError) -> ProtoFile {
         // Every statement of a text has a character that base64 lacks.
         let bytes = Array(text.utf8)
@@ -41,7 +47,9 @@ struct ProtoLinker: Sendable {
                 if let descriptor { try DescriptorReader.file(descriptor[...]) } else {
                     try ProtoParser.parse(bytes)
                 }
-            try add(&file, isDescriptor: descriptor != nil, builtIn: nil)
+            let earlier = path.map(paths.contains) == true ? pool : nil
+            try add(&file, at: path, isBuiltIn: false)
+            if let earlier { pool.prefer(earlier) }
             if let path { paths.insert(path) }
             return file
         } catch {
@@ -50,15 +58,14 @@ struct ProtoLinker: Sendable {
         }
     }
 
-    private mutating func add(_ file: inout ProtoFile, isDescriptor: Bool, builtIn: String?)
+    private mutating func add(_ file: inout ProtoFile, at path: String?, isBuiltIn: Bool)
         throws(SchemaError)
     {
-        isProto3 = file.isProto3
-        try addImports(of: file)
+        addImports(of: file)
         guard file.package.utf8.count <= String.nameSizeMax, !file.package.hasPrefix(".") else {
             throw SchemaError("\(file.package.quoted) cannot be the name of a package")
         }
-        try declare(file.body, in: file.package, builtIn)
+        try declare(file.body, in: file.package, at: path, isBuiltIn: isBuiltIn)
         try link(&file.body, in: file.package)
         for service in file.services.indices {
             for index in file.services[service].methods.indices {
@@ -69,31 +76,23 @@ struct ProtoLinker: Sendable {
                 }
             }
         }
-        define(file)
-        if isDescriptor {
+        pool.define(file)
+        if file.isDescriptor {
             let codec = OptionCodec(pool: pool)
             try file.changeOptions { options, kind, _ throws(SchemaError) in
                 try codec.decode(&options, of: kind)
             }
-            define(file)
+            pool.define(file)
         }
-        try ProtoChecks(isProto3: isProto3).check(file.body)
+        try ProtoChecks(syntax: file.syntax).check(file.body)
     }
 
-    private mutating func define(_ file: ProtoFile) {
-        pool.define(file.body, named: file.package, isProto3: isProto3)
-        pool.extend(by: file.body, named: file.package)
-    }
-
-    private mutating func addImports(of file: ProtoFile) throws(SchemaError) {
-        var pending = Array(file.imports.reversed())
+    /// A missing file is no error unless a type is unknown: one that only options use needs no reference.
+    private mutating func addImports(of file: ProtoFile) {
+        missingImport = file.imports.first { !has($0.path) }?.path
+        var pending = file.imports
         while let item = pending.popLast() {
-            guard !paths.contains(item.path) else { continue }
-            guard let imports = builtIns[item.path] else {
-                throw SchemaError(
-                    "\(item.path.quoted) is neither built in nor among the references",
-                    offset: item.offset)
-            }
+            guard !paths.contains(item.path), let imports = builtIns[item.path] else { continue }
             if pool.imported.insert(item.path).inserted {
                 pending += imports.map { .init(path: $0) }
             }
@@ -102,7 +101,9 @@ struct ProtoLinker: Sendable {
 
     // MARK: Names
 
-    private mutating func declare(_ message: ProtoMessage, in scope: String, _ builtIn: String?)
+    private mutating func declare(
+        _ message: ProtoMessage, in scope: String, at path: String?, isBuiltIn: Bool
+    )
         throws(SchemaError)
     {
         var names: [(String, ProtoPool.Kind, Int?)] =
@@ -118,15 +119,17 @@ struct ProtoLinker: Sendable {
             guard full.utf8.count <= String.nameSizeMax else {
                 throw SchemaError("a full name exceeds \(String.nameSizeMax) bytes", offset: offset)
             }
-            // A reference may replace a built-in file.
+            // A reference may replace a built-in file, or repeat another reference.
             let earlier = pool.symbols.updateValue(
-                .init(kind: kind, builtIn: builtIn), forKey: full)
-            guard earlier == nil || earlier?.builtIn != nil else {
+                .init(kind: kind, path: path, isBuiltIn: isBuiltIn), forKey: full)
+            if let earlier, !earlier.isBuiltIn,
+                earlier.path != path || path.map(paths.contains) != true
+            {
                 throw SchemaError("\(full.quoted) is defined twice", offset: offset)
             }
         }
         for nested in message.messages {
-            try declare(nested, in: scope.qualifying(nested.name), builtIn)
+            try declare(nested, in: scope.qualifying(nested.name), at: path, isBuiltIn: isBuiltIn)
         }
     }
 
@@ -160,9 +163,11 @@ struct ProtoLinker: Sendable {
             let target = pool.resolve(field.typeName, in: scope) {
                 $0 == .message || $0 == .enumeration
             }
-            guard let target else { throw Self.unknown(field.typeName, at: field.offset) }
+            guard let target else { throw unknown(field.typeName, at: field.offset) }
             field.target = target
-            field.type = pool.symbols[target]?.kind == .message ? .message : .enumeration
+            if field.type != .group {
+                field.type = pool.symbols[target]?.kind == .message ? .message : .enumeration
+            }
         }
         switch field.defaultValue {
         case nil: return
@@ -184,12 +189,15 @@ struct ProtoLinker: Sendable {
         -> String
     {
         guard let full = pool.resolve(name, in: scope, where: { $0 == .message }) else {
-            throw Self.unknown(name, at: offset)
+            throw unknown(name, at: offset)
         }
         return ".\(full)"
     }
 
-    private static func unknown(_ name: String, at offset: Int?) -> SchemaError {
-        SchemaError("unknown type \(name.quoted); define it, or import its file", offset: offset)
+    private func unknown(_ name: String, at offset: Int?) -> SchemaError {
+        let hint = missingImport.map { "\($0.quoted) is neither built in nor among the references" }
+        return SchemaError(
+            "unknown type \(name.quoted); \(hint ?? "define it, or import its file")",
+            offset: offset)
     }
 }

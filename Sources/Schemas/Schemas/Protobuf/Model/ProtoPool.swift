@@ -8,18 +8,24 @@ struct ProtoPool: Sendable {
 
     struct Symbol {
         var kind: Kind
-        /// The path of the file, if that is built in.
-        var builtIn: String?
+        /// The path of the file; `nil` for the schema itself.
+        var path: String?
+        var isBuiltIn: Bool
     }
 
     /// A message without its nested declarations, and with its extensions, named `[full.name]`.
+    ///
+    /// The features of editions are resolved in its fields.
     struct Message {
-        var isProto3: Bool
+        /// The full name without the package.
+        var localName: String
         var isMapEntry: Bool
         var oneofs: [String]
         private(set) var fields: [ProtoField] = []
         private(set) var byNumber: [Int: Int] = [:]
         private(set) var byName: [String: Int] = [:]
+
+        func field(numbered number: Int) -> ProtoField? { byNumber[number].map { fields[$0] } }
 
         mutating func add(_ field: ProtoField) {
             let json = field.jsonName ?? field.defaultJSONName
@@ -47,7 +53,7 @@ struct ProtoPool: Sendable {
         while true {
             let full = scope.qualifying(plain)
             if let symbol = symbols[full], fits(symbol.kind),
-                symbol.builtIn.map(imported.contains) ?? true
+                !symbol.isBuiltIn || symbol.path.map(imported.contains) == true
             {
                 return full
             }
@@ -78,13 +84,36 @@ struct ProtoPool: Sendable {
         return enums[field.target]?.names[Int(Int32(truncatingIfNeeded: bits))]
     }
 
-    /// Adds or replaces the content of a linked message or file.
-    mutating func define(_ message: ProtoMessage, named name: String, isProto3: Bool) {
-        if !message.name.isEmpty {
+    /// Adds or replaces the content of a linked file.
+    mutating func define(_ file: ProtoFile) {
+        let features = ProtoFeatures(of: file)
+        define(file.body, named: "", in: file.package, features)
+        extend(by: file.body, named: file.package, features)
+    }
+
+    /// Gives the names that an earlier pool has their earlier meaning.
+    mutating func prefer(_ earlier: ProtoPool) {
+        symbols.merge(earlier.symbols) { $1 }
+        messages.merge(earlier.messages) { $1 }
+        enums.merge(earlier.enums) { $1 }
+    }
+
+    private mutating func define(
+        _ message: ProtoMessage, named localName: String, in package: String,
+        _ features: ProtoFeatures
+    ) {
+        let name = localName.isEmpty ? package : package.qualifying(localName)
+        if !localName.isEmpty {
             var own = Message(
-                isProto3: isProto3, isMapEntry: message.isMapEntry,
+                localName: localName, isMapEntry: message.isMapEntry,
                 oneofs: message.oneofs.map(\.name))
-            for field in message.fields { own.add(field) }
+            let entries = Set(
+                message.messages.filter(\.isMapEntry).map { name.qualifying($0.name) })
+            for field in message.fields {
+                own.add(
+                    features.resolving(
+                        field, isInMap: own.isMapEntry || entries.contains(field.target)))
+            }
             messages[name] = own
         }
         for enumeration in message.enums {
@@ -94,16 +123,21 @@ struct ProtoPool: Sendable {
                 names: Dictionary(values.map { ($0.number, $0.name) }) { first, _ in first })
         }
         for nested in message.messages {
-            define(nested, named: name.qualifying(nested.name), isProto3: isProto3)
+            define(nested, named: localName.qualifying(nested.name), in: package, features)
         }
     }
 
     /// Adds the extensions that a linked message or file declares to their messages.
-    mutating func extend(by message: ProtoMessage, named name: String) {
+    private mutating func extend(
+        by message: ProtoMessage, named name: String, _ features: ProtoFeatures
+    ) {
         for var field in message.extensions {
             field.name = "[\(name.qualifying(field.name))]"
-            messages[String(field.extendee.dropFirst())]?.add(field)
+            messages[String(field.extendee.dropFirst())]?.add(
+                features.resolving(field, isInMap: false))
         }
-        for nested in message.messages { extend(by: nested, named: name.qualifying(nested.name)) }
+        for nested in message.messages {
+            extend(by: nested, named: name.qualifying(nested.name), features)
+        }
     }
 }

@@ -2,23 +2,24 @@
 
 internal import Bytes
 
-/// The types of fields, with the numbers of `descriptor.proto`; groups are not supported.
+/// The types of fields, with the numbers of `descriptor.proto`.
 enum ProtoType: UInt64, Sendable, CaseIterable {
     case double = 1
     case float, int64, uint64, int32, fixed64, fixed32, bool, string
-    case message = 11
-    case bytes, uint32, enumeration, sfixed32, sfixed64, sint32, sint64
+    case group, message, bytes, uint32, enumeration, sfixed32, sfixed64, sint32, sint64
 
     static let scalars = Dictionary(
         uniqueKeysWithValues: allCases.filter { !$0.isNamed }.map { ("\($0)", $0) })
 
-    var isNamed: Bool { self == .message || self == .enumeration }
+    var isMessage: Bool { self == .message || self == .group }
+    var isNamed: Bool { isMessage || self == .enumeration }
 
+    /// A group counts as bytes, as ``ProtoWire`` returns it.
     var wire: ProtobufFields.WireType {
         switch self {
         case .double, .fixed64, .sfixed64: .fixed64
         case .float, .fixed32, .sfixed32: .fixed32
-        case .string, .bytes, .message: .bytes
+        case .string, .bytes, .message, .group: .bytes
         default: .varint
         }
     }
@@ -47,7 +48,7 @@ enum ProtoType: UInt64, Sendable, CaseIterable {
         case .uint64, .fixed64: UInt64(word)
         case .sint32: Int32(word).map { Varint.zigZag(Int64($0)) }
         case .sint64: Int64(word).map(Varint.zigZag)
-        case .string, .bytes, .message: nil
+        case .string, .bytes, .message, .group: nil
         }
     }
 
@@ -63,7 +64,7 @@ enum ProtoType: UInt64, Sendable, CaseIterable {
         case .uint32, .fixed32: "\(low)"
         case .sint32: "\(Varint.unZigZag(UInt64(low)))"
         case .sint64: "\(Varint.unZigZag(bits))"
-        case .uint64, .fixed64, .string, .bytes, .message: "\(bits)"
+        case .uint64, .fixed64, .string, .bytes, .message, .group: "\(bits)"
         }
     }
 }

@@ -5,7 +5,7 @@ internal import Bytes
 /// Splits a `.proto` text into tokens, with one token of lookahead.
 struct ProtoLexer {
     enum Token: Equatable {
-        /// An identifier, which may contain dots, or a number without a sign.
+        /// An identifier, which may contain dots and hyphens, or a number without a sign.
         case word(String)
         case string([UInt8])
         case mark(UInt8)
@@ -50,6 +50,13 @@ struct ProtoLexer {
         return true
     }
 
+    /// Takes the next token if it is one of some words, and returns that word.
+    mutating func take(oneOf words: [String]) throws(SchemaError) -> String? {
+        guard case .word(let word) = token, words.contains(word) else { return nil }
+        try advance()
+        return word
+    }
+
     mutating func expect(_ text: String) throws(SchemaError) {
         guard try take(text) else { throw expected("'\(text)'") }
     }
@@ -78,6 +85,10 @@ struct ProtoLexer {
             || byte == UInt8(ascii: ".")
     }
 
+    private static func isInnerByte(_ byte: UInt8) -> Bool {
+        isWordByte(byte) || byte == UInt8(ascii: "-")
+    }
+
     private mutating func skipSpace() throws(SchemaError) {
         while let byte = rest.first {
             if byte == 0x20 || (0x09...0x0d).contains(byte) {
@@ -98,11 +109,11 @@ struct ProtoLexer {
 
     private mutating func word() -> String {
         let start = rest
-        rest = rest.drop(while: Self.isWordByte)
+        rest = rest.drop(while: Self.isInnerByte)
         let mantissa = start[..<rest.startIndex].dropLast()
         if start[rest.startIndex - 1] | 0x20 == UInt8(ascii: "e"), !mantissa.isEmpty,
             mantissa.allSatisfy("0123456789.".utf8.contains),
-            rest.first.map("+-".utf8.contains) == true
+            rest.first == UInt8(ascii: "+")
         {
             rest = rest.dropFirst().drop(while: Self.isWordByte)
         }
@@ -168,11 +179,12 @@ extension ProtoLexer {
         return name
     }
 
+    /// Its parts may have hyphens and begin with digits, as in the packages that Debezium makes of prefixes.
     static func isFullName(_ text: String) -> Bool {
-        text.dropFirst(text.hasPrefix(".") ? 1 : 0)
-            .split(separator: ".", omittingEmptySubsequences: false).allSatisfy {
-                isName(String($0))
-            }
+        text.utf8.first.map(isWordByte) == true
+            && text.dropFirst(text.hasPrefix(".") ? 1 : 0)
+                .split(separator: ".", omittingEmptySubsequences: false)
+                .allSatisfy { !$0.isEmpty && $0.utf8.allSatisfy(isInnerByte) }
     }
 
     /// Reads adjacent strings as one.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Reads the text of proto2 and proto3 files; ``ProtoLinker`` checks their meaning.
+/// Reads the text of a `.proto` file; ``ProtoLinker`` checks their meaning.
 struct ProtoParser {
     private var lexer: ProtoLexer
     private var file = ProtoFile()
@@ -15,6 +15,7 @@ struct ProtoParser {
         while parser.lexer.token != .end {
             if try !parser.declaration(in: &body) { try parser.fileStatement() }
         }
+        body.postponeMessages { $0.isImplied || $0.isGroup }
         parser.file.body = body
         return parser.file
     }
@@ -28,25 +29,21 @@ struct ProtoParser {
     // MARK: Files
 
     private mutating func syntax() throws(SchemaError) {
-        guard lexer.token != .word("edition") else {
-            throw SchemaError("editions are not supported; use proto3", offset: lexer.offset)
-        }
-        guard try lexer.take("syntax") else { return }
+        guard let keyword = try lexer.take(oneOf: ["syntax", "edition"]) else { return }
         try lexer.expect("=")
         let (offset, name) = (lexer.offset, try lexer.text())
-        guard name == "proto2" || name == "proto3" else {
-            throw SchemaError("the syntax is proto2 or proto3, not \(name.quoted)", offset: offset)
+        guard let syntax = ProtoSyntax(rawValue: name), syntax.keyword == keyword else {
+            throw ProtoSyntax.unknown(name, after: keyword, at: offset)
         }
-        file.isProto3 = name == "proto3"
+        file.syntax = syntax
         try lexer.expect(";")
     }
 
     private mutating func fileStatement() throws(SchemaError) {
-        let offset = lexer.offset
         if try lexer.take("service") { return file.services.append(try service()) }
         if try lexer.take("import") {
-            let kind = try lexer.take("public") ? "public" : try lexer.take("weak") ? "weak" : ""
-            file.imports.append(.init(path: try lexer.text(), kind: kind, offset: offset))
+            let kind = try lexer.take(oneOf: ["public", "weak", "option"]) ?? ""
+            file.imports.append(.init(path: try lexer.text(), kind: kind))
         } else if file.package.isEmpty, try lexer.take("package") {
             file.package = try lexer.fullName()
         } else {
@@ -57,14 +54,19 @@ struct ProtoParser {
 
     /// Reads a statement that files and messages have in common; returns whether there is one.
     private mutating func declaration(in parent: inout ProtoMessage) throws(SchemaError) -> Bool {
+        let visibility = try visibility()
         if try lexer.take("message") {
-            parent.messages.append(try message())
+            let offset = lexer.offset
+            var message = ProtoMessage(
+                name: try lexer.name(), offset: offset, visibility: visibility)
+            try members(of: &message)
+            parent.messages.append(message)
         } else if try lexer.take("enum") {
-            parent.enums.append(try enumeration())
+            parent.enums.append(try enumeration(visibility))
         } else if try lexer.take("extend") {
             let extendee = try lexer.fullName()
             try block { parser throws(SchemaError) in
-                var field = try parser.field(needsLabel: !parser.file.isProto3)
+                var field = try parser.field(in: &parent, needsLabel: parser.file.syntax == .proto2)
                 field.extendee = extendee
                 parent.extensions.append(field)
             }
@@ -72,6 +74,16 @@ struct ProtoParser {
             return try lexer.take(";") ? true : try optionStatement(&parent.options)
         }
         return true
+    }
+
+    /// Reads `export` or `local` before a declaration; elsewhere they are names of types.
+    private mutating func visibility() throws(SchemaError) -> ProtoVisibility? {
+        guard file.syntax.isEdition else { return nil }
+        var ahead = lexer
+        let word = try ahead.take(oneOf: ["export", "local"])
+        guard [.word("message"), .word("enum")].contains(ahead.token) else { return nil }
+        lexer = ahead
+        return ProtoVisibility.allCases.first { "\($0)" == word }
     }
 
     /// Reads statements between braces.
@@ -95,13 +107,10 @@ struct ProtoParser {
 
     // MARK: Messages
 
-    private mutating func message() throws(SchemaError) -> ProtoMessage {
-        let offset = lexer.offset
-        var message = ProtoMessage(name: try lexer.name(), offset: offset)
+    private mutating func members(of message: inout ProtoMessage) throws(SchemaError) {
         try block { parser throws(SchemaError) in
             if try !parser.declaration(in: &message) { try parser.member(of: &message) }
         }
-        return message
     }
 
     private mutating func member(of message: inout ProtoMessage) throws(SchemaError) {
@@ -110,7 +119,7 @@ struct ProtoParser {
             var oneof = ProtoMessage.Oneof(name: try lexer.name())
             try block { parser throws(SchemaError) in
                 guard try !parser.optionStatement(&oneof.options) else { return }
-                var field = try parser.field(needsLabel: false)
+                var field = try parser.field(in: &message, needsLabel: false)
                 guard field.label == nil else {
                     throw SchemaError("a field of a oneof has no label", offset: field.offset)
                 }
@@ -129,11 +138,15 @@ struct ProtoParser {
             lexer = ahead
             try map(in: &message)
         } else {
-            message.fields.append(try field(needsLabel: !file.isProto3))
+            let field = try field(in: &message, needsLabel: file.syntax == .proto2)
+            message.fields.append(field)
         }
     }
 
-    private mutating func field(needsLabel: Bool) throws(SchemaError) -> ProtoField {
+    /// Reads a field; a group adds its message to the parent.
+    private mutating func field(in parent: inout ProtoMessage, needsLabel: Bool) throws(SchemaError)
+        -> ProtoField
+    {
         var label: ProtoField.Label?
         for candidate in [ProtoField.Label.optional, .required, .repeated] where label == nil {
             // `optional .a.B` must not become one name, so the label is taken first.
@@ -142,12 +155,21 @@ struct ProtoParser {
         guard label != nil || !needsLabel else {
             throw lexer.expected("'optional', 'required' or 'repeated', which proto2 demands")
         }
-        guard lexer.token != .word("group") else {
-            throw SchemaError("groups are not supported; use a message", offset: lexer.offset)
-        }
         var field = try typed(name: "", number: 0)
         field.label = label
         try complete(&field)
+        guard field.typeName == "group", file.syntax == .proto2,
+            lexer.token == .mark(UInt8(ascii: "{"))
+        else {
+            try lexer.expect(";")
+            return field
+        }
+        var content = ProtoMessage(name: field.name, offset: field.offset, isGroup: true)
+        try members(of: &content)
+        parent.messages.append(content)
+        field.type = .group
+        field.typeName = content.name
+        field.name = content.name.lowercased()
         return field
     }
 
@@ -163,7 +185,7 @@ struct ProtoParser {
         return field
     }
 
-    /// Reads a field after its type.
+    /// Reads the name, the number and the options of a field.
     private mutating func complete(_ field: inout ProtoField) throws(SchemaError) {
         field.name = try lexer.name()
         try lexer.expect("=")
@@ -176,7 +198,6 @@ struct ProtoParser {
             default: field.options.append(option)
             }
         }
-        try lexer.expect(";")
     }
 
     /// Reads a map after `map<`, as a repeated field of entries.
@@ -187,7 +208,11 @@ struct ProtoParser {
         parts.append(try typed(name: "value", number: 2))
         try lexer.expect(">")
         try complete(&field)
-        for index in parts.indices where !file.isProto3 { parts[index].label = .optional }
+        try lexer.expect(";")
+        for index in parts.indices {
+            parts[index].label = file.syntax == .proto2 ? .optional : nil
+            parts[index].options = field.options.filter { $0.path.first == "features" }
+        }
         field.typeName = field.entryName
         message.fields.append(field)
         message.messages.append(
@@ -201,6 +226,9 @@ struct ProtoParser {
     {
         if case .string = lexer.token {
             repeat { reserved.names.append(try lexer.text()) } while try lexer.take(",")
+        } else if file.syntax.isEdition, case .word(let word) = lexer.token, ProtoLexer.isName(word)
+        {
+            repeat { reserved.names.append(try lexer.name()) } while try lexer.take(",")
         } else {
             reserved.ranges += try ranges(upTo: last)
         }
@@ -221,9 +249,11 @@ struct ProtoParser {
 
     // MARK: Enums and services
 
-    private mutating func enumeration() throws(SchemaError) -> ProtoEnum {
+    private mutating func enumeration(_ visibility: ProtoVisibility?) throws(SchemaError)
+        -> ProtoEnum
+    {
         let offset = lexer.offset
-        var result = ProtoEnum(name: try lexer.name(), offset: offset)
+        var result = ProtoEnum(name: try lexer.name(), offset: offset, visibility: visibility)
         try block { parser throws(SchemaError) in
             guard try !parser.optionStatement(&result.options) else { return }
             if try parser.lexer.take("reserved") {

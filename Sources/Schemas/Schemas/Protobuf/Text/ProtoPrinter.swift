@@ -6,25 +6,38 @@ struct ProtoPrinter {
         case stored
         /// With full names of types, and sorted imports, fields and reserved numbers.
         case normal
-        /// Like `normal`, with `map<…>` for every map.
+        /// Like `normal`, with `map<…>` for every map, which may change the positions.
         case identity
     }
 
     private let form: Form
+    private let syntax: ProtoSyntax
+    /// The number of fields of each named type.
+    private var uses: [String: Int] = [:]
     private var text = ""
     private var depth = 0
 
     static func text(of file: ProtoFile, _ form: Form) -> String {
-        var printer = ProtoPrinter(form: form)
+        var printer = ProtoPrinter(form: form, syntax: file.syntax)
+        printer.countUses(in: file.body)
         printer.write(file)
         return printer.text
     }
 
+    private mutating func countUses(in message: ProtoMessage) {
+        for field in message.fields + message.extensions { uses[field.target, default: 0] += 1 }
+        for nested in message.messages { countUses(in: nested) }
+    }
+
     private mutating func write(_ file: ProtoFile) {
-        line("syntax = \"\(file.isProto3 ? "proto3" : "proto2")\";")
+        line("\(syntax.keyword) = \"\(syntax.rawValue)\";")
         if !file.package.isEmpty { line("package \(file.package);") }
         if !file.imports.isEmpty { gap() }
-        for item in ordered(file.imports, by: \.path) {
+        // The language wants imports for options after the others.
+        let imports = ordered(file.imports, by: \.path)
+        for item in imports.filter({ $0.kind != "option" })
+            + imports.filter({ $0.kind == "option" })
+        {
             line(
                 "import \(item.kind.isEmpty ? "" : "\(item.kind) ")\(Self.quoted(item.path.utf8));")
         }
@@ -55,23 +68,27 @@ struct ProtoPrinter {
         write(message.reserved, upTo: ProtoField.numberMax)
         let maps = maps(of: message, in: scope)
         let entries = Set(maps.values.map(\.name))
-        var nested = message.messages[...]
+        let groups = Dictionary(message.messages.filter(\.isGroup).map { ($0.name, $0) }) { $1 }
+        var nested = message.messages.filter { !$0.isGroup && !entries.contains($0.name) }[...]
         let fields = ordered(message.fields, by: \.number)
         var oneofs = Dictionary(grouping: fields, by: \.oneof)
         for field in fields {
+            let members =
+                field.oneof == nil ? [field] : oneofs.removeValue(forKey: field.oneof) ?? []
+            // `protoc` counts a map or a group as a message at its place, and Confluent after the others.
+            if maps[field.number] != nil || members.contains(where: { $0.type == .group }) {
+                while let next = nested.popFirst() { write(next, in: scope) }
+            }
             if let entry = maps[field.number] {
-                // The map takes the position of the next entry.
-                while let next = nested.popFirst(), !entries.contains(next.name) {
-                    write(next, in: scope)
-                }
-                line("map<\(entry.fields.map(type).joined(separator: ", "))> \(ending(of: field))")
-            } else if let number = field.oneof {
-                guard let members = oneofs.removeValue(forKey: number) else { continue }
+                line(
+                    "map<\(entry.fields.map(type).joined(separator: ", "))> \(field.name)\(ending(of: field));"
+                )
+            } else if let number = field.oneof, !members.isEmpty {
                 open("oneof \(message.oneofs[number].name)", message.oneofs[number].options)
-                for member in members { write(member) }
+                for member in members { write(member, groups, in: scope) }
                 close()
-            } else {
-                write(field)
+            } else if field.oneof == nil {
+                write(field, groups, in: scope)
             }
         }
         for range in ordered(message.extensionRanges, by: \.lowerBound) {
@@ -82,24 +99,28 @@ struct ProtoPrinter {
         for field in message.extensions {
             gap()
             open("extend \(field.extendee)", [])
-            write(field)
+            write(field, groups, in: scope)
             close()
         }
     }
 
     /// The entries of the fields that are written as `map<…>`, by number.
     ///
-    /// Java counts only the messages that a text spells out. So entries that a writer has counted stay
+    /// Only the messages that a text spells out count. So entries that a writer has counted stay
     /// spelled out if another message follows them.
     private func maps(of message: ProtoMessage, in scope: String) -> [Int: ProtoMessage] {
-        let hidden = message.messages.enumerated().filter { $0.element.isMapEntry }
-        let last = message.messages.lastIndex { !$0.isMapEntry } ?? 0
-        guard form == .identity || hidden.allSatisfy({ $0.element.isImplied || $0.offset >= last })
-        else { return [:] }
-        var entries = Dictionary(hidden.map { (scope.qualifying($1.name), $1) }) { $1 }
+        let isCounted = message.messages.drop { !$0.isMapEntry }.contains(where: \.isOrdinary)
+        let hidden = message.messages.filter { $0.isMapEntry && (form == .identity || !isCounted) }
+        var entries = Dictionary(hidden.map { (scope.qualifying($0.name), $0) }) { $1 }
+        var names = Set(message.messages.map(\.name) + message.enums.map(\.name))
         var maps: [Int: ProtoMessage] = [:]
-        for field in message.fields
-        where field.label == .repeated && field.target == scope.qualifying(field.entryName) {
+        for field in message.fields where field.label == .repeated && entries[field.target] != nil {
+            // Java calls the entry of a map that it has parsed `labelsEntry`, not `LabelsEntry`.
+            guard
+                field.target == scope.qualifying(field.entryName)
+                    || form != .stored && uses[field.target] == 1
+                        && names.insert(field.entryName).inserted
+            else { continue }
             maps[field.number] = entries.removeValue(forKey: field.target)
         }
         return maps
@@ -107,13 +128,22 @@ struct ProtoPrinter {
 
     private mutating func write(_ message: ProtoMessage, in scope: String) {
         gap()
-        open("message \(message.name)", [])
+        open("\(Self.prefix(message.visibility))message \(message.name)", [])
         writeBody(of: message, in: scope.qualifying(message.name))
         close()
     }
 
-    private mutating func write(_ field: ProtoField) {
-        line("\(field.label.map { "\($0) " } ?? "")\(type(of: field)) \(ending(of: field))")
+    /// - Parameter groups: The messages of the groups in the scope, by name.
+    private mutating func write(
+        _ field: ProtoField, _ groups: [String: ProtoMessage], in scope: String
+    ) {
+        let label = Self.prefix(field.label)
+        guard field.type == .group, let content = groups[field.target.qualifierAndName.name] else {
+            return line("\(label)\(type(of: field)) \(field.name)\(ending(of: field));")
+        }
+        open("\(label)group \(content.name)\(ending(of: field))", [])
+        writeBody(of: content, in: field.target)
+        close()
     }
 
     private func type(of field: ProtoField) -> String {
@@ -130,12 +160,12 @@ struct ProtoPrinter {
         if let value = field.defaultValue {
             options.insert(ProtoOption(path: ["default"], value: value), at: 0)
         }
-        return "\(field.name) = \(field.number)\(Self.list(of: options));"
+        return " = \(field.number)\(Self.list(of: options))"
     }
 
     private mutating func write(_ enumeration: ProtoEnum) {
         gap()
-        open("enum \(enumeration.name)", enumeration.options)
+        open("\(Self.prefix(enumeration.visibility))enum \(enumeration.name)", enumeration.options)
         write(enumeration.reserved, upTo: Int(Int32.max))
         for value in enumeration.values {
             line("\(value.name) = \(value.number)\(Self.list(of: value.options));")
@@ -146,7 +176,9 @@ struct ProtoPrinter {
     private mutating func write(_ reserved: ProtoReserved, upTo last: Int) {
         let lists = [
             ordered(reserved.ranges, by: \.lowerBound).map { Self.text(of: $0, upTo: last) },
-            ordered(reserved.names, by: \.self).map { Self.quoted($0.utf8) },
+            ordered(reserved.names, by: \.self).map {
+                syntax.isEdition && ProtoLexer.isName($0) ? $0 : Self.quoted($0.utf8)
+            },
         ]
         for list in lists where !list.isEmpty { line("reserved \(list.joined(separator: ", "));") }
     }
@@ -162,6 +194,10 @@ struct ProtoPrinter {
     private static func text(of range: ClosedRange<Int>, upTo last: Int) -> String {
         let end = range.upperBound == last ? "max" : "\(range.upperBound)"
         return range.count == 1 ? "\(range.lowerBound)" : "\(range.lowerBound) to \(end)"
+    }
+
+    private static func prefix(_ keyword: (some Sendable)?) -> String {
+        keyword.map { "\($0) " } ?? ""
     }
 
     private static func list(of options: [ProtoOption]) -> String {
