@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Java's Avro serializer against the schema registry of three servers."""
+"""Java's Avro and Protobuf serializers against the schema registry of three servers."""
 
+import base64
 import json
 import subprocess
 
 from application import SECONDS
-from installation import PROGRAMS, schema_jars
-from schemas import Registry, record
+from installation import PROGRAMS, protobuf_jars, schema_jars
+from schemas import Registry, body, framed, record
+from test_schema_formats import ACCOUNT, compile_protos, decoded
 
 
 def test_the_avro_serializer_registers_evolves_and_reads(cluster, java):
@@ -40,3 +42,40 @@ def test_the_avro_serializer_registers_evolves_and_reads(cluster, java):
         '"k0" {"item":"axe"}',
         '"k1" {"item":"axe","count":1}',
     ]
+
+
+def test_a_deposit_is_read_as_a_deposit_however_it_was_registered(cluster, java, directory):
+    server = next(iter(cluster.servers.values()))
+    registry = Registry(server)
+    others = {
+        "group.proto": "message A { optional group G = 1 {} message Deposit {} }",
+        "edition.proto": 'edition = "2023"; message A { message G {} message Deposit {} }',
+    }
+    texts = {"account.proto": ACCOUNT, **others}
+    for name, text in texts.items():
+        (directory / name).write_text(text)
+    _, files = compile_protos(directory, *texts)
+    records = []
+    for name in texts:
+        # As Python's serializer does it, which counts map entries and groups.
+        descriptor = base64.b64encode(files[name].SerializeToString()).decode()
+        path = f"/subjects/{name}/versions?normalize=true"
+        schema_id = registry.ok("POST", path, body(descriptor, "PROTOBUF"))["id"]
+        records.append("=" + framed(schema_id, bytes([4, 0, 2])).hex())
+    ways = ["", ",normalize", ",normalize,lookup", ",latest", ",parsed", ",parsed,normalize,lookup"]
+    for number in range(len(ways)):
+        registry.register(f"t{number}-value", ACCOUNT, "PROTOBUF")
+    registry.ok("PUT", "/config/set-value", {"normalize": True})
+    cases = [f"t{number}{way}" for number, way in enumerate(ways)] + ["new,normalize", "set"]
+    java[java.index("-cp") + 1] += f":{schema_jars()}/*:{protobuf_jars()}/*"
+    command = [*java, PROGRAMS / "Messages.java", registry.url, directory, "t3,lookup"]
+    result = subprocess.run(
+        command + cases + records, capture_output=True, text=True, timeout=2 * SECONDS, check=False
+    )
+    assert result.returncode == 0, result.stderr
+    refusal, *lines = result.stdout.splitlines()
+    # Without normalizing, Java counts the entry, which the registered text does not have.
+    assert "40403" in refusal
+    assert [line.split()[1] for line in lines] == ["Deposit"] * len(cases + records), lines
+    values = [bytes.fromhex(line.split()[0]) for line in lines[: len(cases)]]
+    assert decoded(server, "deposits", values) == [b'{"cents":5}'] * len(cases)
