@@ -48,7 +48,7 @@ def test_a_deposit_is_read_as_a_deposit_however_it_was_registered(cluster, java,
     server = next(iter(cluster.servers.values()))
     registry = Registry(server)
     others = {
-        "group.proto": "message A { optional group G = 1 {} message Deposit {} }",
+        "group.proto": "message B { optional group G = 1 {} message Deposit {} }",
         "edition.proto": 'edition = "2023"; message A { message G {} message Deposit {} }',
     }
     texts = {"account.proto": ACCOUNT, **others}

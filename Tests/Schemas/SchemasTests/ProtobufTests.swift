@@ -68,6 +68,16 @@ struct ProtobufTests {
         #expect(skipping.text(isNormal: true) == implied.text(isNormal: true))
     }
 
+    @Test(
+        "are found with sorted enums, unless that changes a default",
+        arguments: ["proto2", "proto3"])
+    func sortedEnums(syntax: String) throws {
+        let identities = try ["Z = 0; N = -1;", "N = -1; Z = 0;"].map {
+            try Schema(.protobuf, "syntax = '\(syntax)'; enum E { \($0) }").identity
+        }
+        #expect((identities[0] == identities[1]) == (syntax == "proto3"))
+    }
+
     @Test("read an index that leads to a map entry as protoc counts")
     func earlierRecords() throws {
         #expect(try Self.json([4, 0, 4, 8, 5], Schema(.protobuf, Self.account)) == #"{"debit":5}"#)

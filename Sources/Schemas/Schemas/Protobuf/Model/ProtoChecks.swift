@@ -42,9 +42,10 @@ struct ProtoChecks {
     }
 
     private func check(_ enumeration: ProtoEnum) throws(SchemaError) {
-        guard let first = enumeration.values.first, first.number == 0 || syntax != .proto3 else {
+        // Confluent's normal form sorts the values, so 0 need not be the first.
+        guard enumeration.values.contains(where: { $0.number == 0 || syntax != .proto3 }) else {
             throw SchemaError(
-                "an enum needs a first value, which is 0 in proto3", offset: enumeration.offset)
+                "an enum needs a value, and in proto3 the value 0", offset: enumeration.offset)
         }
         let allowsAlias = enumeration.options.contains(
             ProtoOption(path: ["allow_alias"], value: .word("true")))

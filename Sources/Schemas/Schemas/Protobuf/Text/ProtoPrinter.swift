@@ -167,7 +167,12 @@ struct ProtoPrinter {
         gap()
         open("\(Self.prefix(enumeration.visibility))enum \(enumeration.name)", enumeration.options)
         write(enumeration.reserved, upTo: Int(Int32.max))
-        for value in enumeration.values {
+        // The first value is the default, except in proto3.
+        let isSorted = form == .identity && syntax == .proto3
+        let values = enumeration.values
+        for value in isSorted
+            ? values.sorted(by: { ($0.number, $0.name) < ($1.number, $1.name) }) : values
+        {
             line("\(value.name) = \(value.number)\(Self.list(of: value.options));")
         }
         close()
