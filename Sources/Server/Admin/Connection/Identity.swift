@@ -43,7 +43,7 @@ struct Identity: RouterMiddleware {
             } catch {
                 throw HTTPFault(error)
             }
-        } else if let header = request.headers[.authorization] {
+        } else if let header = request.headers[.authorization], !PasswordLogin.isEmpty(header) {
             do throws(Fault) {
                 context.caller = try await login.logIn(
                     header, over: context.caller, isEncrypted: isEncrypted, .http)

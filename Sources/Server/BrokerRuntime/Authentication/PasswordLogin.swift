@@ -42,6 +42,13 @@ public struct PasswordLogin: Sendable {
         header.utf8.prefix(scheme.count).elementsEqual(scheme) { $0 | 0x20 == $1 }
     }
 
+    /// Whether the value of an `Authorization` header has neither a user nor a password.
+    ///
+    /// Some clients of schema registries send such a header when they have no credentials.
+    package static func isEmpty(_ header: String) -> Bool {
+        decode(header).map { $0.user.isEmpty && $0.password.isEmpty } ?? false
+    }
+
     /// Checks the value of an `Authorization` header, and records a failure.
     ///
     /// - Parameters:
