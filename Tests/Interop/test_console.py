@@ -9,6 +9,7 @@ import confluent_kafka
 import pytest
 
 from browser import chromium, expect, violations
+from schemas import SCHEMAS, Registry
 from server import Server, environment
 
 ORDERS, TAIL, MARKUP, GROUP = "orders", "tail", "markup", "a/b <i>?&#"
@@ -57,7 +58,7 @@ class Site:
 
 @pytest.fixture(scope="module")
 def site(binary, tmp_path_factory):
-    settings = {"listen.admin.address": "127.0.0.1:0"}
+    settings = {"listen.admin.address": "127.0.0.1:0", **SCHEMAS}
     server = Server(binary, tmp_path_factory.mktemp("console"), settings).start()
     site = Site(server)
     yield site
@@ -403,6 +404,13 @@ def test_schemas_show_their_differences_and_decode_records(page, site, tmp_path)
     assert not violations(page)
     page.get_by_label("Version", exact=True).select_option("1")
     expect(page.get_by_label("Schema", exact=True)).not_to_contain_text("note")
+
+    site.server.command("schema", "level", "odd", "--mode", "IMPORT")
+    odd = {"schema": "]] not: json", "id": 900}
+    Registry(site.server).ok("POST", "/subjects/odd/versions", odd)
+    page.goto("/#/schemas/odd")
+    expect(page.get_by_label("Schema", exact=True)).to_contain_text(odd["schema"])
+    expect(page.get_by_text("stored only as text")).to_be_visible()
 
     big = b"\x82" + b"\x80" * 7 + b"\x20"
     site.produce("typed", [b"\0\0\0\0\2" + big + b"\4hi", b"\0\0\0\0\2\2"])

@@ -10,6 +10,7 @@ import subprocess
 import uuid
 
 import pytest
+from confluent_kafka.admin import AdminClient
 
 from guide import Reader
 from schemas import SCHEMAS, Registry, body, framed, record, run
@@ -69,7 +70,14 @@ def test_versions_are_registered_found_and_listed(registry):
         ("GET", "/mode/none", None, 40409),
         ("PUT", "/config", {"compatibility": "SIDEWAYS"}, 42203),
         ("PUT", "/config/s", {"compatibility": "NONE", "alias": "t"}, 42205),
+        ("PUT", "/config/s", {"compatibilityPolicy": "LOGICAL"}, 42203),
+        ("PUT", "/config/s", {"compatibility": "NONE", "validateFields": "maybe"}, 42203),
         ("PUT", "/mode", {"mode": "WRITEONLY"}, 42204),
+        ("DELETE", "/mode?recursive=true", None, 42205),
+        ("GET", "/schemas?ruleType=ENCRYPT", None, 42205),
+        ("GET", "/contexts/.other/subjects", None, 404),
+        ("POST", "/subjects/s/versions", body(V1, propagateSchemaTags=True), 42205),
+        ("POST", "/subjects/s/versions", {"metadata": {}}, 42201),
         ("POST", "/subjects/s/versions", {}, 42201),
         ("POST", "/subjects/s/versions", body(USER, references=reference("none")), 42201),
         ("POST", "/subjects/s/versions", body(V1, id=77), 42205),
@@ -141,6 +149,95 @@ def test_levels_modes_and_normalization_act(registry):
     registry.ok("PUT", "/config/normal", {"normalize": True})
     schema_id = registry.register("normal", {"type": "string", "title": "t"}, "JSON")
     assert registry.get(f"/schemas/ids/{schema_id}")["schema"] == '{"title":"t","type":"string"}'
+
+
+def test_an_empty_login_is_no_login(registry):
+    assert registry.call("GET", "/subjects", None, {"Authorization": "Basic Og=="})[0] == 200
+    assert Registry(registry.server, ":secret").error("GET", "/subjects") == 40101
+
+
+def test_the_next_version_inherits_metadata(registry):
+    def metadata():
+        return registry.get("/subjects/owned/versions/latest").get("metadata")
+
+    path, owned = "/subjects/owned/versions", {"properties": {"owner": "shop"}}
+    bare = registry.register("owned", V1)
+    assert registry.ok("POST", path, {"metadata": owned})["version"] == 2
+    assert registry.register("owned", V1) == bare
+    third = registry.register("owned", V2)
+    assert metadata() == owned and registry.register("owned", V2) == third
+    assert registry.register("owned", V2, metadata={}) != third and metadata() is None
+    for _ in range(2):
+        assert registry.ok("POST", path, body(V2 | {"doc": "5"}, version=5))["version"] == 5
+    assert registry.ok("POST", path, body(V2, version=-1))["version"] == 6
+    registry.register("owned", V2 | {"doc": "7"})
+    assert metadata() == {"properties": {"confluent:version": "7"}}
+
+
+def test_the_lenient_policy_lets_json_objects_gain_and_lose_properties(registry):
+    def shape(closed=False, **types):
+        properties = {name: {"type": kind} for name, kind in types.items()}
+        return {"type": "object", "properties": properties, "additionalProperties": not closed}
+
+    def verdicts():
+        path = "/compatibility/subjects/policy/versions"
+        changes = [shape(a="string", b="string"), shape(closed=True), shape(a="integer")]
+        return [registry.ok("POST", path, body(new, "JSON"))["is_compatible"] for new in changes]
+
+    registry.register("policy", shape(a="string"), "JSON")
+    assert verdicts() == [False, False, False]
+    lenient = {"compatibilityPolicy": "LENIENT"}
+    assert registry.ok("PUT", "/config/policy", lenient) == lenient
+    registry.ok("PUT", "/config/policy", {"compatibility": "FULL"})
+    assert registry.get("/config/policy") == {"compatibilityLevel": "FULL", **lenient}
+    assert verdicts() == [True, True, False]
+    registry.ok("PUT", "/config/policy", {"compatibilityPolicy": None})
+    assert verdicts() == [False, False, False]
+
+
+def test_validate_fields_keeps_reserved_names_free(registry):
+    path, reserved = "/subjects/fields/versions", {"properties": {"confluent:reserved": "b, c"}}
+    registry.ok("PUT", "/config/fields", {"compatibility": "NONE", "validateFields": True})
+    registry.register("fields", V1, metadata=reserved)
+    users = [
+        body(V2),
+        body({"properties": {"b": {}}}, "JSON"),
+        body('syntax = "proto3"; message M { int32 b = 1; }', "PROTOBUF"),
+    ]
+    for user in users:
+        assert registry.error("POST", path, user) == 409 and "the field 'b'" in registry.message
+    assert registry.error("POST", path, body('"int"', metadata={})) == 409
+    assert registry.error("POST", path, body({"properties": {"$$a": {}}}, "JSON")) == 42201
+    assert registry.ok("DELETE", "/config/fields")["validateFields"] is True
+    registry.register("fields", V2)
+
+
+def test_a_subject_can_spare_new_versions_the_stricter_checks(registry):
+    legacy = body(record("A", b=("string", None)))
+    assert registry.error("POST", "/subjects/legacy/versions", legacy) == 42201
+    registry.ok("PUT", "/config/legacy", {"validateNewSchemas": False})
+    schema_id = registry.ok("POST", "/subjects/legacy/versions", legacy)["id"]
+    registry.ok("DELETE", "/config/legacy")
+    assert registry.ok("POST", "/subjects/legacy/versions", legacy)["id"] == schema_id
+
+
+def test_the_default_context_and_the_metadata_of_the_server(registry):
+    schema_id = registry.ok("POST", "/contexts/./subjects/ctx/versions", body('"float"'))["id"]
+    found = registry.get("/contexts/:.:/subjects/:.:ctx/versions/1")
+    assert registry.get(f"/contexts/./schemas/ids/{schema_id}")["guid"] == found["guid"]
+    assert registry.error("GET", f"/schemas/ids/{schema_id}?subject=:.other:ctx") == 40403
+    ids = registry.get(f"/schemas/guids/{found['guid']}/ids")
+    assert ids == [{"context": ".", "id": schema_id}]
+    assert registry.get(f"/schemas/guids/{uuid.UUID(int=1)}/ids") == []
+    assert (registry.get("/contexts"), registry.get("/contexts?contextPrefix=.a")) == (["."], [])
+    registry.register("ctx", '"double"')
+    registry.ok("DELETE", "/subjects/ctx/versions/1")
+    assert registry.get("/subjects/ctx/versions?deletedAsNegative=true") == [-1, 2]
+    kafka = AdminClient({"bootstrap.servers": registry.server.kafka}).list_topics(timeout=60)
+    assert registry.get("/v1/metadata/id")["scope"]["clusters"]["kafka-cluster"] == kafka.cluster_id
+    version = registry.get("/v1/metadata/version")["version"]
+    assert version and version in registry.server.command("--version")
+    assert registry.get("/v1/metadata/deployment") == {"attributes": []}
 
 
 def test_equivalent_imported_versions_keep_their_ids(make_server):
@@ -225,6 +322,7 @@ def test_subjects_have_the_rights_of_their_topics(make_server):
         ("POST", "/subjects/hidden", body(V2)),
         ("POST", "/subjects/hidden/versions", body(V2)),
         ("POST", "/subjects/orders-key/versions", body(USER, references=reference("hidden"))),
+        ("POST", "/subjects/orders-value/versions?force=true", body('"int"')),
         ("DELETE", "/subjects/orders-value", None),
         ("PUT", "/config/orders-value", {"compatibility": "NONE"}),
         ("PUT", "/config", {"compatibility": "NONE"}),
@@ -232,6 +330,7 @@ def test_subjects_have_the_rights_of_their_topics(make_server):
     ]
     assert {shop.error(*request) for request in refused} == {40301}
     assert Registry(server).error("GET", "/subjects") == 40101
+    assert Registry(server, ":").error("GET", "/subjects") == 40101
     assert Registry(server, "shop:wrong").error("GET", "/subjects") == 40101
     eventually(lambda: "register a schema in orders-value" in server.log(), what="the audit")
 
@@ -276,7 +375,7 @@ def test_a_following_import_reports_a_version_number_that_the_source_reuses(make
             for query in ("", "?permanent=true"):
                 source.ok("DELETE", f"/subjects/v{query}")
             source.register("v", V2)
-            assert b"version 1 of v has the id 1, not 2" in follower.communicate(timeout=120)[1]
+            assert b"version 1 of v has the id 1, not 2" in follower.stderr.readline()
         finally:
             follower.kill()
 

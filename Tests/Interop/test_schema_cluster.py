@@ -182,6 +182,9 @@ def test_nothing_returns_and_no_id_is_reused_after_a_recovery(cluster, registrie
     gone = registries[0].register("gone", record("Gone"))
     for query in ("", "?permanent=true"):
         registries[1].ok("DELETE", f"/subjects/gone{query}")
+    registries[0].ok("PUT", "/config/odd", {"validateFields": True})
+    registries[0].ok("PUT", "/mode/odd", {"mode": "IMPORT"})
+    odd = registries[0].register("odd", "message {", "PROTOBUF", id=gone + 1)
     # Schemas of the largest size make the metadata log long enough for a snapshot.
     for number, registry in enumerate(registries):
         noise = random.Random(number).randbytes(500_000).hex()
@@ -194,4 +197,6 @@ def test_nothing_returns_and_no_id_is_reused_after_a_recovery(cluster, registrie
     survivor.command("cluster", "recover", "1", "2", "--yes", within=2 * SECONDS)
     assert last.get("/schemas?deleted=true") == before
     assert last.error("GET", f"/schemas/ids/{gone}") == 40403
+    assert last.get(f"/schemas/ids/{odd}")["schema"] == "message {"
+    assert last.get("/config/odd")["validateFields"] is True
     assert last.register("gone", record("Gone")) == highest + 10_001

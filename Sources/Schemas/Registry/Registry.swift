@@ -3,7 +3,7 @@
 // The decisions of the schema registry, with the behaviour and the error codes of Confluent's API.
 //
 //     RegistryState ──▶ RegistryReader ──▶ versions that the caller may see
-//                            ├──▶ RegistryPlanner (parses, compares) ──▶ SchemaChange
-//                            └──▶ SubjectChanges (deletions, settings) ──▶ SchemaChange
+//                            ├──▶ RegistryPlanner (SchemaCandidate, SubjectRules) ──▶ SchemaChange
+//                            └──▶ SubjectChanges (deletions, settings, reserved ids) ──▶ SchemaChange
 //
 // `BrokerRuntime` adds rights, catching up and committing; `Admin` and `LogService` add the protocols.

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
 package import ClusterCore
 internal import Schemas
 
@@ -12,20 +11,10 @@ package struct RegistryPlanner: Sendable {
         case change(SchemaChange, version: Int32)
     }
 
-    /// A requested schema with its references resolved.
-    private struct Candidate {
-        var request: SchemaRequest
-        var references: [StoredSchema.Reference]
-        var parsed: Schema
-    }
-
-    /// The digests of the ``Schemas/Schema/identity`` of registered schemas, with their GUIDs, by id.
+    /// The digests of the identities of registered schemas, with their GUIDs, by id.
     ///
     /// They spare the parsing of versions that differ from a request.
     private var digests: [Int32: (guid: UInt128, identity: UInt128)] = [:]
-
-    /// Later ids lie above all imported ones, and must not run out.
-    private static let importedIDMax: Int32 = 2_000_000_000
 
     package init() {}
 
@@ -37,17 +26,18 @@ package struct RegistryPlanner: Sendable {
         _ reader: RegistryReader
     ) throws(RegistryError) -> SchemaSubject.Version {
         let versions = try reader.versions(of: subject, includingDeleted: includingDeleted)
-        let candidate = try Self.candidate(request, includingDeleted: true, reader)
-        guard let found = match(candidate, among: versions, reader) else {
+        let candidate = try SchemaCandidate(request, includingDeleted: true, reader)
+        guard let found = match(candidate, request.metadata, among: versions, reader) else {
+            _ = try candidate.parsed.get()
             throw RegistryError(.schemaNotFound, "Schema not found")
         }
         return found
     }
 
-    /// The reasons why a schema breaks a subject's compatibility level; empty if it does not.
+    /// The reasons why a schema breaks a subject's rules; empty if it does not.
     ///
     /// - Parameter version: The only version to compare with; `nil` for those of a registration.
-    package func conflicts(
+    package mutating func conflicts(
         of request: SchemaRequest, with subject: String, version: VersionName?,
         _ reader: RegistryReader
     ) throws(RegistryError) -> [String] {
@@ -59,75 +49,82 @@ package struct RegistryPlanner: Sendable {
             }
             versions = [try reader.version(version, of: subject, includingDeleted: false)]
         }
-        let candidate = try Self.candidate(request, includingDeleted: false, reader)
-        let level = reader.state.effectiveSettings(of: subject).level
-        return Self.conflicts(of: candidate.parsed, with: versions, level, reader)
+        let candidate = try SchemaCandidate(request, includingDeleted: false, reader)
+        let rules = reader.state.effectiveSettings(of: subject)
+        let schema: Schema
+        do {
+            schema = try rules.validated(candidate)
+        } catch {
+            // Registering it would return the version that has it.
+            guard match(candidate, request.metadata, among: versions, reader) != nil else {
+                throw error
+            }
+            return []
+        }
+        let inherited = versions.last.map { SchemaMetadata(of: reader.state[$0.id].schema) }
+        return rules.conflicts(
+            of: schema, request.metadata ?? inherited ?? .empty, with: versions, reader)
     }
 
     /// Decides on a registration.
     ///
-    /// - Parameter normalizes: Whether to store the normal form, whatever the settings say.
+    /// - Parameters:
+    ///   - normalizes: Whether to store the normal form, whatever the settings say.
+    ///   - isForced: Whether to skip the comparison with earlier versions.
     package mutating func plan(
-        _ request: SchemaRequest, in name: String, normalizes: Bool, _ reader: RegistryReader
+        _ request: SchemaRequest, in name: String, normalizes: Bool, isForced: Bool = false,
+        _ reader: RegistryReader
     ) throws(RegistryError) -> Plan {
         try SubjectName.check(name)
-        let (subject, settings) = (
-            reader.state.subject(name), reader.state.effectiveSettings(of: name)
-        )
-        let candidate = try Self.candidate(
-            request, includingDeleted: settings.mode == .import, reader)
-        if settings.mode == .import, let id = request.id {
-            return try Self.planImport(candidate, id: id, in: subject, reader.state)
+        let state = reader.state
+        let subject = state.subject(name)
+        let rules = state.effectiveSettings(of: name)
+        if rules.mode == .import, let id = request.id {
+            return try Self.planImport(request, id: id, in: subject, reader)
         }
-        if let found = match(candidate, among: subject.liveVersions, reader),
+        let live = subject.liveVersions
+        let latest = live.last.map { state[$0.id].schema }
+        var candidate = try SchemaCandidate(
+            try request.completed(from: latest), includingDeleted: rules.mode == .import, reader)
+        let searched = request.isForLatest ? Array(live.suffix(1)) : live
+        if let found = match(candidate, request.metadata, among: searched, reader),
             request.id ?? found.id == found.id, request.version ?? found.number == found.number
         {
             return .existing(found)
         }
-        guard settings.mode == .readWrite, request.id == nil else {
-            let need =
-                settings.mode == .import
-                ? ", which needs an id"
-                : settings.mode == .readWrite ? "; only IMPORT takes an id" : ""
-            throw RegistryError(
-                .notPermitted, "Subject \(name) is in \(settings.mode.name) mode\(need)")
-        }
-        let version = try Self.nextVersion(of: subject)
-        guard request.version ?? version == version else {
-            throw RegistryError(.invalidSchema, "the next version of \(name) is \(version)")
-        }
-        let conflicts = Self.conflicts(
-            of: candidate.parsed, with: subject.liveVersions, settings.level, reader)
+        let schema = try rules.validated(candidate)
+        let version = try Self.newVersion(for: request, in: subject, mode: rules.mode)
+        candidate.metadata = request.metadata(ofVersion: version, after: latest)
+        let conflicts =
+            isForced ? [] : rules.conflicts(of: schema, candidate.metadata, with: live, reader)
         guard conflicts.isEmpty else {
             throw RegistryError(
                 .incompatible,
                 "Schema being registered is incompatible with an earlier schema for subject \"\(name)\" "
-                    + "(\(settings.level.name)): \(conflicts.joined(separator: "; "))")
+                    + "(\(rules.level.name)): \(conflicts.joined(separator: "; "))")
         }
-        let text = candidate.parsed.text(isNormal: normalizes || settings.normalizes)
-        try SchemaRequest.checkSize(of: text)
+        candidate.text = schema.text(isNormal: normalizes || rules.normalizes)
+        try SchemaRequest.checkSize(of: candidate.text)
         // No text is stored that its readers would refuse, for example for its depth.
-        _ = try reader.parse(request.type, text, candidate.references)
-        let (guid, equal) = try Self.locate(candidate, text: text, in: reader.state)
-        let schema = equal == nil ? try Self.stored(candidate, text: text, guid: guid) : nil
+        _ = try reader.parse(candidate.type, candidate.text, candidate.references)
+        let (guid, equal) = try candidate.locate(in: state)
         let action = SchemaChange.Action.register(
-            version: version, id: equal ?? 1, schema: schema, isImported: false)
-        return .change(SchemaChange(action, of: name, in: reader.state), version: version)
+            version: version, id: equal ?? 1,
+            schema: equal == nil ? try candidate.stored(guid: guid) : nil, isImported: false)
+        return .change(SchemaChange(action, of: name, in: state), version: version)
     }
 
+    /// An import keeps the text as it is, whether or not it parses.
     private static func planImport(
-        _ candidate: Candidate, id: Int32, in subject: SchemaSubject, _ state: RegistryState
+        _ request: SchemaRequest, id: Int32, in subject: SchemaSubject, _ reader: RegistryReader
     ) throws(RegistryError) -> Plan {
-        guard id <= importedIDMax else {
-            throw RegistryError(.notPermitted, "an imported id is at most \(importedIDMax)")
-        }
-        let request = candidate.request
+        try SubjectChanges.checkImported(id)
+        let state = reader.state
+        let candidate = try SchemaCandidate(request, includingDeleted: true, reader)
         let guid =
-            if let stated = request.guid { stated } else {
-                try locate(candidate, text: request.text, in: state).guid
-            }
+            if let stated = request.guid { stated } else { try candidate.locate(in: state).guid }
         for entry in [state.entry(id), state.entry(guid: guid)].compactMap({ $0 })
-        where try !isEqual(entry.schema, candidate, text: request.text) {
+        where try !candidate.isEqual(to: entry.schema) {
             let clash = entry.id == id ? "id \(id)" : "GUID of schema \(entry.id)"
             throw RegistryError(.notPermitted, "the \(clash) belongs to another schema")
         }
@@ -143,11 +140,28 @@ package struct RegistryPlanner: Sendable {
                 .notPermitted,
                 "version \(version) of \(subject.name) has the id \(existing.id), not \(id)")
         }
-        let schema =
-            state.entry(id) == nil ? try stored(candidate, text: request.text, guid: guid) : nil
+        let schema = state.entry(id) == nil ? try candidate.stored(guid: guid) : nil
         let action = SchemaChange.Action.register(
             version: version, id: id, schema: schema, isImported: true)
         return .change(SchemaChange(action, of: subject.name, in: state), version: version)
+    }
+
+    /// The number of a version that is not imported, if the mode and the request allow one.
+    private static func newVersion(
+        for request: SchemaRequest, in subject: SchemaSubject, mode: RegistryMode
+    ) throws(RegistryError) -> Int32 {
+        guard mode == .readWrite, request.id == nil else {
+            let need =
+                mode == .import
+                ? ", which needs an id" : mode == .readWrite ? "; only IMPORT takes an id" : ""
+            throw RegistryError(
+                .notPermitted, "Subject \(subject.name) is in \(mode.name) mode\(need)")
+        }
+        let version = try nextVersion(of: subject)
+        guard request.version ?? version == version else {
+            throw RegistryError(.invalidSchema, "the next version of \(subject.name) is \(version)")
+        }
+        return version
     }
 
     private static func nextVersion(of subject: SchemaSubject) throws(RegistryError) -> Int32 {
@@ -160,138 +174,48 @@ package struct RegistryPlanner: Sendable {
 
     // MARK: Comparing
 
-    private static func candidate(
-        _ request: SchemaRequest, includingDeleted: Bool, _ reader: RegistryReader
-    )
-        throws(RegistryError) -> Candidate
-    {
-        var references: [StoredSchema.Reference] = []
-        for asked in request.references {
-            let subject = SubjectName.plain(asked.subject)
-            guard references.count < 500, asked.name.utf8.count <= 1024 else {
-                throw RegistryError(
-                    .tooLarge,
-                    "a schema has at most 500 references, with names of at most 1024 bytes")
-            }
-            do {
-                let name: VersionName = asked.version == -1 ? .latest : .number(asked.version)
-                let found = try reader.version(
-                    name, of: subject, includingDeleted: includingDeleted)
-                references.append(
-                    .init(name: asked.name, subject: subject, version: found.number, id: found.id))
-            } catch {
-                guard error.isAbsence else { throw error }
-                throw RegistryError(
-                    .invalidSchema,
-                    "Invalid schema: the reference '\(asked.name)' names version \(asked.version) of "
-                        + "'\(subject.prefix(300))', which does not exist")
-            }
+    /// The latest version that has a schema and some metadata.
+    ///
+    /// A request without metadata prefers a version without any, and then takes any other, since
+    /// serializers do not know what others have added. An import can bring equivalent versions. The same
+    /// text then goes first, so that it keeps its id.
+    private mutating func match(
+        _ candidate: SchemaCandidate, _ metadata: SchemaMetadata?,
+        among versions: [SchemaSubject.Version], _ reader: RegistryReader
+    ) -> SchemaSubject.Version? {
+        let equal = self.versions(with: candidate, among: versions, reader)
+        let exact = equal.filter {
+            (metadata ?? .empty).finds(
+                SchemaMetadata(of: reader.state[$0.id].schema), ofVersion: $0.number)
         }
-        let parsed = try reader.parse(request.type, request.text, references)
-        return Candidate(request: request, references: references, parsed: parsed)
+        let matches = exact.isEmpty && metadata == nil ? equal : exact
+        guard matches.count > 1 else { return matches.last }
+        let text = candidate.printedText
+        // Each of them was read above.
+        return matches.last {
+            (try? SchemaCandidate(reader.state[$0.id].schema, reader))?.printedText == text
+        } ?? matches.last
     }
 
-    /// A request without metadata matches any, since serializers do not know what others have added.
-    ///
-    /// An import can bring equivalent versions. The same text then goes first, so that it keeps its id.
-    private mutating func match(
-        _ candidate: Candidate, among versions: [SchemaSubject.Version], _ reader: RegistryReader
-    ) -> SchemaSubject.Version? {
+    /// The versions that have a schema, whatever their metadata.
+    private mutating func versions(
+        with candidate: SchemaCandidate, among versions: [SchemaSubject.Version],
+        _ reader: RegistryReader
+    ) -> [SchemaSubject.Version] {
         if digests.count > 2 * reader.state.entries.count { digests = [:] }
-        let (request, identity) = (candidate.request, candidate.parsed.identity)
-        let digest = MD5.digest(of: Array(identity.utf8))
-        let matches = versions.filter { version in
+        let identity = candidate.identity
+        let digest = MD5.digest(of: identity)
+        return versions.filter { version in
             let schema = reader.state[version.id].schema
-            guard schema.type == request.type.rawValue,
-                request.metadata.isEmpty || request.metadata == schema.metadata
-            else { return false }
+            guard schema.type == candidate.type.rawValue else { return false }
             if let known = digests[version.id], known.guid == schema.guid, known.identity != digest
             {
                 return false
             }
-            // A version that this release cannot parse equals none that it can.
-            guard let own = try? reader.parse(schema).identity else { return false }
-            digests[version.id] = (schema.guid, MD5.digest(of: Array(own.utf8)))
-            return own.utf8.elementsEqual(identity.utf8)
+            // A version whose text cannot be decompressed equals none.
+            guard let own = try? SchemaCandidate(schema, reader).identity else { return false }
+            digests[version.id] = (schema.guid, MD5.digest(of: own))
+            return own == identity
         }
-        guard matches.count > 1 else { return matches.last }
-        let text = candidate.parsed.text(isNormal: false)
-        // Each of them was parsed above.
-        return matches.last {
-            (try? reader.parse(reader.state[$0.id].schema))?.text(isNormal: false) == text
-        } ?? matches.last
-    }
-
-    private static func conflicts(
-        of new: Schema, with versions: [SchemaSubject.Version], _ level: CompatibilityLevel,
-        _ reader: RegistryReader
-    ) -> [String] {
-        guard level != .unchecked else { return [] }
-        for version in versions.reversed().prefix(level.isTransitive ? .max : 1) {
-            let name = "version \(version.number)"
-            let old: Schema
-            do {
-                old = try reader.parse(reader.state[version.id].schema)
-            } catch {
-                return ["\(name) cannot be compared: \(error.message)"]
-            }
-            let pairs = [
-                level.isBackward ? (new, old, "the new schema cannot read data of \(name)") : nil,
-                level.isForward ? (old, new, "\(name) cannot read data of the new schema") : nil,
-            ]
-            var reasons: [String] = []
-            for case (let reading, let writing, let summary)? in pairs {
-                do {
-                    try reading.checkReading(writing)
-                } catch {
-                    reasons.append("\(summary): \(error)")
-                }
-            }
-            if !reasons.isEmpty { return reasons }
-        }
-        return []
-    }
-
-    // MARK: Content
-
-    /// The GUID for a schema, and the id of the equal schema if one is registered.
-    ///
-    /// The GUID does not cover the type, and MD5 has collisions; the next free one is taken then.
-    private static func locate(_ candidate: Candidate, text: String, in state: RegistryState)
-        throws(RegistryError) -> (guid: UInt128, id: Int32?)
-    {
-        var content = Array(text.utf8)
-        for reference in candidate.references {
-            content += Array(reference.name.utf8) + reference.subject.utf8
-            content.appendBigEndian(reference.version)
-        }
-        // Empty metadata is no JSON, and adds nothing.
-        let metadata = try? JSONParser(Array(candidate.request.metadata.utf8)).document()
-        for member in metadata?.asObject ?? [] { content += member.value.strings.joined().utf8 }
-        var guid = MD5.digest(of: content)
-        while let entry = state.entry(guid: guid) {
-            if try isEqual(entry.schema, candidate, text: text) { return (guid, entry.id) }
-            guid &+= 1
-        }
-        return (guid, nil)
-    }
-
-    private static func isEqual(_ schema: StoredSchema, _ candidate: Candidate, text: String)
-        throws(RegistryError) -> Bool
-    {
-        guard schema.type == candidate.request.type.rawValue,
-            schema.references == candidate.references,
-            schema.metadata == candidate.request.metadata
-        else { return false }
-        return try schema.plainText.utf8.elementsEqual(text.utf8)
-    }
-
-    private static func stored(_ candidate: Candidate, text: String, guid: UInt128)
-        throws(RegistryError)
-        -> StoredSchema
-    {
-        StoredSchema(
-            guid: guid, type: candidate.request.type.rawValue, text: try StoredSchema.packed(text),
-            references: candidate.references, metadata: candidate.request.metadata)
     }
 }

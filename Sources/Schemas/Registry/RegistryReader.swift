@@ -146,9 +146,29 @@ package struct RegistryReader: Sendable {
         "a schema may reference at most \(dependenciesMax) others, of \(dependencySizeMax) bytes in all"
     )
 
-    /// Parses a registered schema.
+    /// Parses a registered schema, which may fail for an imported one.
     package func parse(_ schema: StoredSchema) throws(RegistryError) -> Schema {
-        try parse(try schema.schemaType, try schema.plainText, schema.references)
+        do {
+            return try parse(try schema.schemaType, try schema.plainText, schema.references)
+        } catch {
+            throw RegistryError(error.code, "the schema is stored only as text: \(error.message)")
+        }
+    }
+
+    /// The text of a registered schema in a format of Confluent's API; `nil` for its stored text.
+    package func text(of schema: StoredSchema, inFormat format: String) throws(RegistryError)
+        -> String?
+    {
+        do {
+            return try parse(schema).text(inFormat: format)
+        } catch {
+            // The stored text must not pass for a descriptor, or for a schema without references.
+            switch (try schema.schemaType, format.lowercased()) {
+            case (.protobuf, "serialized"): throw error
+            case (.avro, "resolved") where !schema.references.isEmpty: throw error
+            default: return nil
+            }
+        }
     }
 
     func parse(_ type: SchemaType, _ text: String, _ references: [StoredSchema.Reference])
@@ -180,14 +200,8 @@ extension RegistryState {
     }
 
     /// The settings that apply to a subject.
-    package func effectiveSettings(of name: String) -> (
-        level: CompatibilityLevel, normalizes: Bool, mode: RegistryMode
-    ) {
-        let (own, global) = (subject(name).settings, subject("").settings)
-        return (
-            own.level ?? global.level ?? .backward, own.normalizes ?? global.normalizes ?? false,
-            own.mode ?? global.mode ?? .readWrite
-        )
+    package func effectiveSettings(of name: String) -> SubjectRules {
+        SubjectRules(own: subject(name).settings, global: subject("").settings)
     }
 
     func versions(of name: String, includingDeleted: Bool) throws(RegistryError) -> [SchemaSubject

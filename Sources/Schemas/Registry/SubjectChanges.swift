@@ -2,17 +2,22 @@
 
 package import ClusterCore
 
-/// Decides on deletions and on changes of settings.
+/// Decides on deletions, on changes of settings, and on reserved ids.
 package enum SubjectChanges {
-    /// A change of some settings: an outer `nil` keeps one, and an inner `nil` resets it.
-    package struct Update: Sendable {
-        package var level: CompatibilityLevel??
-        package var normalizes: Bool??
-        package var mode: RegistryMode??
-        /// Whether IMPORT may begin although there are schemas.
-        package var isForced = false
+    /// Later ids lie above all imported ones, and must not run out.
+    private static let importedIDMax: Int32 = 2_000_000_000
 
-        package init() {}
+    /// Returns the change that keeps all ids up to one from new schemas; `nil` if they are kept already.
+    package static func reservation(upTo id: Int32, _ state: RegistryState) throws(RegistryError)
+        -> SchemaChange?
+    {
+        try checkImported(id)
+        return id > state.lastID ? SchemaChange(.reserve(upTo: id), of: "", in: state) : nil
+    }
+
+    static func checkImported(_ id: Int32) throws(RegistryError) {
+        guard id > importedIDMax else { return }
+        throw RegistryError(.notPermitted, "an imported id is at most \(importedIDMax)")
     }
 
     /// Returns the deletion of one version, or of all for `nil`, and their numbers.
@@ -52,16 +57,19 @@ package enum SubjectChanges {
     }
 
     /// Returns the change of the settings of a subject, or of the registry; `nil` if nothing changes.
-    package static func change(by update: Update, of name: String, _ state: RegistryState)
+    package static func change(by update: SettingsUpdate, of name: String, _ state: RegistryState)
         throws(RegistryError) -> SchemaChange?
     {
         if !name.isEmpty { try SubjectName.check(name) }
-        if update.level != nil || update.normalizes != nil { _ = try writableMode(of: name, state) }
+        if update.changesConfig { _ = try writableMode(of: name, state) }
         let subject = state.subject(name)
         var settings = subject.settings
         if let level = update.level { settings.level = level }
         if let normalizes = update.normalizes { settings.normalizes = normalizes }
         if let mode = update.mode { settings.mode = mode }
+        for option in RegistryOption.allCases {
+            if let value = update.options[option] { settings.options[option] = value }
+        }
         if settings.mode == .import, state.effectiveSettings(of: name).mode != .import,
             !update.isForced,
             (name.isEmpty ? state.subjects : [subject]).contains(where: { !$0.liveVersions.isEmpty }

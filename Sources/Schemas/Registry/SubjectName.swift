@@ -9,6 +9,9 @@ package enum SubjectName {
         name.hasPrefix(":.:") || name.hasPrefix(":*:") ? String(name.dropFirst(3)) : name
     }
 
+    /// Whether a name begins with the mark of another context.
+    package static func isInOtherContext(_ name: String) -> Bool { plain(name).hasPrefix(":.") }
+
     /// Throws unless a subject with this name can be stored.
     package static func check(_ name: String) throws(RegistryError) {
         guard (1...SchemaSubject.nameSizeMax).contains(name.utf8.count),

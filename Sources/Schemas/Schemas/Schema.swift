@@ -114,13 +114,26 @@ package struct Schema: Sendable {
         }
     }
 
+    /// The fields of the outermost record or object, or of the outermost messages without their oneofs.
+    package var topLevelFields: [String] {
+        switch content {
+        case .avro(let schema): schema.nodes[schema.root].fields.map(\.name)
+        case .json(let schema): schema.source["properties"]?.asObject?.map(\.name) ?? []
+        case .protobuf(let schema):
+            schema.file.body.messages.flatMap(\.fields).filter { $0.oneof == nil }.map(\.name)
+        }
+    }
+
     // MARK: Compatibility
 
     /// Throws unless this schema can read all data that was written with another one.
-    package func checkReading(_ writer: Schema) throws(SchemaError) {
+    ///
+    /// - Parameter isLenient: Whether the objects of JSON Schemas may gain and lose properties freely.
+    package func checkReading(_ writer: Schema, isLenient: Bool = false) throws(SchemaError) {
         switch (content, writer.content) {
         case (.avro(let reader), .avro(let writer)): try AvroComparison.check(reader, writer)
-        case (.json(let reader), .json(let writer)): try JSONSchemaComparison.check(reader, writer)
+        case (.json(let reader), .json(let writer)):
+            try JSONSchemaComparison.check(reader, writer, isLenient: isLenient)
         case (.protobuf(let reader), .protobuf(let writer)):
             try ProtoComparison.check(reader, writer)
         default: throw SchemaError("the schemas are of different types")

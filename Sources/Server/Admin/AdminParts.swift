@@ -17,6 +17,8 @@ public struct AdminParts: Sendable {
     public var login: PasswordLogin
     /// The console's login at an issuer; `nil` without one.
     package var consoleLogin: ConsoleLogin?
+    /// The id of the cluster as Kafka's clients see it, and the number of this release.
+    package var about = (clusterID: "", release: "")
     /// Whether the API requires authentication, which may change at a reload.
     public var requiresAuthentication: @Sendable () -> Bool
     /// Whether the metrics require it as well, unless they are public.

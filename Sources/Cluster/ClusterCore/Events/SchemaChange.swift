@@ -9,9 +9,10 @@ package import Bytes
 ///  96  register: i32 version, i32 id, u8 1 if imported; u8 0, or 1 and the schema
 ///  97  delete: u8 1 if permanent, list of i32 versions
 ///  98  configure: the settings
+/// 150  reserve: the highest i32 id
 /// ```
 ///
-/// The proposer parses the schema and checks its compatibility. The event needs ``ClusterState/schemasLevel``.
+/// The proposer parses the schema and checks its compatibility.
 public struct SchemaChange: Sendable, Equatable {
     package enum Action: Sendable, Equatable {
         /// Adds a version with a new schema; without `schema`, with the existing schema `id`.
@@ -20,6 +21,8 @@ public struct SchemaChange: Sendable, Equatable {
         case register(version: Int32, id: Int32, schema: StoredSchema?, isImported: Bool)
         case delete(versions: [Int32], isPermanent: Bool)
         case configure(SchemaSubject.Settings)
+        /// Keeps all ids up to one from new schemas; only an import can still use them.
+        case reserve(upTo: Int32)
     }
 
     /// The revisions that the proposer has seen.
@@ -41,6 +44,16 @@ public struct SchemaChange: Sendable, Equatable {
         seen = state.revisions(of: subject)
     }
 
+    /// The feature level that the event needs, and the name of its feature.
+    package var requirement: (level: UInt16, feature: String) {
+        switch action {
+        case .reserve: (ClusterState.schemaOptionsLevel, "reserving schema ids")
+        case .configure(let settings) where !settings.options.isEmpty:
+            (ClusterState.schemaOptionsLevel, "this setting of the schema registry")
+        default: (ClusterState.schemasLevel, "the schema registry")
+        }
+    }
+
     /// The change for a server that is the only proposer, and has checked it against its state.
     ///
     /// It names its id and no revisions, so it keeps its meaning if earlier events are lost.
@@ -60,6 +73,7 @@ extension SchemaChange: ByteCodable {
         case register = 96
         case delete = 97
         case configure = 98
+        case reserve = 150
     }
 
     private var kind: Kind {
@@ -67,6 +81,7 @@ extension SchemaChange: ByteCodable {
         case .register: .register
         case .delete: .delete
         case .configure: .configure
+        case .reserve: .reserve
         }
     }
 
@@ -86,6 +101,8 @@ extension SchemaChange: ByteCodable {
             action = .delete(versions: try reader.read(), isPermanent: isPermanent)
         case .configure:
             action = .configure(try reader.read())
+        case .reserve:
+            action = .reserve(upTo: try reader.read())
         }
     }
 
@@ -104,6 +121,8 @@ extension SchemaChange: ByteCodable {
             bytes.write(versions)
         case .configure(let settings):
             bytes.write(settings)
+        case .reserve(let id):
+            bytes.write(id)
         }
     }
 }

@@ -46,7 +46,7 @@ package struct RegistryState: Sendable, Equatable {
     package private(set) var entries: [Entry] = []
     /// Sorted by name; each has a version or a setting.
     package private(set) var subjects: [SchemaSubject] = []
-    /// The highest id that was given or skipped.
+    /// The highest id that was given, skipped or reserved.
     package private(set) var lastID: Int32 = 0
     /// The bytes of all schemas and subjects, with their overhead in memory.
     package private(set) var size = 0
@@ -141,6 +141,9 @@ package struct RegistryState: Sendable, Equatable {
         case .configure(let settings):
             changed.settings = settings
             try requireRoom(for: changed.size - before)
+        case .reserve(let id):
+            guard changed.name.isEmpty else { throw Self.invalid }
+            lastID = max(lastID, id)
         }
         revision &+= 1
         changed.revision = revision

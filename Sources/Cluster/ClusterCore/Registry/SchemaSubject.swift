@@ -16,6 +16,7 @@ package struct SchemaSubject: Sendable, Equatable {
         package var level: CompatibilityLevel?
         package var normalizes: Bool?
         package var mode: RegistryMode?
+        package var options: [RegistryOption: Bool] = [:]
 
         package init(
             level: CompatibilityLevel? = nil, normalizes: Bool? = nil, mode: RegistryMode? = nil
@@ -89,6 +90,20 @@ package enum RegistryMode: UInt8, Sendable, CaseIterable {
     package var name: String { "\(self)".uppercased() }
 }
 
+/// A further setting with two values; the raw values are the names in Confluent's API.
+///
+/// The order of the cases is stored.
+package enum RegistryOption: String, Sendable, CaseIterable {
+    /// Whether JSON Schemas may gain and lose properties, whatever their other properties may be.
+    case isLenient = "compatibilityPolicy"
+    /// Whether the metadata of a schema reserves names of fields.
+    case validatesFields = "validateFields"
+    /// Whether a new version must pass the checks that a stored one need not.
+    case validatesNewSchemas = "validateNewSchemas"
+    /// Whether rule sets are checked, which holds either way while all are refused.
+    case validatesRules = "validateRules"
+}
+
 // MARK: - Bytes
 
 /// The text name, a u64 revision, the settings, and the list of versions.
@@ -124,29 +139,50 @@ extension SchemaSubject.Version: ByteCodable {
 }
 
 /// Three u8: level, normalization (1 off, 2 on) and mode; each is 0 if it is not set.
+///
+/// If an option is set, the mode has 128 added, and one u8 for each option follows (0, 1 off, 2 on).
 extension SchemaSubject.Settings: ByteCodable {
-    private enum Normalization: UInt8 {
+    private static let optionsFlag: UInt8 = 128
+
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        level = try Self.setting(try reader.read())
+        normalizes = try Self.readSwitch(from: &reader)
+        let last = try reader.read(UInt8.self)
+        mode = try Self.setting(last & ~Self.optionsFlag)
+        guard last & Self.optionsFlag != 0 else { return }
+        for option in RegistryOption.allCases {
+            options[option] = try Self.readSwitch(from: &reader)
+        }
+        guard !options.isEmpty else { throw ByteReader.Malformed() }
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(level?.rawValue ?? 0)
+        bytes.write(Self.code(of: normalizes))
+        bytes.write((mode?.rawValue ?? 0) | (options.isEmpty ? 0 : Self.optionsFlag))
+        guard !options.isEmpty else { return }
+        for option in RegistryOption.allCases { bytes.write(Self.code(of: options[option])) }
+    }
+
+    private enum Switch: UInt8 {
         case off = 1
         case on = 2
     }
 
-    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        level = try Self.readSetting(CompatibilityLevel.self, from: &reader)
-        normalizes = try Self.readSetting(Normalization.self, from: &reader).map { $0 == .on }
-        mode = try Self.readSetting(RegistryMode.self, from: &reader)
+    private static func code(of isOn: Bool?) -> UInt8 {
+        isOn.map { ($0 ? Switch.on : .off).rawValue } ?? 0
     }
 
-    package func append(to bytes: inout [UInt8]) {
-        let normalization: Normalization? = normalizes.map { $0 ? .on : .off }
-        bytes.write(level?.rawValue ?? 0)
-        bytes.write(normalization?.rawValue ?? 0)
-        bytes.write(mode?.rawValue ?? 0)
+    private static func readSwitch(from reader: inout ByteReader) throws(ByteReader.Malformed)
+        -> Bool?
+    {
+        let value: Switch? = try setting(try reader.read())
+        return value.map { $0 == .on }
     }
 
-    private static func readSetting<Value: RawRepresentable<UInt8>>(
-        _ type: Value.Type, from reader: inout ByteReader
-    ) throws(ByteReader.Malformed) -> Value? {
-        let code = try reader.read(UInt8.self)
-        return code == 0 ? nil : try Value(rawValue: code).orMalformed()
+    private static func setting<Value: RawRepresentable<UInt8>>(_ code: UInt8)
+        throws(ByteReader.Malformed) -> Value?
+    {
+        code == 0 ? nil : try Value(rawValue: code).orMalformed()
     }
 }

@@ -53,6 +53,8 @@ extension ClusterState {
     package static let lastCopyLevel: UInt16 = 15
     /// The feature level from which a topic can have more than 1,024 partitions.
     package static let largeTopicsLevel: UInt16 = 15
+    /// The feature level from which the schema registry reserves ids, and has ``RegistryOption``s.
+    package static let schemaOptionsLevel: UInt16 = 15
 
     /// The highest feature level that this release knows.
     public static let knownLevel = lastCopyLevel

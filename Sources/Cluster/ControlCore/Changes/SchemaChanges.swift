@@ -38,10 +38,10 @@ package final class SchemaChanges {
         _ change: SchemaChange, then completion: @escaping Completion<RegistryState>
     ) {
         proposals.submit { [self] state throws(Fault) in
-            try gate.require(
-                ClusterState.schemasLevel, for: "the schema registry", else: .invalidArgument)
+            let (level, feature) = change.requirement
+            try gate.require(level, for: feature, else: .invalidArgument)
             try state.registry.checkRevisions(of: change)
-            try gate.recordLevel(ClusterState.schemasLevel)
+            try gate.recordLevel(level)
             guard !context.settings.layout.hasPeers else { return [.schema(change)] }
             return [.schema(change.settled(in: state.registry, idsUpTo: metadata.schemaIDsLost))]
         } then: { [context] result in

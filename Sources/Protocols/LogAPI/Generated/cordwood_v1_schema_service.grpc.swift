@@ -113,6 +113,19 @@ public enum Cordwood_V1_SchemaService: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "ReserveSchemaIds" metadata.
+        public enum ReserveSchemaIds: Sendable {
+            /// Request type for "ReserveSchemaIds".
+            public typealias Input = Cordwood_V1_ReserveSchemaIdsRequest
+            /// Response type for "ReserveSchemaIds".
+            public typealias Output = Cordwood_V1_ReserveSchemaIdsResponse
+            /// Descriptor for "ReserveSchemaIds".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.SchemaService"),
+                method: "ReserveSchemaIds",
+                type: .unary
+            )
+        }
         /// Descriptors for all methods in the "cordwood.v1.SchemaService" service.
         public static let descriptors: [GRPCCore.MethodDescriptor] = [
             ListSubjects.descriptor,
@@ -121,7 +134,8 @@ public enum Cordwood_V1_SchemaService: Sendable {
             RegisterSchema.descriptor,
             CheckSchema.descriptor,
             DeleteSchema.descriptor,
-            ConfigureSubject.descriptor
+            ConfigureSubject.descriptor,
+            ReserveSchemaIds.descriptor
         ]
     }
 }
@@ -279,6 +293,25 @@ extension Cordwood_V1_SchemaService {
             request: GRPCCore.StreamingServerRequest<Cordwood_V1_ConfigureSubjectRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ConfigureSubjectResponse>
+
+        /// Handle the "ReserveSchemaIds" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Keeps all ids up to one from new schemas, so that only an import can use them. Needs Alter on the
+        /// > cluster, and feature level 15 unless these ids are used already.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_ReserveSchemaIdsRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_ReserveSchemaIdsResponse` messages.
+        func reserveSchemaIds(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_ReserveSchemaIdsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ReserveSchemaIdsResponse>
     }
 
     /// Service protocol for the "cordwood.v1.SchemaService" service.
@@ -420,6 +453,25 @@ extension Cordwood_V1_SchemaService {
             request: GRPCCore.ServerRequest<Cordwood_V1_ConfigureSubjectRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ConfigureSubjectResponse>
+
+        /// Handle the "ReserveSchemaIds" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Keeps all ids up to one from new schemas, so that only an import can use them. Needs Alter on the
+        /// > cluster, and feature level 15 unless these ids are used already.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ReserveSchemaIdsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_ReserveSchemaIdsResponse` message.
+        func reserveSchemaIds(
+            request: GRPCCore.ServerRequest<Cordwood_V1_ReserveSchemaIdsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ReserveSchemaIdsResponse>
     }
 
     /// Simple service protocol for the "cordwood.v1.SchemaService" service.
@@ -559,6 +611,25 @@ extension Cordwood_V1_SchemaService {
             request: Cordwood_V1_ConfigureSubjectRequest,
             context: GRPCCore.ServerContext
         ) async throws -> Cordwood_V1_ConfigureSubjectResponse
+
+        /// Handle the "ReserveSchemaIds" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Keeps all ids up to one from new schemas, so that only an import can use them. Needs Alter on the
+        /// > cluster, and feature level 15 unless these ids are used already.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_ReserveSchemaIdsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_ReserveSchemaIdsResponse` to respond with.
+        func reserveSchemaIds(
+            request: Cordwood_V1_ReserveSchemaIdsRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_ReserveSchemaIdsResponse
     }
 }
 
@@ -643,6 +714,17 @@ extension Cordwood_V1_SchemaService.StreamingServiceProtocol {
                 )
             }
         )
+        router.registerHandler(
+            forMethod: Cordwood_V1_SchemaService.Method.ReserveSchemaIds.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ReserveSchemaIdsRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ReserveSchemaIdsResponse>(),
+            handler: { request, context in
+                try await self.reserveSchemaIds(
+                    request: request,
+                    context: context
+                )
+            }
+        )
     }
 }
 
@@ -720,6 +802,17 @@ extension Cordwood_V1_SchemaService.ServiceProtocol {
         context: GRPCCore.ServerContext
     ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ConfigureSubjectResponse> {
         let response = try await self.configureSubject(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func reserveSchemaIds(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_ReserveSchemaIdsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ReserveSchemaIdsResponse> {
+        let response = try await self.reserveSchemaIds(
             request: GRPCCore.ServerRequest(stream: request),
             context: context
         )
@@ -814,6 +907,19 @@ extension Cordwood_V1_SchemaService.SimpleServiceProtocol {
     ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ConfigureSubjectResponse> {
         return GRPCCore.ServerResponse<Cordwood_V1_ConfigureSubjectResponse>(
             message: try await self.configureSubject(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func reserveSchemaIds(
+        request: GRPCCore.ServerRequest<Cordwood_V1_ReserveSchemaIdsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ReserveSchemaIdsResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_ReserveSchemaIdsResponse>(
+            message: try await self.reserveSchemaIds(
                 request: request.message,
                 context: context
             ),
@@ -996,6 +1102,30 @@ extension Cordwood_V1_SchemaService {
             deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ConfigureSubjectResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ConfigureSubjectResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "ReserveSchemaIds" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Keeps all ids up to one from new schemas, so that only an import can use them. Needs Alter on the
+        /// > cluster, and feature level 15 unless these ids are used already.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ReserveSchemaIdsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ReserveSchemaIdsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ReserveSchemaIdsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func reserveSchemaIds<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ReserveSchemaIdsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ReserveSchemaIdsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ReserveSchemaIdsResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ReserveSchemaIdsResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
     }
 
@@ -1258,6 +1388,41 @@ extension Cordwood_V1_SchemaService {
                 onResponse: handleResponse
             )
         }
+
+        /// Call the "ReserveSchemaIds" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Keeps all ids up to one from new schemas, so that only an import can use them. Needs Alter on the
+        /// > cluster, and feature level 15 unless these ids are used already.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ReserveSchemaIdsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ReserveSchemaIdsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ReserveSchemaIdsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func reserveSchemaIds<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ReserveSchemaIdsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ReserveSchemaIdsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ReserveSchemaIdsResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ReserveSchemaIdsResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_SchemaService.Method.ReserveSchemaIds.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
     }
 }
 
@@ -1463,6 +1628,36 @@ extension Cordwood_V1_SchemaService.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ConfigureSubjectRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ConfigureSubjectResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ReserveSchemaIds" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Keeps all ids up to one from new schemas, so that only an import can use them. Needs Alter on the
+    /// > cluster, and feature level 15 unless these ids are used already.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_ReserveSchemaIdsRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func reserveSchemaIds<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_ReserveSchemaIdsRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ReserveSchemaIdsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.reserveSchemaIds(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ReserveSchemaIdsRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ReserveSchemaIdsResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -1703,6 +1898,40 @@ extension Cordwood_V1_SchemaService.ClientProtocol {
             onResponse: handleResponse
         )
     }
+
+    /// Call the "ReserveSchemaIds" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Keeps all ids up to one from new schemas, so that only an import can use them. Needs Alter on the
+    /// > cluster, and feature level 15 unless these ids are used already.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func reserveSchemaIds<Result>(
+        _ message: Cordwood_V1_ReserveSchemaIdsRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ReserveSchemaIdsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_ReserveSchemaIdsRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.reserveSchemaIds(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
 }
 
 // MARK: - Added by scripts/generate-protos
@@ -1740,4 +1969,9 @@ extension Cordwood_V1_DeleteSchemaRequest: UnaryRequest {
 extension Cordwood_V1_ConfigureSubjectRequest: UnaryRequest {
     package typealias Response = Cordwood_V1_ConfigureSubjectResponse
     package static let method = Cordwood_V1_SchemaService.Method.ConfigureSubject.descriptor
+}
+
+extension Cordwood_V1_ReserveSchemaIdsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ReserveSchemaIdsResponse
+    package static let method = Cordwood_V1_SchemaService.Method.ReserveSchemaIds.descriptor
 }

@@ -37,7 +37,8 @@ public nonisolated struct Cordwood_V1_Schema: Sendable {
   /// The schemas that it uses.
   public var references: [Cordwood_V1_SchemaReference] = []
 
-  /// A JSON object with tags, properties and sensitive names, or empty.
+  /// A JSON object with tags, properties and sensitive names, or empty. A new version without one
+  /// inherits that of the latest version.
   public var metadata: String = String()
 
   /// The id. A request states it only in IMPORT mode.
@@ -94,6 +95,9 @@ public nonisolated struct Cordwood_V1_Subject: Sendable {
 
   /// "READWRITE", "READONLY" or "IMPORT".
   public var mode: String = String()
+
+  /// The further settings that are set here, by their names in Confluent's API, such as "validateFields".
+  public var options: Dictionary<String,String> = [:]
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -233,6 +237,9 @@ public nonisolated struct Cordwood_V1_GetSchemaRequest: Sendable {
   /// Whether to return the texts of all direct and indirect references too.
   public var resolve: Bool = false
 
+  /// Whether to parse the schema, and to return its `problem`.
+  public var check: Bool = false
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -259,6 +266,9 @@ public nonisolated struct Cordwood_V1_GetSchemaResponse: Sendable {
 
   /// With `resolve`, the referenced texts, each after its own references.
   public var dependencies: [Cordwood_V1_ReferencedText] = []
+
+  /// With `check`, the reason why an imported schema cannot be used to decode or to compare; or empty.
+  public var problem: String = String()
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -455,6 +465,9 @@ public nonisolated struct Cordwood_V1_ConfigureSubjectRequest: Sendable {
   /// Whether IMPORT mode may begin although there are schemas.
   public var force: Bool = false
 
+  /// Further settings, by their names in Confluent's API. An empty value resets one.
+  public var options: Dictionary<String,String> = [:]
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -485,6 +498,31 @@ public nonisolated struct Cordwood_V1_ConfigureSubjectResponse: Sendable {
   public init() {}
 
   fileprivate var _subject: Cordwood_V1_Subject? = nil
+}
+
+/// The ids to reserve.
+public nonisolated struct Cordwood_V1_ReserveSchemaIdsRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The highest one.
+  public var lastID: Int32 = 0
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The ids are reserved.
+public nonisolated struct Cordwood_V1_ReserveSchemaIdsResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
 }
 
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
@@ -588,7 +626,7 @@ nonisolated extension Cordwood_V1_SchemaReference: SwiftProtobuf.Message, SwiftP
 
 nonisolated extension Cordwood_V1_Subject: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".Subject"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}versions\0\u{1}level\0\u{3}is_level_set\0\u{1}normalize\0\u{1}mode\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}versions\0\u{1}level\0\u{3}is_level_set\0\u{1}normalize\0\u{1}mode\0\u{1}options\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -602,6 +640,7 @@ nonisolated extension Cordwood_V1_Subject: SwiftProtobuf.Message, SwiftProtobuf.
       case 4: try { try decoder.decodeSingularBoolField(value: &self.isLevelSet) }()
       case 5: try { try decoder.decodeSingularBoolField(value: &self.normalize) }()
       case 6: try { try decoder.decodeSingularStringField(value: &self.mode) }()
+      case 7: try { try decoder.decodeMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: &self.options) }()
       default: break
       }
     }
@@ -626,6 +665,9 @@ nonisolated extension Cordwood_V1_Subject: SwiftProtobuf.Message, SwiftProtobuf.
     if !self.mode.isEmpty {
       try visitor.visitSingularStringField(value: self.mode, fieldNumber: 6)
     }
+    if !self.options.isEmpty {
+      try visitor.visitMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: self.options, fieldNumber: 7)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -636,6 +678,7 @@ nonisolated extension Cordwood_V1_Subject: SwiftProtobuf.Message, SwiftProtobuf.
     if lhs.isLevelSet != rhs.isLevelSet {return false}
     if lhs.normalize != rhs.normalize {return false}
     if lhs.mode != rhs.mode {return false}
+    if lhs.options != rhs.options {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -841,7 +884,7 @@ nonisolated extension Cordwood_V1_DescribeSubjectResponse: SwiftProtobuf.Message
 
 nonisolated extension Cordwood_V1_GetSchemaRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".GetSchemaRequest"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}subject\0\u{1}version\0\u{1}id\0\u{1}guid\0\u{1}resolve\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}subject\0\u{1}version\0\u{1}id\0\u{1}guid\0\u{1}resolve\0\u{1}check\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -854,6 +897,7 @@ nonisolated extension Cordwood_V1_GetSchemaRequest: SwiftProtobuf.Message, Swift
       case 3: try { try decoder.decodeSingularInt32Field(value: &self.id) }()
       case 4: try { try decoder.decodeSingularStringField(value: &self.guid) }()
       case 5: try { try decoder.decodeSingularBoolField(value: &self.resolve) }()
+      case 6: try { try decoder.decodeSingularBoolField(value: &self.check) }()
       default: break
       }
     }
@@ -875,6 +919,9 @@ nonisolated extension Cordwood_V1_GetSchemaRequest: SwiftProtobuf.Message, Swift
     if self.resolve != false {
       try visitor.visitSingularBoolField(value: self.resolve, fieldNumber: 5)
     }
+    if self.check != false {
+      try visitor.visitSingularBoolField(value: self.check, fieldNumber: 6)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -884,6 +931,7 @@ nonisolated extension Cordwood_V1_GetSchemaRequest: SwiftProtobuf.Message, Swift
     if lhs.id != rhs.id {return false}
     if lhs.guid != rhs.guid {return false}
     if lhs.resolve != rhs.resolve {return false}
+    if lhs.check != rhs.check {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -891,7 +939,7 @@ nonisolated extension Cordwood_V1_GetSchemaRequest: SwiftProtobuf.Message, Swift
 
 nonisolated extension Cordwood_V1_GetSchemaResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".GetSchemaResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}schema\0\u{1}version\0\u{1}dependencies\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}schema\0\u{1}version\0\u{1}dependencies\0\u{1}problem\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -902,6 +950,7 @@ nonisolated extension Cordwood_V1_GetSchemaResponse: SwiftProtobuf.Message, Swif
       case 1: try { try decoder.decodeSingularMessageField(value: &self._schema) }()
       case 2: try { try decoder.decodeSingularInt32Field(value: &self.version) }()
       case 3: try { try decoder.decodeRepeatedMessageField(value: &self.dependencies) }()
+      case 4: try { try decoder.decodeSingularStringField(value: &self.problem) }()
       default: break
       }
     }
@@ -921,6 +970,9 @@ nonisolated extension Cordwood_V1_GetSchemaResponse: SwiftProtobuf.Message, Swif
     if !self.dependencies.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.dependencies, fieldNumber: 3)
     }
+    if !self.problem.isEmpty {
+      try visitor.visitSingularStringField(value: self.problem, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -928,6 +980,7 @@ nonisolated extension Cordwood_V1_GetSchemaResponse: SwiftProtobuf.Message, Swif
     if lhs._schema != rhs._schema {return false}
     if lhs.version != rhs.version {return false}
     if lhs.dependencies != rhs.dependencies {return false}
+    if lhs.problem != rhs.problem {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1203,7 +1256,7 @@ nonisolated extension Cordwood_V1_DeleteSchemaResponse: SwiftProtobuf.Message, S
 
 nonisolated extension Cordwood_V1_ConfigureSubjectRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".ConfigureSubjectRequest"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}subject\0\u{1}level\0\u{1}normalize\0\u{1}mode\0\u{1}force\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}subject\0\u{1}level\0\u{1}normalize\0\u{1}mode\0\u{1}force\0\u{1}options\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1216,6 +1269,7 @@ nonisolated extension Cordwood_V1_ConfigureSubjectRequest: SwiftProtobuf.Message
       case 3: try { try decoder.decodeSingularBoolField(value: &self._normalize) }()
       case 4: try { try decoder.decodeSingularStringField(value: &self._mode) }()
       case 5: try { try decoder.decodeSingularBoolField(value: &self.force) }()
+      case 6: try { try decoder.decodeMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: &self.options) }()
       default: break
       }
     }
@@ -1241,6 +1295,9 @@ nonisolated extension Cordwood_V1_ConfigureSubjectRequest: SwiftProtobuf.Message
     if self.force != false {
       try visitor.visitSingularBoolField(value: self.force, fieldNumber: 5)
     }
+    if !self.options.isEmpty {
+      try visitor.visitMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: self.options, fieldNumber: 6)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1250,6 +1307,7 @@ nonisolated extension Cordwood_V1_ConfigureSubjectRequest: SwiftProtobuf.Message
     if lhs._normalize != rhs._normalize {return false}
     if lhs._mode != rhs._mode {return false}
     if lhs.force != rhs.force {return false}
+    if lhs.options != rhs.options {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1284,6 +1342,55 @@ nonisolated extension Cordwood_V1_ConfigureSubjectResponse: SwiftProtobuf.Messag
 
   public static func ==(lhs: Cordwood_V1_ConfigureSubjectResponse, rhs: Cordwood_V1_ConfigureSubjectResponse) -> Bool {
     if lhs._subject != rhs._subject {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_ReserveSchemaIdsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".ReserveSchemaIdsRequest"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}last_id\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularInt32Field(value: &self.lastID) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.lastID != 0 {
+      try visitor.visitSingularInt32Field(value: self.lastID, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_ReserveSchemaIdsRequest, rhs: Cordwood_V1_ReserveSchemaIdsRequest) -> Bool {
+    if lhs.lastID != rhs.lastID {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_ReserveSchemaIdsResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".ReserveSchemaIdsResponse"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap()
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    // Load everything into unknown fields
+    while try decoder.nextFieldNumber() != nil {}
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_ReserveSchemaIdsResponse, rhs: Cordwood_V1_ReserveSchemaIdsResponse) -> Bool {
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -88,6 +88,9 @@ struct SchemaServiceProvider: Cordwood_V1_SchemaService.ServiceProtocol {
                     response.version = version.number
                 }
                 response.schema = try Cordwood_V1_Schema(entry)
+                if asked.check {
+                    response.problem = try await schemas.problem(of: entry.schema) ?? ""
+                }
                 for dependency in try reader.dependencies(
                     of: asked.resolve ? entry.schema.references : [])
                 {
@@ -149,7 +152,7 @@ struct SchemaServiceProvider: Cordwood_V1_SchemaService.ServiceProtocol {
         async throws -> ServerResponse<Cordwood_V1_ConfigureSubjectResponse>
     {
         try await respond(to: request, context) { asked, schemas in
-            var update = SubjectChanges.Update()
+            var update = SettingsUpdate()
             if asked.hasLevel {
                 update.level = .some(
                     asked.level.isEmpty ? nil : try CompatibilityLevel(name: asked.level))
@@ -158,9 +161,21 @@ struct SchemaServiceProvider: Cordwood_V1_SchemaService.ServiceProtocol {
                 update.mode = .some(asked.mode.isEmpty ? nil : try RegistryMode(name: asked.mode))
             }
             if asked.hasNormalize { update.normalizes = asked.normalize }
+            for (name, text) in asked.options.sorted(by: <) { try update.set(name, to: text) }
             update.isForced = asked.force
             let state = try await schemas.configure(asked.subject, update).after
             return try .with { $0.subject = try .init(asked.subject, [], in: state) }
+        }
+    }
+
+    func reserveSchemaIds(
+        request: ServerRequest<Cordwood_V1_ReserveSchemaIdsRequest>, context: ServerContext
+    )
+        async throws -> ServerResponse<Cordwood_V1_ReserveSchemaIdsResponse>
+    {
+        try await respond(to: request, context) { asked, schemas in
+            try await schemas.reserveIDs(upTo: asked.lastID)
+            return Cordwood_V1_ReserveSchemaIdsResponse()
         }
     }
 
@@ -189,7 +204,10 @@ extension Cordwood_V1_Subject {
         level = settings.level.name
         normalize = settings.normalizes
         mode = settings.mode.name
-        isLevelSet = state.subject(name).settings.level != nil
+        let own = state.subject(name).settings
+        isLevelSet = own.level != nil
+        options["normalize"] = own.normalizes.map { "\($0)" }
+        for (option, value) in own.options { options[option.rawValue] = option.text(of: value) }
         self.versions = try versions.map { version in
             try .with {
                 $0.version = version.number

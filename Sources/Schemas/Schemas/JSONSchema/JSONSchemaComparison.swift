@@ -12,21 +12,28 @@ struct JSONSchemaComparison {
 
     /// The nodes of both schemas, so that either can take the reader's part; and the writer's first.
     private let nodes: [Node]
+    /// Whether Confluent's policy LENIENT applies.
+    private let isLenient: Bool
     private var walk = Walk(depthMax: 400)
     private var assumed = Assumptions()
     /// The pairs that lay too deep in a chain of references, and count as compatible until their turn.
     private var postponed: [Assumptions.Pair] = []
 
-    static func check(_ reader: JSONSchema, _ writer: JSONSchema) throws(SchemaError) {
+    static func check(_ reader: JSONSchema, _ writer: JSONSchema, isLenient: Bool)
+        throws(SchemaError)
+    {
         let shift = reader.nodes.count
         var comparison = JSONSchemaComparison(
-            reader.nodes + writer.nodes.map { $0.moved(by: shift) })
+            reader.nodes + writer.nodes.map { $0.moved(by: shift) }, isLenient: isLenient)
         repeat {
             try comparison.compare(reader.root, writer.root + shift)
         } while try !comparison.comparePostponed()
     }
 
-    private init(_ nodes: [Node]) { self.nodes = nodes }
+    private init(_ nodes: [Node], isLenient: Bool) {
+        self.nodes = nodes
+        self.isLenient = isLenient
+    }
 
     /// Returns whether all are compatible; otherwise the comparison starts again, and knows a failure.
     private mutating func comparePostponed() throws(SchemaError) -> Bool {
@@ -214,6 +221,9 @@ struct JSONSchemaComparison {
     private mutating func compareUnevaluated(_ read: Node, _ written: Node) throws(SchemaError) {
         for keyword in ["unevaluatedItems", "unevaluatedProperties"]
         where read.lists[keyword] != nil {
+            if keyword == "unevaluatedProperties", tolerates(read[keyword], written[keyword]) {
+                continue
+            }
             guard written.lists[keyword] != nil else {
                 throw walk.error("the reader adds \"\(keyword)\"")
             }
@@ -259,6 +269,8 @@ struct JSONSchemaComparison {
         for (name, _) in zip(names, isConstant).sorted(by: { $0.1 && !$1.1 }) {
             let writers = try schemas(ofProperty: name, in: written, ifUnsure: false)
             for reader in try schemas(ofProperty: name, in: read, ifUnsure: true) {
+                let isInOne = own[name] == nil || other[name] == nil
+                if isInOne, writers.allSatisfy({ tolerates(reader, $0) }) { continue }
                 if other[name] == nil, writers == [JSONSchema.anything] {
                     try requireAnything(of: reader, at: name)
                     continue
@@ -275,7 +287,9 @@ struct JSONSchemaComparison {
         }
         let rest = "additionalProperties"
         try compareEntries("patternProperties", read, written, else: (read[rest], written[rest]))
-        try compare(read[rest], written[rest], at: rest)
+        if !tolerates(read[rest], written[rest]) {
+            try compare(read[rest], written[rest], at: rest)
+        }
         // A new pattern may match the names of the writer's patterns.
         let patterns = [read, written].map { ($0.maps["patternProperties"] ?? [:]).sorted(by: <) }
         try walk.spend(patterns[0].count * patterns[1].count)
@@ -291,6 +305,15 @@ struct JSONSchemaComparison {
             let anything = JSONSchema.anything
             try compareEntries(keyword, read, written, else: (anything, anything))
         }
+    }
+
+    /// Whether the lenient policy passes properties that the writer leaves open or the reader forbids.
+    private func tolerates(_ reader: Int, _ writer: Int) -> Bool {
+        let written = nodes[writer]
+        let isOpen =
+            written.values.isEmpty && written.lists.isEmpty && written.maps.isEmpty
+            && written.target == nil
+        return isLenient && (isOpen || nodes[reader].isNever)
     }
 
     /// Whether two patterns may match one name: unless they are anchored with different beginnings.

@@ -10,7 +10,7 @@ import { json } from "./records.js";
 /**
  * @typedef {{version: number, id: number, type: string, deleted: boolean}} Version
  * @typedef {{name: string, versions: Version[], level: string, mode: string}} Subject
- * @typedef {{type: string, text: string, id: number,
+ * @typedef {{type: string, text: string, id: number, problem: string,
  *   references: {name: string, subject: string, version: number}[]}} Schema
  */
 
@@ -87,8 +87,9 @@ export function schemas(view, { signal }) {
 }
 
 /** @param {Schema} schema */
-const lines = ({ type, text }) =>
-  (type === "PROTOBUF" ? text : json(text).map((node) => node.textContent ?? node).join("")).trimEnd().split("\n");
+const lines = ({ type, text, problem }) =>
+  (type === "PROTOBUF" || problem ? text : json(text).map((node) => node.textContent ?? node).join(""))
+    .trimEnd().split("\n");
 
 /**
  * A schema, with the lines marked that differ from an earlier one.
@@ -103,7 +104,8 @@ function source(schema, earlier) {
   const links = schema.references.map(({ name, subject, version }) =>
     h("li", `${name}: `, h("a", { href: address(subject, `version=${version}`) }, `${subject}, version ${version}`))
   );
-  return links.length ? [pre, h("h2", "References"), h("ul", links)] : [pre];
+  const warning = schema.problem ? [h("p", `Records of this version are not decoded, since ${schema.problem}`)] : [];
+  return [...warning, pre, ...(links.length ? [h("h2", "References"), h("ul", links)] : [])];
 }
 
 /**
@@ -119,7 +121,10 @@ export function subject(view, { signal, name, query }) {
   view.append(content.node);
   let version = query.get("version"), base = query.get("compare"), shown = "";
   /** @param {string} wanted */
-  const read = async (wanted) => (await ask(`subjects/${part(name)}/versions/${wanted}`, { signal })).schema;
+  const read = async (wanted) => {
+    const { schema, problem } = await ask(`subjects/${part(name)}/versions/${wanted}?check=true`, { signal });
+    return { ...schema, problem };
+  };
   const refresh = poll(content, 10, signal, async () => {
     /** @type {{subject: Subject}} */
     const { subject: { versions, level, mode } } = await ask(`subjects/${part(name)}`, { signal });

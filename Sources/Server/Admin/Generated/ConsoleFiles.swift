@@ -5042,7 +5042,7 @@ export function accessCheck() {
 """#),
         ConsoleFile(
             path: "/console/schemas.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""034a004415b127ed""#,
+            etag: #""62134b465638ec99""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The subjects of the schema registry, their versions, and the differences between two of them.
@@ -5056,7 +5056,7 @@ import { json } from "./records.js";
 /**
  * @typedef {{version: number, id: number, type: string, deleted: boolean}} Version
  * @typedef {{name: string, versions: Version[], level: string, mode: string}} Subject
- * @typedef {{type: string, text: string, id: number,
+ * @typedef {{type: string, text: string, id: number, problem: string,
  *   references: {name: string, subject: string, version: number}[]}} Schema
  */
 
@@ -5133,8 +5133,9 @@ export function schemas(view, { signal }) {
 }
 
 /** @param {Schema} schema */
-const lines = ({ type, text }) =>
-  (type === "PROTOBUF" ? text : json(text).map((node) => node.textContent ?? node).join("")).trimEnd().split("\n");
+const lines = ({ type, text, problem }) =>
+  (type === "PROTOBUF" || problem ? text : json(text).map((node) => node.textContent ?? node).join(""))
+    .trimEnd().split("\n");
 
 /**
  * A schema, with the lines marked that differ from an earlier one.
@@ -5149,7 +5150,8 @@ function source(schema, earlier) {
   const links = schema.references.map(({ name, subject, version }) =>
     h("li", `${name}: `, h("a", { href: address(subject, `version=${version}`) }, `${subject}, version ${version}`))
   );
-  return links.length ? [pre, h("h2", "References"), h("ul", links)] : [pre];
+  const warning = schema.problem ? [h("p", `Records of this version are not decoded, since ${schema.problem}`)] : [];
+  return [...warning, pre, ...(links.length ? [h("h2", "References"), h("ul", links)] : [])];
 }
 
 /**
@@ -5165,7 +5167,10 @@ export function subject(view, { signal, name, query }) {
   view.append(content.node);
   let version = query.get("version"), base = query.get("compare"), shown = "";
   /** @param {string} wanted */
-  const read = async (wanted) => (await ask(`subjects/${part(name)}/versions/${wanted}`, { signal })).schema;
+  const read = async (wanted) => {
+    const { schema, problem } = await ask(`subjects/${part(name)}/versions/${wanted}?check=true`, { signal });
+    return { ...schema, problem };
+  };
   const refresh = poll(content, 10, signal, async () => {
     /** @type {{subject: Subject}} */
     const { subject: { versions, level, mode } } = await ask(`subjects/${part(name)}`, { signal });

@@ -7,9 +7,17 @@ internal import Records
 internal import Registry
 internal import Schemas
 
-/// The arguments of a request to the schema registry; unknown ones are ignored.
+/// The arguments of a request to the schema registry.
+///
+/// Parameters that Confluent's API does not have are ignored.
 struct SchemaCall: Sendable {
+    /// The parameters that ask for tags, rules and associations.
+    private static let unsupported = [
+        "findTags", "ruleType", "resourceType", "associationType", "lifecycle",
+    ]
+
     let schemas: SchemaAccess
+    let about: (clusterID: String, release: String)
     /// The values of the `{names}` in the route's path.
     let parameters: [String: String]
     let query: [(name: String, value: String)]
@@ -32,7 +40,20 @@ struct SchemaCall: Sendable {
             else {
                 throw RegistryError(.schemaNotFound, "Schema not found")
             }
+            // Each context has ids of its own.
+            guard id == nil || !values("subject").contains(where: SubjectName.isInOtherContext)
+            else {
+                throw RegistryError(
+                    .schemaNotFound, "Schema not found: only the default context exists")
+            }
             return tag
+        }
+    }
+
+    /// Throws if the request asks for something that the answer would lack.
+    func checkParameters() throws(RegistryError) {
+        for (name, value) in query where !value.isEmpty && Self.unsupported.contains(name) {
+            throw RegistryError(.notPermitted, "the parameter \(name) is not supported")
         }
     }
 

@@ -13,7 +13,7 @@ struct SchemaReads {
 
     init(_ call: SchemaCall) {
         self.call = call
-        includesDeleted = call.flag("deleted") || call.flag("deletedOnly")
+        includesDeleted = ["deleted", "deletedOnly", "deletedAsNegative"].contains(where: call.flag)
     }
 
     private var prefix: String { SubjectName.plain(call.values("subjectPrefix").last ?? "") }
@@ -22,9 +22,27 @@ struct SchemaReads {
 
     func schema() async throws -> JSON {
         let tag = try call.tag
-        return try await call.schemas.read(.any) { reader throws(RegistryError) in
+        return try await call.schemas.read(call.flag("fetchMaxId") ? .latest : .any) {
+            reader throws(RegistryError) in
             let entry = try reader.entry(tag)
-            return try await call.json(of: entry.schema, id: entry.id)
+            let json = try await call.json(of: entry.schema, id: entry.id)
+            guard call.flag("fetchMaxId") else { return json }
+            let highest = JSON.Member("maxId", .number(Int(reader.state.lastID)))
+            return .object((json.asObject ?? []) + [highest])
+        }
+    }
+
+    /// The id of a GUID in each context.
+    func idsOfGUID() async throws -> JSON {
+        let tag = try call.tag
+        do {
+            let id = try await call.schemas.read(.any) { reader throws(RegistryError) in
+                try reader.entry(tag).id
+            }
+            return .array([.members(["context": .string("."), "id": .number(Int(id))])])
+        } catch {
+            guard error.isAbsence else { throw error }
+            return .array([])
         }
     }
 
@@ -82,7 +100,11 @@ struct SchemaReads {
             try reader.versions(of: call.subject, includingDeleted: includesDeleted)
         }
         let listed = versions.filter { !call.flag("deletedOnly") || $0.isDeleted }
-        return .array(try call.page(listed).map { .number(Int($0.number)) })
+        let negates = call.flag("deletedAsNegative") && !call.flag("deletedOnly")
+        return .array(
+            try call.page(listed).map {
+                .number(Int(negates && $0.isDeleted ? -$0.number : $0.number))
+            })
     }
 
     func version() async throws -> JSON {
@@ -115,7 +137,8 @@ struct SchemaReads {
         let ids = try await call.schemas.read(.latest) { reader throws(RegistryError) in
             let version = try reader.version(name, of: call.subject, includingDeleted: true)
             return reader.state.referrers(of: call.subject, [version.number])
-                .filter { !reader.usages(of: $0, includingDeleted: false).isEmpty }.map(\.id)
+                .filter { !reader.usages(of: $0, includingDeleted: includesDeleted).isEmpty }.map(
+                    \.id)
         }
         return .array(try call.page(ids).map { .number(Int($0)) })
     }

@@ -45,9 +45,7 @@ struct SchemaResponder: HTTPResponder {
     private func measure(_ request: Request, _ context: AdminContext) async -> Response {
         let start = Moment.now
         let requests = parts.broker.requests
-        let segments = request.uri.path.split(separator: "/").map {
-            PercentEncoding.decode(String($0))
-        }
+        let segments = SchemaRoute.segments(of: request.uri.path)
         let routes = SchemaRoute.all.filter { $0.matches(segments) }
         let route = routes.first { $0.method == (request.method == .head ? .get : request.method) }
         var response: Response
@@ -124,10 +122,12 @@ struct SchemaResponder: HTTPResponder {
         }
         let call = SchemaCall(
             schemas: parts.broker.scope(of: context.caller, request: route.name).schemas,
+            about: parts.about,
             parameters: route.parameters(in: segments),
             query: RequestFields.parse(query: request.uri.query ?? ""),
             body: body,
             listSizeMax: min(Schema.outputSizeMax, parts.broker.memory.responses.limit / 8))
+        try call.checkParameters()
         return Self.response(.ok, try await route.answer(call))
     }
 

@@ -17,7 +17,24 @@ struct SchemaRoute: Sendable {
 
     private static let registry: [SchemaRoute] = [
         SchemaRoute(.get, "/") { _ in .object([]) },
-        SchemaRoute(.get, "/contexts") { .array(try $0.page(["."]).map(JSON.string)) },
+        SchemaRoute(.post, "/") { _ in .object([]) },
+        SchemaRoute(.get, "/contexts") { call in
+            let names = ["."].filter { $0.hasPrefix(call.values("contextPrefix").last ?? "") }
+            return .texts(try call.page(names))
+        },
+        SchemaRoute(.get, "/v1/metadata/id") { call in
+            let clusters = JSON.members([
+                "kafka-cluster": .string(call.about.clusterID),
+                "schema-registry-cluster": .string("schema-registry"),
+            ])
+            return .members([
+                "scope": .members(["path": .array([]), "clusters": clusters]), "id": .string(""),
+            ])
+        },
+        SchemaRoute(.get, "/v1/metadata/version") { call in
+            .members(["version": .string(call.about.release), "commitId": .string("unknown")])
+        },
+        SchemaRoute(.get, "/v1/metadata/deployment") { _ in .members(["attributes": .array([])]) },
         SchemaRoute(.get, "/schemas/types") { _ in
             .array(SchemaType.allCases.map { .string($0.name) })
         },
@@ -27,6 +44,7 @@ struct SchemaRoute: Sendable {
         SchemaRoute(.get, "/schemas") { try await SchemaReads($0).schemas() },
         SchemaRoute(.get, "/schemas/ids/{id}") { try await SchemaReads($0).schema() },
         SchemaRoute(.get, "/schemas/guids/{guid}") { try await SchemaReads($0).schema() },
+        SchemaRoute(.get, "/schemas/guids/{guid}/ids") { try await SchemaReads($0).idsOfGUID() },
         SchemaRoute(textOf: "/schemas/ids/{id}/schema") { try await SchemaReads($0).schema() },
         SchemaRoute(.get, "/schemas/ids/{id}/subjects") {
             try await SchemaReads($0).subjectsWithSchema(withVersions: false)
@@ -98,7 +116,17 @@ struct SchemaRoute: Sendable {
         self.init(.get, path, text: { $0["schema"]?.asString ?? "" }, answer: answer)
     }
 
-    /// Whether the route has a path, which was split before it was decoded.
+    /// The segments of a path, without a prefix that names the default context.
+    ///
+    /// Subjects contain slashes, so the path is split before it is decoded.
+    static func segments(of path: String) -> [String] {
+        let all = path.split(separator: "/").map { PercentEncoding.decode(String($0)) }
+        let isPrefixed =
+            all.count >= 2 && all[0] == "contexts" && [".", ":.", ".:", ":.:"].contains(all[1])
+        return isPrefixed ? Array(all.dropFirst(2)) : all
+    }
+
+    /// Whether the route has a path.
     func matches(_ segments: [String]) -> Bool {
         pattern.count == segments.count
             && zip(pattern, segments).allSatisfy { $0.hasPrefix("{") || $0 == $1 }

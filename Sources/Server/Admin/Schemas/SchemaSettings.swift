@@ -7,45 +7,35 @@ internal import Registry
 
 /// The requests for `/config` and `/mode`.
 struct SchemaSettings {
-    /// Members that would change what serializers do, and so must not be ignored.
-    private static let unsupported: [(name: String, code: RegistryError.Code)] = [
-        ("defaultRuleSet", .invalidRuleSet), ("overrideRuleSet", .invalidRuleSet),
-        ("alias", .notPermitted), ("compatibilityGroup", .notPermitted),
-        ("defaultMetadata", .notPermitted), ("overrideMetadata", .notPermitted),
-    ]
-
     private let call: SchemaCall
 
     init(_ call: SchemaCall) { self.call = call }
 
     func config() async throws -> JSON {
-        let state = try await read(else: .levelNotSet) { $0.level != nil || $0.normalizes != nil }
-        return config(in: state)
+        config(in: try await read(else: .levelNotSet) { $0.hasConfig })
     }
 
+    /// As in Confluent's registry, a null resets a setting other than the level.
     func setConfig() async throws -> JSON {
-        for (name, code) in Self.unsupported where call.body[name]?.isBlank == false {
-            throw RegistryError(code, "\(name) is not supported")
+        var update = SettingsUpdate()
+        for member in call.body.asObject ?? [] where SettingsUpdate.knows(member.name) {
+            let value = member.value
+            try update.set(member.name, to: value.isBlank ? "" : value.asString ?? value.text)
         }
-        var update = SubjectChanges.Update()
         let level = call.body["compatibility"] ?? call.body["compatibilityLevel"]
-        let normalizes = call.body["normalize"]?.asBool
-        if let normalizes { update.normalizes = normalizes }
-        if level?.isBlank == false || normalizes == nil {
+        if level?.isBlank == false || !update.changesConfig {
             update.level = try CompatibilityLevel(name: level?.asString ?? "")
         }
         _ = try await call.schemas.configure(call.subject, update)
-        return .members([
-            "compatibility": (update.level ?? nil).map { .string($0.name) },
-            "normalize": normalizes.map(JSON.bool),
-        ])
+        return Self.json(
+            [
+                "compatibility": (update.level ?? nil).map { .string($0.name) },
+                "normalize": (update.normalizes ?? nil).map(JSON.bool),
+            ], update.options.compactMapValues { $0 })
     }
 
     func resetConfig() async throws -> JSON {
-        var update = SubjectChanges.Update()
-        update.level = .some(nil)
-        update.normalizes = .some(nil)
-        return config(in: try await reset(update) { $0.level != nil || $0.normalizes != nil })
+        config(in: try await reset(.configReset) { $0.hasConfig })
     }
 
     func mode() async throws -> JSON {
@@ -53,14 +43,18 @@ struct SchemaSettings {
     }
 
     func setMode() async throws -> JSON {
-        var update = SubjectChanges.Update()
+        var update = SettingsUpdate()
         update.mode = try RegistryMode(name: call.body["mode"]?.asString ?? "")
         update.isForced = call.flag("force")
         return mode(in: try await call.schemas.configure(call.subject, update).after)
     }
 
     func resetMode() async throws -> JSON {
-        var update = SubjectChanges.Update()
+        guard !call.subject.isEmpty || !call.flag("recursive") else {
+            throw RegistryError(
+                .notPermitted, "recursive is not supported; reset the mode of each subject")
+        }
+        var update = SettingsUpdate()
         update.mode = .some(nil)
         return mode(in: try await reset(update) { $0.mode != nil })
     }
@@ -80,7 +74,7 @@ struct SchemaSettings {
     }
 
     /// Returns the state before the reset.
-    private func reset(_ update: SubjectChanges.Update, isSet: (SchemaSubject.Settings) -> Bool)
+    private func reset(_ update: SettingsUpdate, isSet: (SchemaSubject.Settings) -> Bool)
         async throws(RegistryError) -> RegistryState
     {
         let before = try await call.schemas.configure(call.subject, update).before
@@ -92,12 +86,27 @@ struct SchemaSettings {
     }
 
     private func config(in state: RegistryState) -> JSON {
-        let settings = state.effectiveSettings(of: call.subject)
-        let isStated = settings.normalizes || state.subject(call.subject).settings.normalizes != nil
-        return .members([
-            "compatibilityLevel": .string(settings.level.name),
-            "normalize": isStated ? .bool(settings.normalizes) : nil,
-        ])
+        let rules = state.effectiveSettings(of: call.subject)
+        let own = state.subject(call.subject).settings
+        let isStated = rules.normalizes || own.normalizes != nil
+        return Self.json(
+            [
+                "compatibilityLevel": .string(rules.level.name),
+                "normalize": isStated ? .bool(rules.normalizes) : nil,
+            ], call.flag("defaultToGlobal") ? rules.options : own.options)
+    }
+
+    private static func json(
+        _ members: KeyValuePairs<String, JSON?>, _ options: [RegistryOption: Bool]
+    ) -> JSON {
+        let further = RegistryOption.allCases.compactMap { option in
+            options[option].map {
+                JSON.Member(
+                    option.rawValue, option == .isLenient ? .string(option.text(of: $0)) : .bool($0)
+                )
+            }
+        }
+        return .object((JSON.members(members).asObject ?? []) + further)
     }
 
     private func mode(in state: RegistryState) -> JSON {

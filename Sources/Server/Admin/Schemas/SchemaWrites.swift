@@ -13,7 +13,8 @@ struct SchemaWrites {
 
     func register() async throws -> JSON {
         let (version, schema, _) = try await call.schemas.register(
-            SchemaRequest(call.body), in: call.subject, normalizes: call.flag("normalize"))
+            SchemaRequest(call.body), in: call.subject, normalizes: call.flag("normalize"),
+            isForced: call.flag("force"))
         let full = try await call.json(of: schema, id: version.id, as: (call.subject, version))
         // Clients cache a returned text under its id, and would take it for the format that they sent.
         let kept = ["subject", "version", "id", "guid"]

@@ -100,29 +100,41 @@ package struct SchemaAccess: Sendable {
     package func text(of schema: StoredSchema, inFormat format: String) async throws(RegistryError)
         -> String?
     {
-        let reader = reader
-        return try await broker.schemaWorker.run(size: 8 * schema.text.count) {
-            _ throws(RegistryError) in
-            // The schema and its references may have been deleted since.
-            guard schema.references.allSatisfy({ reader.state.entry($0.id) != nil }) else {
-                throw RegistryError(RegistryState.stale)
+        try await work(on: schema) { reader throws(RegistryError) in
+            try reader.text(of: schema, inFormat: format)
+        }
+    }
+
+    /// The reason why a schema that a reader has returned does not parse; `nil` if it does.
+    package func problem(of schema: StoredSchema) async throws(RegistryError) -> String? {
+        try await work(on: schema) { reader throws(RegistryError) -> String? in
+            do throws(RegistryError) {
+                _ = try reader.parse(schema)
+                return nil
+            } catch {
+                return error.message
             }
-            return try reader.parse(schema).text(inFormat: format)
         }
     }
 
     // MARK: Changing
 
     /// Registers a schema, unless the subject has it already.
-    package func register(_ request: SchemaRequest, in subject: String, normalizes: Bool)
+    ///
+    /// - Parameter isForced: Whether to skip the subject's level, which needs the right to change it.
+    package func register(
+        _ request: SchemaRequest, in subject: String, normalizes: Bool, isForced: Bool = false
+    )
         async throws(RegistryError) -> (
             version: SchemaSubject.Version, schema: StoredSchema, isNew: Bool
         )
     {
         try require(.write, on: subject)
+        if isForced { try require(.alterConfigs, on: subject) }
         func plan(_ reader: RegistryReader) async throws(RegistryError) -> RegistryPlanner.Plan {
             try await work(on: request) { planner throws(RegistryError) in
-                try planner.plan(request, in: subject, normalizes: normalizes, reader)
+                try planner.plan(
+                    request, in: subject, normalizes: normalizes, isForced: isForced, reader)
             }
         }
         // Producers register at each start, which needs no controller. Errors count only after a catch-up.
@@ -138,7 +150,8 @@ package struct SchemaAccess: Sendable {
                 return nil
             case .change(let change, let version):
                 if !isNew {
-                    try require(.write, on: subject, to: "register a schema in \(subject)")
+                    let manner = isForced ? " by force" : ""
+                    try require(.write, on: subject, to: "register a schema in \(subject)\(manner)")
                 }
                 (number, isNew) = (version, true)
                 return change
@@ -174,22 +187,12 @@ package struct SchemaAccess: Sendable {
     /// Changes the settings of a subject, or of the registry for an empty name.
     ///
     /// - Returns: The registry before the change and after it.
-    package func configure(_ subject: String, _ update: SubjectChanges.Update)
+    package func configure(_ subject: String, _ update: SettingsUpdate)
         async throws(RegistryError) -> (before: RegistryState, after: RegistryState)
     {
-        let values = [
-            update.level.map { "compatibility=\($0?.name ?? "")" },
-            update.normalizes.map { "normalize=\($0.map { "\($0)" } ?? "")" },
-            update.mode.map { "mode=\($0?.name ?? "")" },
-        ]
-        let text =
-            "set \(values.compactMap { $0 }.joined(separator: ", ")) of \(subject.isEmpty ? "the schema registry" : subject)"
-        if subject.isEmpty || update.mode != nil {
-            try authorize { () throws(Fault) in
-                try scope.recording(AuditChange(text)).require(.alter, on: .cluster)
-            }
-        }
-        if !subject.isEmpty, update.mode == nil || update.level != nil || update.normalizes != nil {
+        let text = "set \(update.summary) of \(subject.isEmpty ? "the schema registry" : subject)"
+        if subject.isEmpty || update.mode != nil { try requireAlteringCluster(to: text) }
+        if !subject.isEmpty, update.mode == nil || update.changesConfig {
             try require(.alterConfigs, on: subject, to: text)
         }
         var before = RegistryState()
@@ -198,6 +201,14 @@ package struct SchemaAccess: Sendable {
             return try SubjectChanges.change(by: update, of: subject, before)
         }
         return (before, after)
+    }
+
+    /// Keeps all ids up to one from new schemas.
+    package func reserveIDs(upTo id: Int32) async throws(RegistryError) {
+        try requireAlteringCluster(to: "reserve the schema ids up to \(id)")
+        _ = try await commit { reader throws(RegistryError) in
+            try SubjectChanges.reservation(upTo: id, reader.state)
+        }
     }
 
     /// Decides a change on the latest state and commits it; returns the registry after it.
@@ -226,6 +237,19 @@ package struct SchemaAccess: Sendable {
         try await broker.schemaWorker.run(size: request.text.utf8.count, job)
     }
 
+    private func work<Value: Sendable>(
+        on schema: StoredSchema, _ job: @Sendable (RegistryReader) throws(RegistryError) -> Value
+    ) async throws(RegistryError) -> Value {
+        let reader = reader
+        // The schema and its references may have been deleted since it was read.
+        guard schema.references.allSatisfy({ reader.state.entry($0.id) != nil }) else {
+            throw RegistryError(RegistryState.stale)
+        }
+        return try await broker.schemaWorker.run(size: 8 * schema.text.count) {
+            _ throws(RegistryError) in try job(reader)
+        }
+    }
+
     // MARK: Rights
 
     private static func resource(_ subject: String) -> Resource {
@@ -238,6 +262,12 @@ package struct SchemaAccess: Sendable {
     {
         let scope = change.map { self.scope.recording(AuditChange($0)) } ?? self.scope
         try authorize { () throws(Fault) in try scope.require(operation, on: Self.resource(subject))
+        }
+    }
+
+    private func requireAlteringCluster(to change: String) throws(RegistryError) {
+        try authorize { () throws(Fault) in
+            try scope.recording(AuditChange(change)).require(.alter, on: .cluster)
         }
     }
 

@@ -19,6 +19,12 @@ struct RegistryStateTests {
         return .register(version: 1, id: 1, schema: schema, isImported: false)
     }
 
+    private static var withOptions: SchemaSubject.Settings {
+        var settings = SchemaSubject.Settings(mode: .readOnly)
+        settings.options = [.isLenient: true, .validatesNewSchemas: false]
+        return settings
+    }
+
     private func apply(
         _ action: SchemaChange.Action, of subject: String, to state: inout ClusterState
     ) -> Bool {
@@ -41,6 +47,8 @@ struct RegistryStateTests {
                 .configure(.init(level: .full, normalizes: true, mode: .import)),
                 "0162 \(seen) 06 02 03"
             ),
+            (.configure(Self.withOptions), "0162 \(seen) 00 00 82 02 00 01 00"),
+            (.reserve(upTo: 258), "0196 \(seen) 00000102"),
         ]
         for (action, hex) in cases {
             let event = ClusterEvent.schema(SchemaChange(action, of: "s", in: RegistryState()))
@@ -72,6 +80,38 @@ struct RegistryStateTests {
         #expect(restored.registry == state.registry)
         let isRegistered = apply(Self.registration(2), of: "b", to: &restored)
         #expect(isRegistered && restored.registry.entries.map(\.id) == [1, 3])
+    }
+
+    @Test("keeps reserved ids and options in a snapshot, and only an import uses such an id")
+    func reservation() throws {
+        var state = ClusterState()
+        let steps: [(SchemaChange.Action, String, Bool)] = [
+            (.reserve(upTo: 40), "", true), (.reserve(upTo: 7), "", true),
+            (.reserve(upTo: 90), "s", false), (.configure(Self.withOptions), "s", true),
+        ]
+        #expect(steps.map { apply($0.0, of: $0.1, to: &state) } == steps.map(\.2))
+        var restored = ClusterState()
+        restored.apply(try #require(ClusterEvent(ClusterEvent.state(state).encoded)))
+        #expect(restored.registry == state.registry)
+        let schema = StoredSchema(guid: 2, type: 2, text: [7], references: [], metadata: "")
+        let imported = SchemaChange.Action.register(
+            version: 1, id: 40, schema: schema, isImported: true)
+        let outcomes = [
+            apply(Self.registration(1), of: "a", to: &restored),
+            apply(imported, of: "b", to: &restored),
+        ]
+        #expect(outcomes == [true, true])
+        #expect(restored.registry.entries.map(\.id) == [40, 41])
+    }
+
+    @Test("needs feature level 15 only for the events that level 14 cannot read")
+    func levels() {
+        let actions: [SchemaChange.Action] = [
+            Self.registration(1), .configure(.init(level: .full)), .configure(Self.withOptions),
+            .reserve(upTo: 1),
+        ]
+        let levels = actions.map { SchemaChange($0, of: "", in: RegistryState()).requirement.level }
+        #expect(levels == [10, 10, 15, 15])
     }
 
     @Test("refuses schemas beyond its size")
