@@ -179,6 +179,19 @@ def test_an_envelope_is_found_with_reordered_properties(registry):
     assert registry.ok("POST", "/subjects/db.t-value", body(printed))["id"] == schema_id
 
 
+def test_names_and_defaults_that_fail_in_java_are_refused_unless_stored(registry):
+    registry.register("strict", record("R", a="int"))
+    for number, field in enumerate([{"b": ("string", None)}, {"a-b": ("int", 0)}]):
+        wrong = record("R", a="int", **field)
+        for path in ("/subjects/strict/versions", "/compatibility/subjects/strict/versions/latest"):
+            assert registry.error("POST", path, body(wrong)) == 42201
+        subject = f"lenient-{number}"
+        registry.ok("PUT", f"/mode/{subject}", {"mode": "IMPORT"})
+        schema_id = registry.register(subject, wrong, id=9000 + number)
+        registry.ok("PUT", f"/mode/{subject}", {"mode": "READWRITE"})
+        assert registry.register(subject, wrong) == schema_id
+
+
 # JSON Schema
 
 SCALARS = [None, True, -1, 0, 1, 2, 4, 0.5, "", "a", "ab", "b"]
@@ -420,3 +433,36 @@ def test_values_of_an_edition_agree_with_the_library(registry, protos):
     lines = decoded(registry.server, "trees", [value])
     assert [json_format.Parse(line, tree()) for line in lines] == [message]
     assert encoded(registry.server, "trees-2", lines, "--schema", "tree.proto") == [value]
+
+
+def test_a_descriptor_is_the_same_as_a_text_only_with_its_message_indexes(registry, tmp_path):
+    (tmp_path / "account.proto").write_text(ACCOUNT)
+    file = compile_protos(tmp_path, "account.proto")[1]["account.proto"]
+    descriptor = body(base64.b64encode(file.SerializeToString()).decode(), "PROTOBUF")
+    text_id = registry.register("account", ACCOUNT, "PROTOBUF")
+    assert registry.error("POST", "/subjects/account", descriptor) == 40403
+    assert registry.ok("POST", "/subjects/account?normalize=true", descriptor)["id"] == text_id
+    own_id = registry.ok("POST", "/subjects/account/versions?normalize=true", descriptor)["id"]
+    assert own_id != text_id
+    assert registry.ok("POST", "/subjects/account?normalize=true", descriptor)["id"] == own_id
+    # Java's serializer sends this text, and skips the entry when it normalizes.
+    spelled = body(registry.get(f"/schemas/ids/{own_id}")["schema"], "PROTOBUF")
+    for path in ("/subjects/account", "/subjects/account/versions"):
+        assert registry.ok("POST", path, spelled)["id"] == own_id
+        assert registry.ok("POST", f"{path}?normalize=true", spelled)["id"] == text_id
+
+
+def test_a_file_may_be_reached_through_two_subjects(registry):
+    def register(subject, text, **imports):
+        references = [{"name": path, "subject": at, "version": 1} for path, at in imports.items()]
+        lines = "".join(f'import "{path}";' for path in [*imports, "validate/validate.proto"])
+        text = f'syntax = "proto3"; package db-1.inv; {lines} {text}'
+        return registry.register(subject, text, "PROTOBUF", references=references)
+
+    for subject in ("money-1", "money-2"):
+        register(subject, "message Money { int32 cents = 1 [(validate.rules).int32.gt = 0]; }")
+    register("item", "message Item { Money price = 1; }", money="money-1")
+    text = "message Cart { Item item = 1; .db-1.inv.Money sum = 2; }"
+    schema_id = register("cart", text, item="item", money="money-2")
+    value = framed(schema_id, bytes([0, 0x12, 2, 8, 5]))
+    assert decoded(registry.server, "carts", [value]) == [b'{"sum":{"cents":5}}']

@@ -21,17 +21,22 @@ package struct RegistryPlanner: Sendable {
     // MARK: Requests
 
     /// The latest version of a subject that has a schema.
+    ///
+    /// - Parameter normalizes: Whether the sender asks to compare normal forms, which have no map entries.
     package mutating func find(
         _ request: SchemaRequest, in subject: String, includingDeleted: Bool,
+        normalizes: Bool = false,
         _ reader: RegistryReader
     ) throws(RegistryError) -> SchemaSubject.Version {
         let versions = try reader.versions(of: subject, includingDeleted: includingDeleted)
         let candidate = try SchemaCandidate(request, includingDeleted: true, reader)
-        guard let found = match(candidate, request.metadata, among: versions, reader) else {
-            _ = try candidate.parsed.get()
-            throw RegistryError(.schemaNotFound, "Schema not found")
+        for form in normalizes
+            ? [candidate.asNormalizedBySender, candidate.skippingMapEntries] : [candidate]
+        {
+            if let found = match(form, request.metadata, among: versions, reader) { return found }
         }
-        return found
+        _ = try candidate.parsed.get()
+        throw RegistryError(.schemaNotFound, "Schema not found")
     }
 
     /// The reasons why a schema breaks a subject's rules; empty if it does not.
@@ -86,6 +91,7 @@ package struct RegistryPlanner: Sendable {
         let latest = live.last.map { state[$0.id].schema }
         var candidate = try SchemaCandidate(
             try request.completed(from: latest), includingDeleted: rules.mode == .import, reader)
+        if normalizes { candidate = candidate.asNormalizedBySender }
         let searched = request.isForLatest ? Array(live.suffix(1)) : live
         if let found = match(candidate, request.metadata, among: searched, reader),
             request.id ?? found.id == found.id, request.version ?? found.number == found.number

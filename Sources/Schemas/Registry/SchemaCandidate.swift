@@ -8,7 +8,7 @@ internal import Schemas
 struct SchemaCandidate {
     let type: SchemaType
     let references: [StoredSchema.Reference]
-    let parsed: Result<Schema, RegistryError>
+    private(set) var parsed: Result<Schema, RegistryError>
     /// The text and the metadata to store.
     var text: String
     var metadata: SchemaMetadata
@@ -38,6 +38,24 @@ struct SchemaCandidate {
         self.references = references
         self.metadata = metadata
         parsed = Result { () throws(RegistryError) in try reader.parse(type, text, references) }
+    }
+
+    /// The schema with the message indexes of Confluent's normal form.
+    var skippingMapEntries: SchemaCandidate {
+        var candidate = self
+        candidate.parsed = parsed.map(\.skippingMapEntries)
+        return candidate
+    }
+
+    /// The schema with the message indexes of a serializer that normalizes it.
+    ///
+    /// Java's sends a text, and then skips map entries. Python's sends a descriptor, and counts them.
+    var asNormalizedBySender: SchemaCandidate {
+        if case .success(let schema) = parsed, schema.isDescriptor {
+            self
+        } else {
+            skippingMapEntries
+        }
     }
 
     /// Bytes that are equal for the same schema in any layout.

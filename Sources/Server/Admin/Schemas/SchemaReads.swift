@@ -145,7 +145,8 @@ struct SchemaReads {
 
     func lookup() async throws -> JSON {
         let (version, schema) = try await call.schemas.find(
-            SchemaRequest(call.body), in: call.subject, includingDeleted: includesDeleted)
+            SchemaRequest(call.body), in: call.subject, includingDeleted: includesDeleted,
+            normalizes: call.flag("normalize"))
         return try await call.json(of: schema, id: version.id, as: (call.subject, version))
     }
 

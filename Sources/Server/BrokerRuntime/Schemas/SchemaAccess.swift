@@ -72,12 +72,16 @@ package struct SchemaAccess: Sendable {
     }
 
     /// The latest version of a subject that has a schema.
-    package func find(_ request: SchemaRequest, in subject: String, includingDeleted: Bool)
+    package func find(
+        _ request: SchemaRequest, in subject: String, includingDeleted: Bool, normalizes: Bool
+    )
         async throws(RegistryError) -> (version: SchemaSubject.Version, schema: StoredSchema)
     {
         try await read(.latest) { reader throws(RegistryError) in
             let version = try await work(on: request) { planner throws(RegistryError) in
-                try planner.find(request, in: subject, includingDeleted: includingDeleted, reader)
+                try planner.find(
+                    request, in: subject, includingDeleted: includingDeleted,
+                    normalizes: normalizes, reader)
             }
             return (version, reader.state[version.id].schema)
         }
