@@ -78,6 +78,13 @@ struct ProtobufTests {
         #expect((identities[0] == identities[1]) == (syntax == "proto3"))
     }
 
+    @Test("read their own data if an extension repeats the number of a field")
+    func repeatedNumber() throws {
+        let schema = try Schema(
+            .protobuf, "message A { required bool a = 1; } extend A { optional group G = 1 {} }")
+        try schema.checkReading(schema)
+    }
+
     @Test("read an index that leads to a map entry as protoc counts")
     func earlierRecords() throws {
         #expect(try Self.json([4, 0, 4, 8, 5], Schema(.protobuf, Self.account)) == #"{"debit":5}"#)

@@ -48,14 +48,14 @@ struct ProtoComparison {
         guard let read = reader.messages[pair.read] else {
             throw SchemaError("the reader lacks this message", path: [name])
         }
-        for field in written.fields {
+        for field in written.fieldsInUse {
             let own = read.field(numbered: field.number)
             let reason =
                 Self.breaksRequirement(own, field)
                 ? Self.requiredInOne : own.flatMap { conflict($0, field) }
             if let reason { throw SchemaError(reason, path: [name, field.name]) }
         }
-        for field in read.fields
+        for field in read.fieldsInUse
         where field.label == .required && written.byNumber[field.number] == nil {
             throw SchemaError(Self.requiredInOne, path: [name, field.name])
         }
@@ -74,10 +74,10 @@ struct ProtoComparison {
     {
         let names = Set(read.oneofs)
         let kept = Set(
-            written.fields.filter { read.byNumber[$0.number] != nil }.compactMap(\.oneof))
+            written.fieldsInUse.filter { read.byNumber[$0.number] != nil }.compactMap(\.oneof))
         // The writer's first field in each of the reader's oneofs.
         var firsts: [Int: ProtoField] = [:]
-        for field in written.fields {
+        for field in written.fieldsInUse {
             guard let own = read.field(numbered: field.number) else {
                 guard let oneof = field.oneof,
                     kept.contains(oneof) || names.contains(written.oneofs[oneof])

@@ -25,6 +25,11 @@ struct ProtoPool: Sendable {
         private(set) var byNumber: [Int: Int] = [:]
         private(set) var byName: [String: Int] = [:]
 
+        /// The fields without those whose number a later extension has taken.
+        var fieldsInUse: [ProtoField] {
+            fields.enumerated().filter { byNumber[$1.number] == $0 }.map(\.element)
+        }
+
         func field(numbered number: Int) -> ProtoField? { byNumber[number].map { fields[$0] } }
 
         mutating func add(_ field: ProtoField) {
