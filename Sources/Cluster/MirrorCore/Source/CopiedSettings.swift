@@ -27,51 +27,92 @@ struct CopiedSettings {
     /// Kafka's `resource_type` for a topic.
     private static let topicResourceType: Int8 = 2
 
+    /// The limit of timestamps in Kafka before 3.6, which two settings have replaced since.
+    private static let differenceName = "message.timestamp.difference.max.ms"
+    private static let differenceSuccessors = [
+        "message.timestamp.after.max.ms", "message.timestamp.before.max.ms",
+    ]
+
     /// The topic settings to apply locally, sorted by name.
     private(set) var values: [TopicOverride] = []
-    /// The source's topic settings that are not copied, each with the reason.
+    /// The source's topic settings that do not carry over as they are, each with its consequence.
+    ///
+    /// Values that were replaced come first, so that the limit of this list never hides one.
     private(set) var refused: [String] = []
 
     init(_ configs: [Config], messageBytesLimit: Int) {
         var copied: [String: String] = [:]
-        for config in configs {
-            do throws(Fault) {
-                guard let value = try Self.value(of: config, messageBytesLimit: messageBytesLimit)
-                else { continue }
-                copied[config.name] = value
-            } catch {
-                if refused.count < Self.refusedMax { refused.append(error.message.shortened) }
+        var replaced: [String] = []
+        var omitted: [String] = []
+        for config in configs where !Self.localPrefixes.contains(where: config.name.hasPrefix) {
+            guard let definition = TopicSettingDefinition.named(config.name), definition.hasEffect
+            else {
+                if let reason = Self.reasonToOmit(config) { omitted.append(reason) }
+                continue
             }
+            guard config.value != nil || config.configSource != Self.defaultConfigSource else {
+                continue
+            }
+            let (value, reason) = Self.value(
+                for: config.value ?? "null", of: definition, messageBytesLimit: messageBytesLimit)
+            if let reason { replaced.append(reason) }
+            // Override the setting if the value differs from the built-in default, or if this
+            // cluster may be configured with another default.
+            let needsOverride = definition.role == .configurable || value != definition.defaultValue
+            if needsOverride { copied[config.name] = value }
+        }
+        if let limit = Self.timestampDifference(in: configs) {
+            let names = Self.differenceSuccessors.filter { copied[$0] == nil }
+            for name in names { copied[name] = "\(limit)" }
+            replaced += names.map { "\(Self.differenceName)=\(limit) becomes \($0)=\(limit)" }
         }
         values = copied.sorted { $0.key < $1.key }.map(TopicOverride.init)
+        refused = (replaced + omitted).prefix(Self.refusedMax).map(\.shortened)
     }
 
-    /// Returns the normalized value to copy, or `nil` if the setting needs no override.
-    ///
-    /// - Throws: If this cluster cannot honor the value.
-    private static func value(of config: Config, messageBytesLimit: Int) throws(Fault) -> String? {
-        guard let value = config.value, !localPrefixes.contains(where: config.name.hasPrefix) else {
-            return nil
-        }
-        let definition = TopicSettingDefinition.named(config.name)
-        if definition?.hasEffect != true, config.configSource == defaultConfigSource { return nil }
+    /// Returns the plain value to copy, with a message if it stands in for one that is refused.
+    private static func value(
+        for original: String, of definition: TopicSettingDefinition, messageBytesLimit: Int
+    ) -> (value: String?, reason: String?) {
+        let name = definition.name
         var parsed = TopicSettings()
-        try parsed.set(config.name, to: value)
-        if config.name == "max.message.bytes", parsed.messageBytesMax > messageBytesLimit {
-            throw Fault(
-                .invalidSetting,
-                "max.message.bytes exceeds this cluster's limit of \(messageBytesLimit)")
+        var value: String?
+        var cause: String?
+        do throws(Fault) {
+            try parsed.set(name, to: original)
+            value = parsed.value(of: name)
+        } catch {
+            value = definition.nearestSafeValue(to: original)
+            cause = "valid values: \(definition.range)"
         }
-        if definition?.hasEffect == false, config.configSource == topicConfigSource {
-            throw Fault(.invalidSetting, "\(config.name) has no effect in Cordwood")
+        if name == "max.message.bytes", value.flatMap({ Int($0) }) ?? 0 > messageBytesLimit {
+            value = "\(messageBytesLimit)"
+            cause = "limits.record of this cluster allows no more"
         }
-        guard let definition, definition.hasEffect, let normalized = parsed.value(of: config.name)
+        guard let cause else { return (value, nil) }
+        let change = "\(TopicName.quoted(original)) becomes \(TopicName.quoted(value ?? ""))"
+        return (value, "\(name) \(change); \(cause)")
+    }
+
+    /// Names a setting that is unknown or without effect here; `nil` if that is no news to anyone.
+    private static func reasonToOmit(_ config: Config) -> String? {
+        guard let value = config.value, config.configSource != defaultConfigSource,
+            config.name != differenceName
         else { return nil }
-        // Override the setting if the value differs from the built-in default, or if this cluster
-        // may be configured with another default.
-        let needsOverride =
-            definition.role == .configurable || normalized != definition.defaultValue
-        return needsOverride ? normalized : nil
+        do throws(Fault) {
+            var parsed = TopicSettings()
+            try parsed.set(config.name, to: value)
+        } catch {
+            return error.message
+        }
+        return config.configSource == topicConfigSource
+            ? "\(config.name) has no effect in Cordwood" : nil
+    }
+
+    /// The source's `message.timestamp.difference.max.ms`; `nil` if it sets no limit.
+    private static func timestampDifference(in configs: [Config]) -> Int64? {
+        let limit = configs.first { $0.name == differenceName }?.value.flatMap { Int64($0) }
+        return limit.flatMap { (0..<Int64.max).contains($0) ? $0 : nil }
     }
 
     /// Reads the settings of topics from the source, and passes one result per topic to
