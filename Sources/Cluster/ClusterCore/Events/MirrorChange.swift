@@ -17,10 +17,11 @@ package import Bytes
 ///  136 seal     topic id, list of i64 floors
 ///  137 finish   topic id
 ///  138 abandon  text name, list of topic ids, u64 last term of their partitions
+///  146 ends     topic id, list of the source's ends
 /// ```
 public struct MirrorChange: Sendable, Equatable {
     package enum Action: Sendable, Equatable {
-        /// Adds a mirror, or replaces its patterns.
+        /// Adds a mirror, or replaces its patterns and its start time.
         case add(Mirror, producerIDGap: Int64)
         case setPaused(String, Bool)
         case remove(String)
@@ -31,6 +32,8 @@ public struct MirrorChange: Sendable, Equatable {
         case stop(TopicID, MirrorStop)
         /// Continues the partitions that are stale or overtaken.
         case accept(TopicID, time: Int64)
+        /// Raises the known ends of partitions at the source.
+        case recordEnds(TopicID, [MirroredTopic.SourceEnd])
         case promote(TopicID, MirroredTopic.Promotion)
         /// No coordinator imports offsets of the topic any more.
         case seal(TopicID, floors: [Int64])
@@ -46,7 +49,7 @@ public struct MirrorChange: Sendable, Equatable {
         case .add, .setPaused, .remove, .abandon: nil
         case .create(_, let change): ClusterEvent.topic(change).topics.first
         case .copy(let id, _), .stop(let id, _), .accept(let id, _), .promote(let id, _),
-            .seal(let id, _), .finish(let id):
+            .seal(let id, _), .finish(let id), .recordEnds(let id, _):
             id
         }
     }
@@ -65,6 +68,7 @@ extension MirrorChange: ByteCodable {
         case seal = 136
         case finish = 137
         case abandon = 138
+        case recordEnds = 146
     }
 
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
@@ -83,6 +87,8 @@ extension MirrorChange: ByteCodable {
             action = .stop(try reader.read(), try reader.read())
         case .accept:
             action = .accept(try reader.read(), time: try reader.read())
+        case .recordEnds:
+            action = .recordEnds(try reader.read(), try reader.read())
         case .promote:
             action = .promote(try reader.read(), try reader.read())
         case .seal:
@@ -124,6 +130,10 @@ extension MirrorChange: ByteCodable {
             bytes.write(Kind.accept)
             bytes.write(id)
             bytes.write(time)
+        case .recordEnds(let id, let ends):
+            bytes.write(Kind.recordEnds)
+            bytes.write(id)
+            bytes.write(ends)
         case .promote(let id, let promotion):
             bytes.write(Kind.promote)
             bytes.write(id)

@@ -48,6 +48,7 @@ extension ClusterState {
             where stop.holds && stop.isAcceptable {
                 topics[index].mirror?.stops[number].acceptTime = max(0, time)
             }
+        case .recordEnds(let id, let ends): try record(ends, of: id)
         case .promote(let id, let promotion):
             let index = try index(of: id, in: .copying, partitionCount: promotion.sourceEnds.count)
             topics[index].mirror?.phase = .promoting
@@ -93,6 +94,7 @@ extension ClusterState {
         try check(adding: mirror)
         if let index = mirrors.firstIndex(where: { $0.name == mirror.name }) {
             (mirrors[index].topics, mirrors[index].groups) = (mirror.topics, mirror.groups)
+            mirrors[index].startTime = mirror.startTime
             return
         }
         let (end, isOver) = producerIDsEnd.addingReportingOverflow(max(0, gap))
@@ -176,6 +178,17 @@ extension ClusterState {
         topics[index].mirror = mirrored
     }
 
+    private mutating func record(_ ends: [MirroredTopic.SourceEnd], of id: TopicID) throws(Fault) {
+        let index = try index(of: id, in: .copying)
+        let count = topics[index].partitionCount
+        guard let mirrored = topics[index].mirror, ends.allSatisfy({ $0.partition < count }) else {
+            throw Self.changed
+        }
+        var known = (0..<count).map(mirrored.knownEnd)
+        for end in ends { known[Int(end.partition)] = max(known[Int(end.partition)], end.offset) }
+        topics[index].mirror?.knownEnds = known
+    }
+
     private mutating func finishPromotion(at index: Int) {
         guard var mirrored = topics[index].mirror else { return }
         let room = Topic.overridesMax - topics[index].overrides.count
@@ -184,6 +197,7 @@ extension ClusterState {
         (mirrored.phase, mirrored.settings, mirrored.stops, mirrored.floors) = (
             .promoted, [], [], []
         )
+        mirrored.knownEnds = []
         topics[index].mirror = mirrored
     }
 

@@ -30,6 +30,19 @@ package struct MirroredTopic: Sendable, Equatable {
         }
     }
 
+    /// The end of a partition at the source, as the partition's leader here has seen it.
+    package struct SourceEnd: Sendable, Equatable {
+        package var partition: UInt32
+        package var offset: Int64
+
+        package init(partition: UInt32, offset: Int64) {
+            self.partition = partition
+            self.offset = offset
+        }
+    }
+
+    /// The longest `delete.retention.ms` that is too short for any reader to be sure of a tombstone.
+    package static let briefRetentionMax: Int64 = 1000
     /// The most consecutive offsets that a mirror leaves out.
     package static let gapMax: Int64 = 1 << 42
     /// The highest offset that is taken from a source, so that no sum overflows.
@@ -44,6 +57,10 @@ package struct MirroredTopic: Sendable, Equatable {
     package internal(set) var phase = Phase.copying
     /// At most one stop for each partition, ascending.
     package internal(set) var stops: [MirrorStop] = []
+    /// For each partition, an offset that the source has reached; it may lack the last partitions.
+    ///
+    /// Leaders record it only while they lag, since their own logs otherwise tell as much.
+    var knownEnds: [Int64] = []
     package internal(set) var promotion: Promotion?
     /// From ``Phase/sealing`` on, the offset below which each partition takes no new record.
     package internal(set) var floors: [Int64] = []
@@ -60,8 +77,14 @@ package struct MirroredTopic: Sendable, Equatable {
         return stops.first { $0.partition == UInt32(partition) }
     }
 
+    /// The highest recorded end of a partition at the source; 0 is known without a record.
+    package func knownEnd(of partition: Int) -> Int64 { knownEnds.dropFirst(partition).first ?? 0 }
+
     /// The milliseconds for which the source keeps tombstones and markers; `nil` unless it compacts.
-    package var tombstoneRetention: Int64? {
+    package var tombstoneRetention: Int64? { Self.tombstoneRetention(in: settings) }
+
+    /// The ``tombstoneRetention`` of a topic with these copied settings.
+    package static func tombstoneRetention(in settings: [TopicOverride]) -> Int64? {
         var copied = EffectiveSettings(TopicSettings())
         copied.apply(settings)
         return copied.values.cleanupPolicy.compacts ? copied.values.tombstoneRetention : nil
@@ -96,14 +119,20 @@ extension ClusterState.Topic {
 
 /// A text source, a u128 id (0 for none), settings, a u8 phase and a list of stops; unless the topic
 /// is copying, also the promotion and a list of i64 floors.
+///
+/// If 128 is added to the phase, a list of i64 known ends follows the stops.
 extension MirroredTopic: ByteCodable {
+    private static let knownEndsFlag: UInt8 = 128
+
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         source = try reader.read()
         let storedID: UInt128 = try reader.read()
         sourceID = storedID == 0 ? nil : storedID
         settings = try reader.readSettings()
-        phase = try reader.read()
+        let flaggedPhase: UInt8 = try reader.read()
+        phase = try Phase(rawValue: flaggedPhase & ~Self.knownEndsFlag).orMalformed()
         stops = try reader.read()
+        if flaggedPhase & Self.knownEndsFlag != 0 { knownEnds = try reader.readMirrorOffsets() }
         guard phase != .copying else { return }
         promotion = try reader.read(Promotion.self)
         floors = try reader.readMirrorOffsets()
@@ -114,15 +143,28 @@ extension MirroredTopic: ByteCodable {
         bytes.write(source)
         bytes.write(storedID)
         bytes.write(settings: settings)
-        bytes.write(phase)
+        bytes.write(phase.rawValue | (knownEnds.isEmpty ? 0 : Self.knownEndsFlag))
         bytes.write(stops)
+        if !knownEnds.isEmpty { bytes.write(knownEnds) }
         guard let promotion else { return }
         bytes.write(promotion)
         bytes.write(floors)
     }
 }
 
-extension MirroredTopic.Phase: ByteCodable {}
+/// A u32 partition and an i64 offset.
+extension MirroredTopic.SourceEnd: ByteCodable {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        partition = try reader.read()
+        offset = try reader.read()
+        guard (0...MirroredTopic.offsetMax).contains(offset) else { throw ByteReader.Malformed() }
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.write(partition)
+        bytes.write(offset)
+    }
+}
 
 /// A u8 1 if the promotion is forced, the i64 gap, and a list of i64 ends.
 extension MirroredTopic.Promotion: ByteCodable {

@@ -33,11 +33,21 @@ package final class MirrorChanges {
         try gate.require(ClusterState.mirrorsLevel, for: "a mirror", else: .invalidArgument)
     }
 
+    /// Throws unless the feature level supports a mirror's patterns and start time.
+    package func checkLevel(for mirror: Mirror) throws(Fault) {
+        try checkLevel()
+        guard mirror.isSelective else { return }
+        try gate.require(
+            ClusterState.lastCopyLevel, for: "a mirror with an exclusion or a start time",
+            else: .invalidArgument)
+    }
+
     /// Adds a mirror, or replaces the name patterns that select what an existing mirror copies.
     package func add(_ mirror: Mirror, then completion: @escaping Completion<Void>) throws(Fault) {
-        try checkLevel()
+        try checkLevel(for: mirror)
         try context.state.check(adding: mirror)
-        try gate.recordLevel(ClusterState.mirrorsLevel)
+        try gate.recordLevel(
+            mirror.isSelective ? ClusterState.lastCopyLevel : ClusterState.mirrorsLevel)
         let gap = Int64.random(in: Self.producerIDSkipRange, using: &context.random)
         try commit([.add(mirror, producerIDGap: gap)], then: completion)
     }
@@ -50,6 +60,16 @@ package final class MirrorChanges {
         proposals.propose(then: completion) { [context] state in
             actions.flatMap { state.events(for: $0, defaults: context.topicDefaults) }
         }
+    }
+
+    /// Commits the source's ends of lagging partitions; does nothing below feature level 15.
+    package func record(
+        _ ends: [(topic: TopicID, ends: [MirroredTopic.SourceEnd])],
+        then completion: @escaping Completion<Void>
+    ) throws(Fault) {
+        guard gate.level >= ClusterState.lastCopyLevel else { return completion(.success(())) }
+        try gate.recordLevel(ClusterState.lastCopyLevel)
+        try commit(ends.map { .recordEnds($0.topic, $0.ends) }, then: completion)
     }
 
     /// Commits a single event that removes a mirror and deletes the topics that the mirror still

@@ -116,7 +116,7 @@ struct ChangeBytesTests {
     func unknownKinds() {
         let known: [ClosedRange<UInt8>] = [
             1...5, 16...26, 32...39, 48...56, 64...71, 80...80, 96...98, 112...120, 122...122,
-            126...138, 150...150,
+            126...138, 146...146, 150...150,
         ]
         for kind in UInt8.min...UInt8.max where !known.contains(where: { $0.contains(kind) }) {
             for size in 0..<40 {

@@ -150,6 +150,53 @@ struct MirrorChangeTests {
         #expect(state.topic("t")?.overrides == [policy, own])
     }
 
+    @Test("keep the highest known end of each partition until the promotion")
+    mutating func knownEnds() {
+        func end(_ partition: UInt32, _ offset: Int64) -> MirrorChange.Action {
+            .recordEnds(id, [.init(partition: partition, offset: offset)])
+        }
+        let hex = "01 92 0000000000000000 0000000000000005 00000001 00000001 0000000000000009"
+        #expect(
+            Hexadecimal.text(ClusterEvent(mirror: end(1, 9)).encoded) == hex.filter(\.isHexDigit))
+        accept(.add(mirror, producerIDGap: 1), creation(), end(1, 9), end(1, 7))
+        refuse(end(2, 1))
+        let stored = "0000 80 00000000 00000002 0000000000000000 0000000000000009"
+        #expect(
+            Hexadecimal.text(ClusterEvent.state(state).encoded).hasSuffix(
+                stored.filter(\.isHexDigit)))
+        accept(.promote(id, promotion))
+        refuse(end(1, 10))
+        #expect(mirrored?.knownEnd(of: 1) == 9)
+        accept(.seal(id, floors: [3, 9]), .finish(id))
+        #expect(mirrored?.knownEnds == [])
+    }
+
+    @Test("replace the start time with the patterns") mutating func startTime() {
+        var timed = mirror
+        timed.startTime = 7
+        #expect(Hexadecimal.text(timed.encoded).hasSuffix("67" + "02" + "0000000000000007"))
+        #expect(timed.isSelective && !mirror.isSelective)
+        accept(.add(mirror, producerIDGap: 1), .add(timed, producerIDGap: 1), .setPaused("m", true))
+        #expect(state.mirrors.map(\.startTime) == [7])
+        accept(.add(mirror, producerIDGap: 1))
+        #expect(state.mirrors.map(\.startTime) == [nil])
+    }
+
+    @Test("have exclusions that win in any order") func exclusions() throws {
+        var mirror = mirror
+        for patterns in [["a*", "!*b"], ["!*b", "a*", "ab"]] {
+            mirror.topics = patterns
+            try mirror.check()
+            #expect(["a", "ab", "aba", "c"].filter(mirror.covers) == ["a", "aba"])
+            #expect(mirror.isSelective)
+        }
+        #expect(Mirror.unmatched(["a*", "c", "!d"], among: ["a"]) == ["c"])
+        for patterns in [["!a"], ["*", "!"], ["*", "!!a"]] {
+            mirror.topics = patterns
+            #expect(throws: Fault.self) { try mirror.check() }
+        }
+    }
+
     @Test("have patterns that match whole names, and no internal topic") func patterns() {
         let names = ["a", "aa", "ab", "aba", "abba", "ba", "__a"]
         let expected = [
