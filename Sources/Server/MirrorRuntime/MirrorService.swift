@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import BrokerRuntime
+package import ClusterCore
 internal import Completions
-internal import Faults
+package import Faults
 package import Logging
 package import Meters
 package import MirrorCore
@@ -67,6 +68,10 @@ package final class MirrorService: BrokerMirrors {
         for (mirror, milliseconds) in stats.importAges {
             page.add(.mirrorImportAge, Double(milliseconds) / 1000, [mirror])
         }
+    }
+
+    package func openTransactions() async throws(Fault) -> MirroredTransactions {
+        try await thread.request { $0.node.commands.listTransactions(then: $1) }
     }
 
     package func stop() async {

@@ -5,7 +5,7 @@ public import Records
 
 /// A transactional id, and its transaction if one is open or ending.
 public struct TransactionStatus: Sendable, Hashable {
-    /// The `transactional.id` of the producer.
+    /// The `transactional.id` of the producer; empty for a mirrored transaction.
     public let id: String
     /// The state of the latest transaction.
     public let state: State
@@ -25,6 +25,8 @@ public struct TransactionStatus: Sendable, Hashable {
     public let groups: [String]
     /// The name of the node that coordinates the id; `nil` in a ``TransactionList``.
     public let coordinator: String?
+    /// The mirror that has copied the transaction; `nil` for a transaction of this cluster.
+    public let mirror: String?
 
     /// The state of a transaction, by Kafka's name; newer servers may send more states.
     public struct State: RawRepresentable, Sendable, Hashable {
@@ -46,14 +48,17 @@ public struct TransactionStatus: Sendable, Hashable {
         public static let completeCommit = Self(rawValue: "CompleteCommit")
         /// The latest transaction was aborted.
         public static let completeAbort = Self(rawValue: "CompleteAbort")
+        /// A transaction of a mirror's source is open, and only that source can end it.
+        public static let mirrored = Self(rawValue: "Mirrored")
     }
 }
 
 /// The transactional ids of a cluster.
 public struct TransactionList: Sendable, Hashable {
-    /// The ids, in ascending order.
+    /// The ids in ascending order, and then the mirrored transactions.
     public let transactions: [TransactionStatus]
-    /// Whether some ids were left out, because a response ends at about 3 MiB.
+    /// Whether some ids were left out, because a response ends at about 3 MiB, or because a server
+    /// has not reported its mirrored transactions.
     public let hasMore: Bool
 }
 
@@ -67,6 +72,7 @@ extension TransactionStatus {
             partitions: message.topics.flatMap { topic in
                 topic.partitions.map { GroupPartition(topic: topic.topic, partition: Int($0)) }
             },
-            groups: message.groups, coordinator: coordinator.isEmpty ? nil : coordinator)
+            groups: message.groups, coordinator: coordinator.isEmpty ? nil : coordinator,
+            mirror: message.mirror.isEmpty ? nil : message.mirror)
     }
 }

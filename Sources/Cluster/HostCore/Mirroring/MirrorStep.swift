@@ -52,6 +52,8 @@ package struct MirrorStep: Sendable {
 
     package var group: RaftGroupID
     package var append: Append?
+    /// Whether to fill ``MirrorPosition/openProducers``.
+    package var listsOpenProducers = false
 
     package init(_ group: RaftGroupID, _ append: Append? = nil) {
         self.group = group
@@ -81,4 +83,6 @@ package struct MirrorPosition: Sendable {
     package var obstacle: String?
     /// The number of the request's batches that were appended; `nil` if the append was dropped.
     package var takenCount: Int?
+    /// The source's producers with an open transaction; empty unless the step has asked for them.
+    package var openProducers: [ProducerIdentity] = []
 }

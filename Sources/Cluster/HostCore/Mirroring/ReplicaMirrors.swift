@@ -89,7 +89,13 @@ final class ReplicaMirrors {
             end: log.nextOffset, mark: log.mirrorMark,
             isSealed: log.mirrorMark?.phase == .sealed && log.isMirrorSettled,
             hasOpenTransaction: log.openTransactionCount > 0, obstacle: refusalReason(of: replica),
-            takenCount: takenCount)
+            takenCount: takenCount,
+            openProducers: step.listsOpenProducers ? openProducers(in: log) : [])
+    }
+
+    private func openProducers(in log: Log) -> [ProducerIdentity] {
+        guard log.isMirroring, log.openTransactionCount > 0 else { return [] }
+        return log.producerDescriptions.compactMap { $0.open?.transaction.producer }
     }
 
     private func isCopying(_ replica: Replica) -> Bool {

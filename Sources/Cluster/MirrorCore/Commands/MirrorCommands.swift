@@ -53,17 +53,23 @@ package final class MirrorCommands {
     /// Adds a mirror, or replaces the topic and group patterns of an existing mirror.
     ///
     /// The command fails unless every server can connect to the source cluster.
+    ///
+    /// - Parameter startTime: See ``ClusterCore/Mirror/startTime``.
     package func add(
-        _ name: String, topics: [String], groups: [String], isDryRun: Bool,
+        _ name: String, topics: [String], groups: [String], startTime: Int64? = nil,
+        isDryRun: Bool,
         then completion: @escaping Completion<MirrorPlan>
     ) {
         func mirror(of clusterID: String) -> Mirror {
-            Mirror(name: name, clusterID: clusterID, topics: topics, groups: groups)
+            Mirror(
+                name: name, clusterID: clusterID, topics: topics, groups: groups,
+                startTime: startTime)
         }
         let planned =
             metadataCatchUp
             .map { _ throws(Fault) in try Mirror.check(name: name, topics: topics, groups: groups) }
-            .then { [self] _, next in checkFeatureLevel(then: next) }
+            .map { [self] _ throws(Fault) in try check(startTime: startTime) }
+            .then { [self] _, next in checkFeatureLevel(for: mirror(of: ""), then: next) }
             .then { [self] _, next in probeSource(name, then: next) }
             .then { [self] id, next throws(Fault) in try plan(mirror(of: id), then: next) }
         guard !isDryRun else { return planned.run(then: completion) }
@@ -73,9 +79,16 @@ package final class MirrorCommands {
             .run(then: completion)
     }
 
-    private func checkFeatureLevel(then completion: @escaping Completion<Void>) {
+    private func check(startTime: Int64?) throws(Fault) {
+        guard let startTime, startTime < 0 || startTime > context.wallTime.rawValue else { return }
+        throw Fault(.invalidArgument, "the start time must lie between 1970 and now")
+    }
+
+    private func checkFeatureLevel(for mirror: Mirror, then completion: @escaping Completion<Void>)
+    {
         context.host.runOnControlPlane(
-            { node, done throws(Fault) in done(.success(try node.mirrors.checkLevel())) },
+            { node, done throws(Fault) in done(.success(try node.mirrors.checkLevel(for: mirror)))
+            },
             then: completion)
     }
 
@@ -123,6 +136,12 @@ package final class MirrorCommands {
     private func plan(_ mirror: Mirror, then completion: @escaping Completion<MirrorPlan>)
         throws(Fault)
     {
+        guard mirror.clusterID != context.settings.ownClusterID else {
+            throw Fault(
+                .invalidSetting, "source \(mirror.name) is this cluster itself",
+                hint: "Set mirror.sources.\(mirror.name).bootstrap to servers of the other cluster."
+            )
+        }
         try context.state.check(adding: mirror)
         MirrorPlanner.plan(mirror, in: context, then: completion)
     }
@@ -162,6 +181,11 @@ package final class MirrorCommands {
         let mirrors =
             if let name { [try context.state.mirror(name)] } else { context.state.mirrors }
         return mirrors.map { MirrorStatus(of: $0, topics: context.topics(of: $0.name), report) }
+    }
+
+    /// Lists the transactions of sources that are open in mirrored topics.
+    package func listTransactions(then completion: @escaping Completion<MirroredTransactions>) {
+        MirroredTransactions.read(in: context, then: completion)
     }
 
     package func pause(_ name: String, then completion: @escaping Completion<Void>) {
@@ -341,9 +365,7 @@ package final class MirrorCommands {
         let topics = state.topics.filter {
             $0.mirror != nil && Mirror.matches($0.name, anyOf: patterns)
         }
-        let unmatched = patterns.first { pattern in
-            !topics.contains { Mirror.matches($0.name, anyOf: [pattern]) }
-        }
+        let unmatched = Mirror.unmatched(patterns, among: topics.map(\.name)).first
         guard unmatched == nil, !topics.isEmpty else {
             throw Fault(
                 .topicNotFound, "no topic of a mirror matches \(TopicName.quoted(unmatched ?? ""))",

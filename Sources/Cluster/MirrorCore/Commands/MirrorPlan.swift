@@ -50,6 +50,11 @@ package struct MirrorPlan: Sendable {
         return Int64((bytes / Double(max(1, bytesPerSecond))).rounded(.up))
     }
 
+    mutating func warn(_ message: String?) {
+        guard let message, missingRights.count + warnings.count < Self.messagesMax else { return }
+        warnings.append(message)
+    }
+
     /// Adds a fault's message to `missingRights` or to `warnings`, unless it is listed already.
     mutating func addProblem(_ fault: Fault?) {
         guard let fault, missingRights.count + warnings.count < Self.messagesMax,

@@ -11,13 +11,13 @@ internal import Records
 ///
 /// Once the source's topics are known, a failure only adds a message to the plan.
 final class MirrorPlanner {
-    /// The upper limit for a partition's size and offset count, so that sums cannot overflow.
-    private static let sizeMax: Int64 = 1 << 46
-
     private let mirror: Mirror
     private let source: SourceClient
     private let metadata: SourceMetadata
     private var plan: MirrorPlan
+    /// The topics whose copy would begin at the mirror's start time.
+    private var timedTopics: Set<String> = []
+    private var copySizes: [TopicPartition: CopySize] = [:]
 
     static func plan(
         _ mirror: Mirror, in context: MirrorContext,
@@ -54,6 +54,7 @@ final class MirrorPlanner {
             if entry.settings.failure?.code == .accessDenied {
                 plan.addProblem(entry.settings.failure)
             }
+            planStart(of: entry, isNew: context.state.topic(entry.sourceTopic.name) == nil)
         }
         warnOfUnmatched(
             mirror.topics, among: metadata.topics.map(\.name).filter(mirror.covers), kind: "topic")
@@ -74,42 +75,66 @@ final class MirrorPlanner {
 
     private var copiedNames: [String] { copiedIndices.map { plan.topics[$0].name } }
 
+    /// Decides where the copy of a topic would begin, and warns if it differs from the request.
+    private func planStart(of entry: SourceTopicListing.Entry, isNew: Bool) {
+        guard let settings = entry.settings.value?.values else { return }
+        let name = entry.sourceTopic.name
+        let retention = MirroredTopic.tombstoneRetention(in: settings)
+        plan.warn(TombstoneWindow.warning(about: name, retention: retention))
+        if !mirror.covers(topic: name) {
+            plan.warn("\(name) no longer matches, but is copied until you delete it here")
+        }
+        guard mirror.startTime != nil else { return }
+        if !isNew {
+            plan.warn("\(name) is already being copied, and keeps its start")
+        } else if retention != nil {
+            plan.warn("\(name) is compacted, so it is copied whole")
+        } else {
+            timedTopics.insert(name)
+        }
+    }
+
     /// Adds a warning to the plan for each pattern that matches none of the names.
     private func warnOfUnmatched(_ patterns: [String], among names: [String], kind: String) {
-        for pattern in patterns
-        where !names.contains(where: { Mirror.matches($0, anyOf: [pattern]) }) {
+        for pattern in Mirror.unmatched(patterns, among: names) {
             plan.warnings.append(
                 "no \(kind) matches \(TopicName.quoted(pattern)): the source has none, or does not grant Describe on it"
             )
         }
     }
 
-    /// Reads the source's start and end offsets, and sets each topic's offset count in the plan.
+    /// Reads the offsets of the source's partitions, and sets each topic's offset count in the plan.
     private func countOffsets(then completion: @escaping Completion<Void>) {
-        let partitions = copiedNames.compactMap { metadata[$0] }.flatMap(metadata.partitions)
-        source.listOffsets(at: .earliest, of: partitions) { [self] starts in
-            source.listOffsets(at: .latest, of: partitions) { [self] ends in
-                var rest = zip(starts, ends).map(Self.offsetCount)[...]
-                for index in copiedIndices {
-                    let partitionCount = plan.topics[index].partitionCount
-                    let counts = values(of: Array(rest.prefix(partitionCount)))
-                    rest = rest.dropFirst(partitionCount)
-                    plan.topics[index].offsetCount = counts.value?.reduce(0, +)
-                    plan.addProblem(counts.failure)
+        let sets = [false, true].map { isTimed in
+            let names = copiedNames.filter { timedTopics.contains($0) == isTimed }
+            let partitions = names.compactMap { metadata[$0] }.flatMap(metadata.partitions)
+            return (partitions: partitions, startTime: isTimed ? mirror.startTime : nil)
+        }
+        gather(sets) { [self] (set, done: @escaping Completion<Void>) in
+            CopySize.read(of: set.partitions, startTime: set.startTime, from: source) {
+                [self] results in
+                for (partition, result) in zip(set.partitions, results) {
+                    copySizes[partition.key] = result.value
+                    plan.addProblem(result.failure)
                 }
-                completion(.success(()))
+                done(.success(()))
             }
+        } then: { [self] _ in
+            for index in copiedIndices {
+                plan.topics[index].offsetCount = sum(over: plan.topics[index]) {
+                    copySizes[$0]?.offsetCount
+                }
+            }
+            completion(.success(()))
         }
     }
 
-    private static func offsetCount(
-        from start: Result<Offset, Fault>, to end: Result<Offset, Fault>
-    )
-        -> Result<Int64, Fault>
-    {
-        start.flatMap { start in
-            end.map { end in min(max(0, Int64(end.distance(from: start))), sizeMax) }
+    /// Adds up a figure of each partition of a topic; `nil` if one of them is unknown.
+    private func sum(over topic: MirrorPlan.Topic, _ figure: (TopicPartition) -> Int64?) -> Int64? {
+        let found = (0..<Int32(topic.partitionCount)).compactMap {
+            figure(TopicPartition(topic: topic.name, partition: $0))
         }
+        return found.count == topic.partitionCount ? found.reduce(0, +) : nil
     }
 
     private func readSizes(then completion: @escaping Completion<Void>) {
@@ -135,18 +160,20 @@ final class MirrorPlanner {
         for topic in responses.flatMap(\.results).flatMap(\.topics) {
             for row in topic.partitions {
                 let key = TopicPartition(topic: topic.name, partition: row.partitionIndex)
-                sizes[key] = max(sizes[key] ?? 0, min(row.partitionSize, Self.sizeMax))
+                sizes[key] = max(sizes[key] ?? 0, min(row.partitionSize, CopySize.sizeMax))
             }
         }
         for index in copiedIndices {
-            let topic = plan.topics[index]
-            let found = (0..<Int32(topic.partitionCount)).compactMap {
-                sizes[TopicPartition(topic: topic.name, partition: $0)]
+            plan.topics[index].bytes = sum(over: plan.topics[index]) { key in
+                sizes[key].flatMap { copySizes[key]?.bytes(onDisk: $0) }
             }
-            plan.topics[index].bytes =
-                found.count == topic.partitionCount ? found.reduce(0, +) : nil
         }
-        if plan.seconds == nil {
+        if copySizes.values.contains(where: \.isEstimated) {
+            plan.warnings.append(
+                "some sizes are estimates: the source reports only the bytes on its disks, "
+                    + "and neither those in object storage nor those after a time")
+        }
+        if copySizes.keys.contains(where: { sizes[$0] == nil }) {
             plan.warnings.append(
                 "some sizes are not known: they need Describe on the source's cluster")
         }

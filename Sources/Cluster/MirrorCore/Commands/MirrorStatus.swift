@@ -46,6 +46,8 @@ package struct MirrorStatus: Sendable {
         package var refusedSettings: [String]
         /// The number of offsets that the topic has gained at the source since its promotion.
         package var sourceSurplus: Int64
+        /// The ways in which the copy can differ from the source without stopping.
+        package var warnings: [String] = []
     }
 
     package var mirror: Mirror
@@ -94,6 +96,10 @@ extension MirrorStatus.Topic {
             }
         }
         guard topic.isMirror else { return }
+        let retention = topic.mirror?.tombstoneRetention
+        if let warning = TombstoneWindow.warning(about: name, retention: retention) {
+            warnings.append(warning)
+        }
         partitions = (0..<topic.partitionCount).map {
             MirrorStatus.Partition($0, of: topic, isPaused: isPaused, report)
         }

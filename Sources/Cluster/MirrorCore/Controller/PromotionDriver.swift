@@ -68,6 +68,9 @@ final class PromotionDriver {
         -> [Int64]
     {
         var bounds = topic.mirror?.promotion?.sourceEnds ?? []
+        if let mirror = topic.mirror, mirror.promotion?.isForced == true {
+            bounds = bounds.enumerated().map { max($1, mirror.knownEnd(of: $0)) }
+        }
         for response in responses { bounds = zip(bounds, response.offsets).map(max) }
         return bounds
     }

@@ -12,7 +12,8 @@ internal import Records
 /// The result holds only for the source's current leader. Later fetches carry that leader's epoch,
 /// so any other leader rejects them.
 struct DivergenceCheck {
-    let leader: SourceMetadata.Leader
+    /// The partition's leader; without an epoch, the check begins by asking the leader for it.
+    private(set) var leader: SourceMetadata.Leader
     /// The copy attempt for which the check is made.
     private let attempt: PartitionCopier.Attempt
     /// The end offset of the local log.
@@ -40,21 +41,18 @@ struct DivergenceCheck {
         }
         let sourceTopic = try metadata.sourceTopic(of: copier.topic)
         let partition = metadata.partition(copier.key)
-        guard let leader = partition.leader else {
+        guard var leader = partition.leader else {
             throw Fault(.unreachable, "the source has no available leader of \(partition.name)")
         }
         let position = copier.attemptPosition
         if let epoch = position.lastSourceEpoch, let leaderEpoch = leader.epoch, leaderEpoch < epoch
         {
-            let reason =
-                "the source's leader epoch is \(leaderEpoch), and records of epoch \(epoch) were copied"
-            // The topic ids are known and equal, so the topic was not recreated. The lower epoch
-            // then only means that the broker's metadata is stale.
-            if sourceTopic.id != nil, copier.topic.sourceTopicID != nil {
-                throw Fault(.unreachable, reason)
+            // With equal topic ids, the topic was not recreated, so the broker's metadata is stale.
+            guard sourceTopic.id == nil || copier.topic.sourceTopicID == nil else {
+                throw Fault(.unreachable, reason(leaderEpoch: leaderEpoch, copied: epoch))
             }
-            copier.stopAsDiverged(reason)
-            return nil
+            // Without ids, only the leader itself can tell stale metadata from a recreated topic.
+            leader.epoch = nil
         }
         copier.beginDivergenceCheck()
         return DivergenceCheck(
@@ -62,11 +60,46 @@ struct DivergenceCheck {
             lastEpoch: position.lastSourceEpoch)
     }
 
+    private static func reason(leaderEpoch: Int32, copied: Int32) -> String {
+        "the source's leader epoch is \(leaderEpoch), and records of epoch \(copied) were copied"
+    }
+
     /// Runs the checks of partitions that have the same leader at the source.
     ///
-    /// It first asks the leader where each partition's last copied leader epoch ends. It then asks
-    /// for the log start offsets.
+    /// It asks the leader for its epoch where the metadata has none, then where each partition's
+    /// last copied epoch ends, and then for the offsets at which copying can start.
     static func run(_ checks: [Self], at source: SourceClient, in context: MirrorContext) {
+        let unsure = checks.filter { $0.leader.epoch == nil }
+        let latest = SourceClient.OffsetSpec.latest.rawValue
+        source.listOffsets(timestamp: latest, of: unsure.map(\.partition)) { results in
+            var known = checks.filter { $0.leader.epoch != nil }
+            for (check, result) in zip(unsure, results) where check.isPending {
+                switch result {
+                case .success(let end): known.append(check.adopting(leaderEpoch: end.epoch))
+                case .failure(let fault): check.copier.failAttempt(fault.message, at: context.now)
+                }
+            }
+            compareEpochEnds(known.filter(\.isPending), at: source, in: context)
+        }
+    }
+
+    /// Returns the check with the epoch that the leader has stated.
+    ///
+    /// Copying stops if that epoch is below the last copied one.
+    private func adopting(leaderEpoch: Int32?) -> Self {
+        if let leaderEpoch, let lastEpoch, leaderEpoch < lastEpoch {
+            copier.stopAsDiverged(Self.reason(leaderEpoch: leaderEpoch, copied: lastEpoch))
+        }
+        var check = self
+        // Kafka 2.1 states no epoch. That of its metadata still fences the fetches, unless it is stale.
+        let reported = leader.unreliableEpoch.flatMap { $0 < lastEpoch ?? 0 ? nil : $0 }
+        check.leader.epoch = leaderEpoch ?? reported
+        return check
+    }
+
+    private static func compareEpochEnds(
+        _ checks: [Self], at source: SourceClient, in context: MirrorContext
+    ) {
         let asked = checks.compactMap { check in check.lastEpoch.map { (check: check, epoch: $0) } }
         source.readEpochEnds(of: asked.map(\.epoch), in: asked.map(\.check.partition)) { results in
             for ((check, epoch), result) in zip(asked, results) where check.isPending {
@@ -76,7 +109,7 @@ struct DivergenceCheck {
                     check.copier.failAttempt(error.message, at: context.now)
                 }
             }
-            readLogStartOffsets(checks.filter(\.attempt.isCurrent), at: source, in: context)
+            readStarts(checks.filter(\.isPending), at: source, in: context)
         }
     }
 
@@ -97,18 +130,32 @@ struct DivergenceCheck {
                 + "copied up to \(logEnd)")
     }
 
-    /// Reads the source's log start offsets, and lets fetching begin for the partitions that passed
-    /// the check.
-    private static func readLogStartOffsets(
+    /// Reads the offsets at which copying can start, and lets fetching begin for the partitions that
+    /// passed the check.
+    ///
+    /// That is the source's log start offset, unless a new log starts at the mirror's start time.
+    private static func readStarts(
         _ checks: [Self], at source: SourceClient, in context: MirrorContext
     ) {
-        source.listOffsets(at: .earliest, of: checks.map(\.partition)) { results in
-            for (check, result) in zip(checks, results) where check.isPending {
-                switch result {
-                case .success(let start):
-                    check.copier.endDivergenceCheck(leader: check.leader, sourceStart: start)
-                case .failure(let fault): check.copier.failAttempt(fault.message, at: context.now)
-                }
+        var whole = checks
+        if let time = context.mirror(source.name)?.startTime {
+            whole = checks.filter { !$0.copier.mayStartAtTime }
+            let timed = checks.filter(\.copier.mayStartAtTime)
+            source.findOffsets(at: time, of: timed.map(\.partition)) {
+                finish(timed, starts: $0, at: context.now)
+            }
+        }
+        source.listOffsets(at: .earliest, of: whole.map(\.partition)) { [whole] in
+            finish(whole, starts: $0, at: context.now)
+        }
+    }
+
+    private static func finish(_ checks: [Self], starts: [Result<Offset, Fault>], at now: Int64) {
+        for (check, result) in zip(checks, starts) where check.isPending {
+            switch result {
+            case .success(let start):
+                check.copier.endDivergenceCheck(leader: check.leader, sourceStart: start)
+            case .failure(let fault): check.copier.failAttempt(fault.message, at: now)
             }
         }
     }

@@ -9,9 +9,9 @@ struct FetchCursor: Equatable {
     /// The ``DivergenceCheck`` has compared the local log with this leader's log, and found no
     /// divergence.
     let leader: SourceMetadata.Leader
-    /// The source's log start offset, as read during the ``DivergenceCheck``.
+    /// The source's log start offset or, in a new log, the offset of the mirror's start time.
     ///
-    /// A value above `nextOffset` means that deleted records still have to be skipped.
+    /// A value above `nextOffset` means that the offsets between them still have to be skipped.
     var sourceStart: Offset
     /// The offset after the last fetched batch.
     var nextOffset: Offset

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ClusterCore
+internal import CommitLog
 internal import HostCore
 internal import Records
 
@@ -32,6 +33,17 @@ struct FetchedRecords {
     /// Returns the base offset of the first batch; `nil` if that batch's header is incomplete.
     static func firstOffset(in bytes: UnsafeRawBufferPointer) -> Offset? {
         bytes.count < BatchHeader.size ? nil : unsafe BatchHeader(reading: bytes).baseOffset
+    }
+
+    /// Stands in for the batches of offsets that compaction has emptied.
+    init(gap offsets: Range<Offset>, allowsCompaction: Bool) {
+        end = offsets.lowerBound
+        guard allowsCompaction else {
+            rejection = .compacted(end)
+            return
+        }
+        batches = [SourceBatch(offsets: offsets, epoch: MirrorMark.noEpoch, buffer: nil)]
+        end = offsets.upperBound
     }
 
     /// Validates and copies the batches; a partial batch at the end is left for the next fetch.

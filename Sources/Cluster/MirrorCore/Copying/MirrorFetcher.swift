@@ -23,14 +23,6 @@ final class MirrorFetcher {
         case fetching
     }
 
-    /// Identifies a partition in a fetch response.
-    ///
-    /// Responses name the topic by its id from version 13 on, and by its name before.
-    private enum PartitionKey: Hashable {
-        case name(String, partition: Int32)
-        case id(UInt128, partition: Int32)
-    }
-
     /// The longest time for which a fetch waits for records, in milliseconds.
     static let fetchWaitMax: Int32 = 500
     /// The minimum milliseconds between two fetches from a broker, after a small response.
@@ -61,6 +53,7 @@ final class MirrorFetcher {
     private let source: SourceClient
     private let settings: MirrorSettings.Source
     private let clusterID: String
+    private let endRecorder: SourceEndRecorder
     private var isReadingMetadata = false
     /// The earliest time of the next Metadata request; `nil` before the first request.
     private var nextMetadataTime: Int64?
@@ -75,6 +68,7 @@ final class MirrorFetcher {
         source = context.sourceClient(mirror.name)
         settings = context.settings(of: mirror.name)
         clusterID = mirror.clusterID
+        endRecorder = SourceEndRecorder(every: settings.offsetInterval, context)
     }
 
     /// Keeps one ``PartitionCopier`` for each partition that this server leads.
@@ -99,6 +93,7 @@ final class MirrorFetcher {
         }
         let kept = Set(copiers.map(ObjectIdentifier.init))
         for copier in earlier where !kept.contains(ObjectIdentifier(copier)) { copier.deactivate() }
+        endRecorder.tick(copiers)
     }
 
     /// Begins all local writes and all requests to the source that are due.
@@ -223,62 +218,39 @@ final class MirrorFetcher {
     private func fetch(_ ready: [PartitionCopier], from address: SourceAddress, mayLongPoll: Bool) {
         let alone = ready.first(where: \.needsOwnFetch)
         let copiers = alone.map { [$0] } ?? ready.sorted { $0.fetchRank < $1.fetchRank }
-        let request = buildFetch(
-            for: copiers.map { ($0, $0.beginFetch()) }, isLongPoll: mayLongPoll && alone == nil)
-        let attempts = copiers.map(\.attempt)
+        let fetch = SourceFetch(
+            items: copiers.map { copier in
+                let cursor = copier.beginFetch()
+                return SourceFetch.Item(
+                    attempt: copier.attempt, leader: cursor.leader, offset: cursor.fetchOffset)
+            }, sendTime: context.now)
+        let size = Int32(clamping: min(settings.fetchBytes, max(settings.bytesPerSecond / 8, 1)))
+        let wait = mayLongPoll && alone == nil ? Self.fetchWaitMax : Int32(Self.lingerTime)
         let sendTime = context.host.time
         brokers[address] = .fetching
-        // Version 13 names topics by id, so it cannot return the records of a recreated topic.
-        let versionMax: Int16 = request.topics.allSatisfy { $0.topicId != .zero } ? 13 : 12
-        source.sendKeepingRawResponse(SourceRequest(request, .fetch, 10...versionMax, to: address))
-        {
+        source.sendKeepingRawResponse(fetch.request(to: address, size: size, wait: wait)) {
             [self] result in
             brokers[address] = .delayed(until: sendTime.milliseconds + Self.lingerTime)
-            let copiers = attempts.filter(\.isCurrent).map(\.copier)
-            for copier in copiers { copier.endFetch() }
-            processFetchResult(result, for: copiers, from: address, sendTime: sendTime.wall)
+            processResult(result, of: fetch, from: address, sendTime: sendTime.wall)
         }
-    }
-
-    private func buildFetch(
-        for partitions: [(copier: PartitionCopier, cursor: FetchCursor)], isLongPoll: Bool
-    ) -> FetchRequest {
-        let size = Int32(clamping: min(settings.fetchBytes, max(settings.bytesPerSecond / 8, 1)))
-        var request = FetchRequest()
-        request.minBytes = 1
-        request.maxBytes = size
-        request.maxWaitMs = isLongPoll ? Self.fetchWaitMax : Int32(Self.lingerTime)
-        for (name, partitions) in SourceClient.groupByTopic(partitions, topic: \.copier.key.topic) {
-            let id = TopicID(number: partitions[0].copier.topic.fetchTopicID)
-            var topic = FetchRequest.FetchTopic()
-            topic.topic = name
-            topic.topicId = KafkaUUID(high: id.high, low: id.low)
-            topic.partitions = partitions.map { copier, cursor in
-                var item = FetchRequest.FetchPartition()
-                item.partition = copier.key.partition
-                item.partitionMaxBytes = max(1, size / 2)
-                item.fetchOffset = cursor.fetchOffset.rawValue
-                item.currentLeaderEpoch = cursor.leader.epoch ?? SourceClient.unknownLeaderEpoch
-                return item
-            }
-            request.topics.append(topic)
-        }
-        return request
     }
 
     // MARK: Fetch responses
 
-    private func processFetchResult(
-        _ result: Result<(FetchResponse, SourceResponse), Fault>, for copiers: [PartitionCopier],
+    private func processResult(
+        _ result: Result<(FetchResponse, SourceResponse), Fault>, of fetch: SourceFetch,
         from address: SourceAddress, sendTime: Timestamp
     ) {
+        let copiers = fetch.items.map(\.attempt).filter(\.isCurrent).map(\.copier)
+        for copier in copiers { copier.endFetch() }
         do throws(Fault) {
             let (response, raw) = try result.get()
             guard response.errorCode == .none else {
                 throw Fault(source: response.errorCode, about: "a fetch")
             }
             delayNextFetch(from: address, size: raw.bytes.count, throttle: response.throttleTimeMs)
-            processPartitions(of: response, raw, for: copiers, sendTime: sendTime)
+            processAnswers(in: response, raw, to: fetch, sendTime: sendTime)
+            EmptyTail.check(among: copiers, from: address, of: source, in: context)
         } catch {
             for copier in copiers { copier.handleFetchFailure(error, at: context.now) }
         }
@@ -296,36 +268,29 @@ final class MirrorFetcher {
         }
     }
 
-    private func processPartitions(
-        of response: FetchResponse, _ raw: SourceResponse, for copiers: [PartitionCopier],
+    private func processAnswers(
+        in response: FetchResponse, _ raw: SourceResponse, to fetch: SourceFetch,
         sendTime: Timestamp
     ) {
-        func key(_ name: String, _ id: UInt128, _ partition: Int32) -> PartitionKey {
-            raw.version >= 13 ? .id(id, partition: partition) : .name(name, partition: partition)
-        }
-        let keys = copiers.map { key($0.key.topic, $0.topic.fetchTopicID, $0.key.partition) }
-        var unanswered = Dictionary(zip(keys, copiers)) { first, _ in first }
         var batchesLeft = Self.batchesMax
-        for topic in response.responses {
-            for data in topic.partitions {
-                let answered = key(topic.topic, UInt128(topic.topicId), data.partitionIndex)
-                guard let copier = unanswered.removeValue(forKey: answered) else { continue }
-                processPartitionData(
-                    data, of: raw, for: copier, sendTime: sendTime, batchesLeft: &batchesLeft)
+        let answers = fetch.answers(in: response, version: raw.version, at: context.now)
+        for (item, answer) in zip(fetch.items, answers) where item.attempt.isCurrent {
+            let copier = item.attempt.copier
+            if let answer {
+                process(answer, of: raw, for: copier, sendTime: sendTime, batchesLeft: &batchesLeft)
+            } else if response.throttleTimeMs <= 0 {
+                // A throttled response lists no partitions, so a missing one is no error then.
+                copier.failAttempt(
+                    "the source's response leaves the partition out", at: context.now)
             }
-        }
-        // A throttled response lists no partitions, so a missing partition is not an error then.
-        guard response.throttleTimeMs <= 0 else { return }
-        for (key, copier) in zip(keys, copiers) where unanswered[key] === copier {
-            copier.failAttempt("the source's response leaves the partition out", at: context.now)
         }
     }
 
-    private func processPartitionData(
-        _ data: FetchResponse.PartitionData, of response: SourceResponse,
-        for copier: PartitionCopier,
+    private func process(
+        _ answer: SourceFetch.Answer, of response: SourceResponse, for copier: PartitionCopier,
         sendTime: Timestamp, batchesLeft: inout Int
     ) {
+        let data = answer.data
         var name: String { "\(copier.key.topic)-\(copier.key.partition)" }
         if data.errorCode == .offsetOutOfRange {
             return copier.handleOffsetOutOfRange(at: context.now)
@@ -341,10 +306,10 @@ final class MirrorFetcher {
                 "the source states impossible offsets of \(name)", at: context.now)
         }
         let bounds = Offset(max(0, data.logStartOffset))..<Offset(data.highWatermark)
-        let range = if case .slice(let range) = data.records { range } else { 0..<0 }
         let count = unsafe response.bytes.withUnsafeBytes { bytes in
             unsafe copier.enqueueRecords(
-                UnsafeRawBufferPointer(rebasing: bytes[range]), bounds: bounds,
+                UnsafeRawBufferPointer(rebasing: bytes[answer.records]), bounds: bounds,
+                hadRoom: answer.hadRoom,
                 memoryReservation: response.memoryReservation, countMax: batchesLeft,
                 sendTime: sendTime,
                 at: context.host.time)

@@ -11,6 +11,15 @@ extension MirrorPosition {
     /// has deleted.
     var nextSourceOffset: Offset { max(end, mark?.padEnd ?? .zero) }
 
+    /// The offset below which the log has no open transaction.
+    var decidedEnd: Offset { hasOpenTransaction ? lastStableOffset : end }
+
+    /// The log start offset, or the offset at which copying has begun if that is higher.
+    var firstCopiedOffset: Offset {
+        guard let mark, mark.phase == .copying, mark.missed.isEmpty else { return start }
+        return max(start, min(mark.padEnd, highWatermark))
+    }
+
     /// The source's leader epoch of the log's last offset; `nil` if it is not known.
     var lastSourceEpoch: Int32? {
         let epoch = mark?.lastEpoch(before: end)

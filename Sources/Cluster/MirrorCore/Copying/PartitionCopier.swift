@@ -86,12 +86,6 @@ final class PartitionCopier {
         case stopProposal(MirrorStop)
     }
 
-    /// The start of 1970, which stands in for the catch-up time of a partition that has never
-    /// caught up.
-    ///
-    /// Such a partition is therefore assumed to have missed tombstones, unless the source keeps
-    /// them practically forever.
-    private static let neverCaughtUpTime = Timestamp(rawValue: 0)
     /// The milliseconds to wait before the local log's offsets are read again.
     private static let positionReadDelay: Int64 = 50
     /// The milliseconds to wait before retrying an append that the log has refused.
@@ -105,10 +99,7 @@ final class PartitionCopier {
     private let creationTime: Timestamp
 
     private(set) var topic: ClusterState.Topic
-    /// The milliseconds for which the source keeps tombstones and transaction markers.
-    ///
-    /// It is `nil` if the source does not compact the topic.
-    private var tombstoneRetention: Int64?
+    private var tombstones = TombstoneWindow()
 
     private(set) var state = State.inactive
     /// The number of the current copy attempt.
@@ -137,6 +128,8 @@ final class PartitionCopier {
     /// The last fetch offset that the source rejected as out of range, and the source's leader
     /// epoch at that time.
     private var outOfRange: (offset: Offset, epoch: Int32?)?
+    /// The offsets up to the source's end for which the last responses had no batch.
+    private var emptyTail: EmptyTail?
 
     init(_ partition: Int, of topic: ClusterState.Topic, term: Term, at now: Timestamp) {
         group = RaftGroupID(topic: topic.id, partition: partition)
@@ -156,6 +149,33 @@ final class PartitionCopier {
     ///
     /// Copying may have resumed since, if an operator has accepted the loss of records.
     var lastStop: MirrorStop? { topic.mirror?.stop(of: Int(key.partition)) }
+
+    /// Whether the log may begin at the mirror's start time; call only during a copy attempt.
+    ///
+    /// A compacted topic may not: the latest value of a key can be of any age.
+    var mayStartAtTime: Bool { attemptPosition.hasCopiedNothing && tombstones.retention == nil }
+
+    /// Returns the source's end at the last fetch, or else the recorded one if the log lacks it.
+    func sourceEnd(beyond logEnd: Offset) -> Offset? {
+        catchUpTracker.sourceEnd ?? (recordedSourceEnd > logEnd ? recordedSourceEnd : nil)
+    }
+
+    /// The source's end, if neither the metadata log nor the fetched batches have reached it.
+    var unrecordedSourceEnd: Offset? {
+        guard topic.mirror?.phase == .copying, let end = catchUpTracker.sourceEnd else {
+            return nil
+        }
+        let fetchedEnd =
+            switch state {
+            case .fetchable(let cursor), .fetching(let cursor): cursor.nextOffset
+            default: position?.end ?? .zero
+            }
+        return end > max(fetchedEnd, recordedSourceEnd) ? end : nil
+    }
+
+    private var recordedSourceEnd: Offset {
+        Offset(topic.mirror?.knownEnd(of: Int(key.partition)) ?? 0)
+    }
 
     /// Returns an upper bound of the milliseconds by which the partition is behind its source.
     ///
@@ -191,7 +211,8 @@ final class PartitionCopier {
     /// Applies the topic's current state, which starts or ends the copying of the partition.
     func update(topic: ClusterState.Topic, tombstoneRetention: Int64?, isPaused: Bool) {
         self.topic = topic
-        self.tombstoneRetention = tombstoneRetention
+        tombstones.retention = tombstoneRetention
+        tombstones.acceptTime = lastStop?.acceptTime.map { Timestamp(rawValue: $0) }
         guard !isPaused, topic.mirror?.phase == .copying, lastStop?.holds != true else {
             return deactivate()
         }
@@ -225,6 +246,7 @@ final class PartitionCopier {
         case (_, .inactive), (_, .readingPosition):
             attemptNumber += 1
             queue = AppendQueue()
+            emptyTail = nil
         case (.readingPosition, .findingLeader), (.findingLeader, .checkingDivergence),
             (.checkingDivergence, .fetchable), (.fetchable, .fetching), (.fetching, .fetchable),
             (.fetchable, .fetchable), (.findingLeader, .stopping), (.checkingDivergence, .stopping),
@@ -292,7 +314,7 @@ final class PartitionCopier {
         }
         position = found
         if let storedTime = found.caughtUpTime { catchUpTracker.markCaughtUp(at: storedTime) }
-        catchUpTracker.observe(logEnd: found.end)
+        observe(found)
         switch (state, step) {
         case (.inactive, .positionRead), (.inactive, .append), (.readingPosition, .append):
             // The copy attempt that sent this request has ended.
@@ -417,46 +439,68 @@ final class PartitionCopier {
     ///
     /// - Parameters:
     ///   - bounds: The source's log start offset and high watermark.
+    ///   - hadRoom: Whether the source had to send a batch if it had one.
     ///   - sendTime: When the fetch was sent. The arrival time is not used, because a response may
     ///     be delayed long after the source has built it.
     /// - Returns: The number of queued batches.
     func enqueueRecords(
-        _ records: UnsafeRawBufferPointer, bounds: Range<Offset>,
-        memoryReservation: (any Sendable)?,
-        countMax: Int, sendTime: Timestamp, at time: NodeTime
+        _ records: UnsafeRawBufferPointer, bounds: Range<Offset>, hadRoom: Bool,
+        memoryReservation: (any Sendable)?, countMax: Int, sendTime: Timestamp, at time: NodeTime
     ) -> Int {
         needsOwnFetch = false
         outOfRange = nil
         if cursor.isLogNew { catchUpTracker.markCaughtUp(at: sendTime) }
+        catchUpTracker.observe(sourceEnd: bounds.upperBound, at: sendTime)
+        let isEmpty = unsafe records.isEmpty
+        if !isEmpty { emptyTail = nil }
+        let tail =
+            isEmpty && hadRoom ? observeEmptyTail(upTo: bounds.upperBound, at: time) : nil
         if cursor.sourceStart > cursor.nextOffset {
-            // The source's log start offset may lie inside a batch, so skip no further than to the
-            // first fetched batch. If the response has no batch, skip only if the source's log is
-            // empty.
+            // The start may lie inside a batch, so skip no further than to the first fetched batch.
+            // If the response has no batch, skip only if the source has none.
             let start = cursor.sourceStart
             let first = unsafe FetchedRecords.firstOffset(in: records)
-            guard first != nil || bounds.upperBound == start else { return 0 }
+            guard first != nil || bounds.upperBound == start || tail != nil else { return 0 }
             skipDeletedOffsets(to: min(first ?? start, start), at: time.milliseconds)
         }
-        guard case .fetchable(var cursor) = state else { return 0 }
-        let fetched = unsafe FetchedRecords(
-            records, after: cursor.nextOffset,
-            allowsCompaction: !mayHaveMissedTombstones(at: time.wall),
-            countMax: countMax)
+        guard case .fetchable(let cursor) = state else { return 0 }
+        let allowsCompaction = !tombstones.isExceeded(
+            at: tail?.since.wall ?? time.wall, caughtUp: catchUpTracker.caughtUpTime)
+        let fetched =
+            if let tail {
+                FetchedRecords(gap: tail.offsets, allowsCompaction: allowsCompaction)
+            } else {
+                unsafe FetchedRecords(
+                    records, after: cursor.nextOffset, allowsCompaction: allowsCompaction,
+                    countMax: countMax)
+            }
         if let rejection = fetched.rejection, fetched.batches.isEmpty {
             stopOrFail(for: rejection, at: time.milliseconds)
             return 0
         }
         queue.add(fetched.batches, memoryReservation: memoryReservation)
-        queue.raiseSourceStart(to: bounds.lowerBound)
+        // The offsets before a start time are as good as deleted.
+        queue.raiseSourceStart(to: max(bounds.lowerBound, attemptPosition.mark?.padEnd ?? .zero))
+        advance(to: fetched.end, sendTime: sendTime)
+        return fetched.batches.count
+    }
+
+    /// Continues after a fetch whose batches are queued.
+    private func advance(to end: Offset, sendTime: Timestamp) {
         if attemptPosition.mark == nil { queue.requestMirrorMark() }
-        cursor.nextOffset = fetched.end
+        var cursor = cursor
+        cursor.nextOffset = end
         cursor.isLogNew = false
         transition(to: .fetchable(cursor))
-        catchUpTracker.observe(sourceEnd: bounds.upperBound, at: sendTime)
-        catchUpTracker.observe(logEnd: attemptPosition.end)
+        tombstones.observe(fetchedEnd: end, at: sendTime, caughtUp: catchUpTracker.caughtUpTime)
+        observe(attemptPosition)
         // Keep reporting an earlier failure until the queued batches have been appended.
         if queue.batches.isEmpty, !isWriting { clearFailure() }
-        return fetched.batches.count
+    }
+
+    private func observe(_ position: MirrorPosition) {
+        catchUpTracker.observe(logEnd: position.end)
+        tombstones.observe(decidedEnd: position.decidedEnd)
     }
 
     /// Skips the offsets that the source deleted before they were copied.
@@ -490,16 +534,6 @@ final class PartitionCopier {
         transition(to: .fetchable(cursor))
     }
 
-    /// Whether the source may have removed tombstones or transaction markers that were not copied.
-    ///
-    /// That is possible once the partition has been behind for longer than `delete.retention.ms`.
-    private func mayHaveMissedTombstones(at now: Timestamp) -> Bool {
-        guard let tombstoneRetention else { return false }
-        let acceptTime = lastStop?.acceptTime.map { Timestamp(rawValue: $0) }
-        let behindSince = [catchUpTracker.caughtUpTime, acceptTime].compactMap(\.self).max()
-        return now.milliseconds(since: behindSince ?? Self.neverCaughtUpTime) > tombstoneRetention
-    }
-
     /// Handles a fetched batch that was rejected.
     ///
     /// An invalid batch fails the copy attempt, which is retried. Any other rejection stops the
@@ -525,6 +559,36 @@ final class PartitionCopier {
         let stop = PendingStop(
             kind: kind, reason: reason, offset: cursor.nextOffset, isFromFetch: true)
         transition(to: .stopping(stop))
+    }
+
+    // MARK: Offsets without a batch
+
+    /// Records an empty response, and returns the tail once its offsets may be skipped.
+    private func observeEmptyTail(upTo sourceEnd: Offset, at time: NodeTime) -> EmptyTail? {
+        if let tail = emptyTail, tail.offsets.upperBound <= sourceEnd {
+            return tail.phase == .confirmed ? emptyTail.take() : nil
+        }
+        let start = cursor.fetchOffset
+        let isMissing = sourceEnd > start && sourceEnd.distance(from: start) <= MirroredTopic.gapMax
+        emptyTail = isMissing ? EmptyTail(offsets: start..<sourceEnd, since: time) : nil
+        return nil
+    }
+
+    /// Begins the check of the ``EmptyTail``, if the partition has had one for long enough.
+    func beginTailCheck(at now: Int64) -> EmptyTail.Check? {
+        guard case .fetchable(let cursor) = state, let tail = emptyTail, tail.phase == .observed,
+            now - tail.since.milliseconds >= EmptyTail.waitTime
+        else { return nil }
+        emptyTail?.phase = .checking
+        let last = tail.offsets.upperBound.advanced(by: -1)
+        return EmptyTail.Check(
+            offsets: tail.offsets,
+            probe: SourceFetch.Item(attempt: attempt, leader: cursor.leader, offset: last))
+    }
+
+    func endTailCheck(of offsets: Range<Offset>, isEmpty: Bool) {
+        guard emptyTail?.offsets == offsets, emptyTail?.phase == .checking else { return }
+        if isEmpty { emptyTail?.phase = .confirmed } else { emptyTail = nil }
     }
 
     // MARK: Invariants

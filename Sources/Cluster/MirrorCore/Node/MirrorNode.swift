@@ -19,6 +19,7 @@ package final class MirrorNode {
     /// The kinds of calls between servers that ``answer(kind:payload:then:)`` handles.
     package static let callKinds: [PeerCallKind] = [
         .mirrorProbe, .mirrorReport, .mirrorRefresh, .importOffsets, .endImports,
+        .mirrorTransactions,
     ]
 
     /// The milliseconds between two calls of ``applyClusterState()`` while the cluster's state does
@@ -64,6 +65,10 @@ package final class MirrorNode {
         }
         handlers.add(MirrorReportCall.self) { [unowned self] call, _, completion in
             reportProgress(of: call.topics, then: completion)
+        }
+        handlers.add(MirrorTransactionsCall.self) { [unowned self] _, _, completion in
+            let groups = fetchers.flatMap(\.fetcher.copiers).map(\.group)
+            MirrorTransactionsCall.answer(for: groups, in: context, then: completion)
         }
         handlers.add(RefreshMirrorCall.self) { [unowned self] call, _, completion in
             handleRefresh(call, then: completion)
@@ -233,11 +238,12 @@ package final class MirrorNode {
             guard let position = positions[copier.group] else { return nil }
             let missed = position.mark?.missed ?? Offset.zero..<Offset.zero
             return MirrorReport.PartitionProgress(
-                group: copier.group, term: position.term, logStartOffset: position.start.rawValue,
+                group: copier.group, term: position.term,
+                logStartOffset: position.firstCopiedOffset.rawValue,
                 lastStableOffset: position.lastStableOffset.rawValue,
                 highWatermark: position.highWatermark.rawValue,
                 missedOffsets: missed.lowerBound.rawValue..<missed.upperBound.rawValue,
-                sourceEnd: copier.catchUpTracker.sourceEnd?.rawValue,
+                sourceEnd: copier.sourceEnd(beyond: position.end)?.rawValue,
                 lag: copier.lag(at: context.wallTime, storedTime: position.caughtUpTime),
                 isSealed: position.isSealed,
                 failure: copier.failure?.reason ?? "")

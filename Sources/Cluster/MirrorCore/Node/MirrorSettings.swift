@@ -10,13 +10,16 @@ package struct MirrorSettings: Sendable, Equatable {
         package var fetchBytes = 8 << 20
         /// The milliseconds between two reads of the source's topics and their settings.
         package var topicInterval: Int64 = 30_000
-        /// The milliseconds between two imports of committed offsets.
+        /// The milliseconds between two imports of committed offsets, and between two records of
+        /// the source's ends.
         package var offsetInterval: Int64 = 5000
 
         package init() {}
     }
 
     package var sources: [String: Source] = [:]
+    /// This cluster's id as Kafka's clients see it, which no source may have.
+    package var ownClusterID: String?
     /// The highest `max.message.bytes` that a mirrored topic copies from the source.
     package var messageBytesLimit = 64 << 20
     /// The milliseconds for which the source's end offsets must not change before a promotion.

@@ -42,7 +42,7 @@ package struct MirrorStats: Sendable {
         }
         let last = topics.count - 1
         let end = copier.position?.end ?? .zero
-        let lagOffsets = Int64(max(0, (copier.catchUpTracker.sourceEnd ?? end).distance(from: end)))
+        let lagOffsets = Int64(max(0, (copier.sourceEnd(beyond: end) ?? end).distance(from: end)))
         topics[last].lagOffsets += min(lagOffsets, MirroredTopic.gapMax)
         topics[last].lagMilliseconds = max(topics[last].lagMilliseconds, copier.lag(at: now))
         if isFailing || copier.lastStop?.holds == true {

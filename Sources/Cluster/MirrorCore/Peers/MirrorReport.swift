@@ -47,7 +47,7 @@ struct MirrorReport: ByteCodable {
     struct PartitionProgress: Sendable {
         var group: RaftGroupID
         var term: Term
-        /// The start offset of the local log.
+        /// The start offset of the local log, or the offset at which copying has begun if higher.
         var logStartOffset: Int64
         /// The last stable offset of the local log.
         var lastStableOffset: Int64

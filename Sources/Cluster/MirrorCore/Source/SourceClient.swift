@@ -23,6 +23,14 @@ final class SourceClient {
         var end: Int64
     }
 
+    /// A leader's answer to ListOffsets.
+    struct ListedOffset {
+        /// The offset; `nil` if no record has the requested timestamp or a later one.
+        var offset: Offset?
+        /// The leader epoch of that offset; `nil` if the leader does not know it.
+        var epoch: Int32?
+    }
+
     /// One partition's entry in a leader's response.
     private struct PartitionResult<Value> {
         var key: TopicPartition
@@ -123,10 +131,11 @@ final class SourceClient {
         then completion: @escaping Completion<SourceMetadata>
     ) {
         let address = candidates[0]
-        send(SourceRequest(request, .metadata, 7...12, to: address)) {
-            [self] (result: Result<MetadataResponse, Fault>) in
+        sendKeepingRawResponse(SourceRequest(request, .metadata, 7...12, to: address)) {
+            [self] (result: Result<(MetadataResponse, SourceResponse), Fault>) in
             do throws(Fault) {
-                let metadata = SourceMetadata(try result.get(), from: address)
+                let (response, raw) = try result.get()
+                let metadata = SourceMetadata(response, version: raw.version, from: address)
                 try Self.check(metadata, clusterID: clusterID)
                 brokers = metadata.brokers
                 completion(.success(metadata))
@@ -160,6 +169,22 @@ final class SourceClient {
         at spec: OffsetSpec, of partitions: [SourcePartition],
         then resume: @escaping ([Result<Offset, Fault>]) -> Void
     ) {
+        listOffsets(timestamp: spec.rawValue, of: partitions) { results in
+            resume(
+                zip(partitions, results).map { partition, result in
+                    result.flatMap { listed -> Result<Offset, Fault> in
+                        if let offset = listed.offset { return .success(offset) }
+                        return .failure(Fault(source: .offsetNotAvailable, about: partition.name))
+                    }
+                })
+        }
+    }
+
+    /// Sends ListOffsets with a time, or with one of the negative codes that stand for a position.
+    func listOffsets(
+        timestamp: Int64, versions: ClosedRange<Int16> = 4...7, of partitions: [SourcePartition],
+        then resume: @escaping ([Result<ListedOffset, Fault>]) -> Void
+    ) {
         askLeaders(of: partitions, then: resume) { [self] address, indices, completion in
             var request = ListOffsetsRequest()
             request.replicaId = Self.consumerReplicaID
@@ -170,26 +195,30 @@ final class SourceClient {
                 topic.partitions = partitions.map { partition in
                     var item = ListOffsetsRequest.ListOffsetsPartition()
                     item.partitionIndex = partition.key.partition
-                    item.timestamp = spec.rawValue
+                    item.timestamp = timestamp
                     item.currentLeaderEpoch = partition.leader?.epoch ?? Self.unknownLeaderEpoch
                     return item
                 }
                 return topic
             }
-            send(SourceRequest(request, .listOffsets, 4...7, to: address)) { result in
+            send(SourceRequest(request, .listOffsets, versions, to: address)) { result in
                 completion(result.map(Self.offsets(in:)))
             }
         }
     }
 
-    private static func offsets(in response: ListOffsetsResponse) -> [PartitionResult<Offset>] {
+    private static func offsets(in response: ListOffsetsResponse) -> [PartitionResult<ListedOffset>]
+    {
         response.topics.flatMap { topic in
             topic.partitions.map { row in
-                let isValid = (0...MirroredTopic.offsetMax).contains(row.offset)
+                let isValid = (-1...MirroredTopic.offsetMax).contains(row.offset)
                 let code = row.errorCode == .none && !isValid ? .offsetNotAvailable : row.errorCode
+                let listed = ListedOffset(
+                    offset: row.offset < 0 ? nil : Offset(row.offset),
+                    epoch: row.leaderEpoch < 0 ? nil : row.leaderEpoch)
                 return PartitionResult(
                     key: TopicPartition(topic: topic.name, partition: row.partitionIndex),
-                    code: code, value: Offset(row.offset))
+                    code: code, value: listed)
             }
         }
     }

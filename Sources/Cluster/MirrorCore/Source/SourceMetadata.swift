@@ -11,8 +11,10 @@ struct SourceMetadata {
     /// A partition's leader at the source, with its leader epoch.
     struct Leader: Equatable {
         var address: SourceAddress
-        /// The leader epoch; `nil` if the source does not report it.
+        /// The leader epoch; `nil` if the source does not report it reliably.
         var epoch: Int32?
+        /// The epoch that a broker before Kafka 2.4 reports, which may be a former one.
+        var unreliableEpoch: Int32?
     }
 
     struct Topic {
@@ -30,6 +32,11 @@ struct SourceMetadata {
     /// At most this many of a source's brokers are used, to limit the number of connections.
     private static let brokersMax = 1024
 
+    /// The first version of Metadata with current leader epochs, which is that of Kafka 2.4.
+    ///
+    /// Earlier brokers can report a former epoch until the next election (KAFKA-9212).
+    private static let reliableEpochVersion: Int16 = 9
+
     let clusterID: String
     /// The broker that sent the response; `nil` for a bootstrap server.
     let responder: SourceAddress?
@@ -38,7 +45,7 @@ struct SourceMetadata {
     /// The topics with valid names, sorted by name.
     let topics: [Topic]
 
-    init(_ response: MetadataResponse, from responder: SourceAddress?) {
+    init(_ response: MetadataResponse, version: Int16, from responder: SourceAddress?) {
         self.responder = responder
         var addresses: [Int32: SourceAddress] = [:]
         for broker in response.brokers.prefix(Self.brokersMax) {
@@ -58,9 +65,11 @@ struct SourceMetadata {
             var leaders = [Leader?](repeating: nil, count: row.partitions.count)
             for partition in row.partitions
             where leaders.indices.contains(Int(partition.partitionIndex)) {
+                let epoch = partition.leaderEpoch < 0 ? nil : partition.leaderEpoch
                 leaders[Int(partition.partitionIndex)] = addresses[partition.leaderId].map {
-                    Leader(
-                        address: $0, epoch: partition.leaderEpoch < 0 ? nil : partition.leaderEpoch)
+                    version >= Self.reliableEpochVersion
+                        ? Leader(address: $0, epoch: epoch)
+                        : Leader(address: $0, unreliableEpoch: epoch)
                 }
             }
             // Bit 3 is the Read operation. Kafka sends `Int32.min` if it omits the operations.

@@ -22,7 +22,8 @@ fileprivate nonisolated struct _GeneratedWithProtocGenSwiftVersion: SwiftProtobu
   typealias Version = _2
 }
 
-/// The topics and groups to copy. In a pattern, `*` stands for any characters.
+/// The topics and groups to copy. In a pattern, `*` stands for any characters, and a leading `!`
+/// excludes the names that match.
 public nonisolated struct Cordwood_V1_AddMirrorRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -40,9 +41,22 @@ public nonisolated struct Cordwood_V1_AddMirrorRequest: Sendable {
   /// Whether to return the plan without changing anything.
   public var dryRun: Bool = false
 
+  /// The time of the first records that new partitions copy, in milliseconds since the Unix epoch.
+  /// Absent to copy all records. Compacted topics are always copied whole.
+  public var startTimeMs: Int64 {
+    get {_startTimeMs ?? 0}
+    set {_startTimeMs = newValue}
+  }
+  /// Returns true if `startTimeMs` has been explicitly set.
+  public var hasStartTimeMs: Bool {self._startTimeMs != nil}
+  /// Clears the value of `startTimeMs`. Subsequent reads from it will return its default value.
+  public mutating func clearStartTimeMs() {self._startTimeMs = nil}
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
+
+  fileprivate var _startTimeMs: Int64? = nil
 }
 
 /// What a mirror copies, and what it cannot copy.
@@ -108,7 +122,7 @@ public nonisolated struct Cordwood_V1_PlannedTopic: Sendable {
   /// Clears the value of `offsets`. Subsequent reads from it will return its default value.
   public mutating func clearOffsets() {self._offsets = nil}
 
-  /// The size of one replica. Absent if it is unknown.
+  /// The size of one replica, estimated for tiered topics and after a start time. Absent if it is unknown.
   public var bytes: Int64 {
     get {_bytes ?? 0}
     set {_bytes = newValue}
@@ -228,11 +242,22 @@ public nonisolated struct Cordwood_V1_MirrorProgress: Sendable {
   /// The mirror's topics.
   public var topics: [Cordwood_V1_MirrorTopic] = []
 
+  /// The time at which new partitions start, in milliseconds since the Unix epoch. Absent for none.
+  public var startTimeMs: Int64 {
+    get {_startTimeMs ?? 0}
+    set {_startTimeMs = newValue}
+  }
+  /// Returns true if `startTimeMs` has been explicitly set.
+  public var hasStartTimeMs: Bool {self._startTimeMs != nil}
+  /// Clears the value of `startTimeMs`. Subsequent reads from it will return its default value.
+  public mutating func clearStartTimeMs() {self._startTimeMs = nil}
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
 
   fileprivate var _importAgeMs: Int64? = nil
+  fileprivate var _startTimeMs: Int64? = nil
 }
 
 /// A topic that a mirror leaves out.
@@ -273,6 +298,9 @@ public nonisolated struct Cordwood_V1_MirrorTopic: Sendable {
   /// The partitions, sorted by number. Empty once the topic is promoted.
   public var partitions: [Cordwood_V1_MirrorPartition] = []
 
+  /// The ways in which the copy can differ from the source without stopping, as text for people.
+  public var warnings: [String] = []
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -309,7 +337,7 @@ public nonisolated struct Cordwood_V1_MirrorPartition: Sendable {
   /// The high watermark in this cluster.
   public var end: Int64 = 0
 
-  /// The source's high watermark at the leader's last contact. Absent before the first.
+  /// The source's high watermark at the last contact. Absent if it is unknown.
   public var sourceEnd: Int64 {
     get {_sourceEnd ?? 0}
     set {_sourceEnd = newValue}
@@ -592,7 +620,7 @@ fileprivate nonisolated let _protobuf_package = "cordwood.v1"
 
 nonisolated extension Cordwood_V1_AddMirrorRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".AddMirrorRequest"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}topics\0\u{1}groups\0\u{3}dry_run\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}topics\0\u{1}groups\0\u{3}dry_run\0\u{4}$start_time_ms\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -604,12 +632,17 @@ nonisolated extension Cordwood_V1_AddMirrorRequest: SwiftProtobuf.Message, Swift
       case 2: try { try decoder.decodeRepeatedStringField(value: &self.topics) }()
       case 3: try { try decoder.decodeRepeatedStringField(value: &self.groups) }()
       case 4: try { try decoder.decodeSingularBoolField(value: &self.dryRun) }()
+      case 40: try { try decoder.decodeSingularInt64Field(value: &self._startTimeMs) }()
       default: break
       }
     }
   }
 
   public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if !self.name.isEmpty {
       try visitor.visitSingularStringField(value: self.name, fieldNumber: 1)
     }
@@ -622,6 +655,9 @@ nonisolated extension Cordwood_V1_AddMirrorRequest: SwiftProtobuf.Message, Swift
     if self.dryRun != false {
       try visitor.visitSingularBoolField(value: self.dryRun, fieldNumber: 4)
     }
+    try { if let v = self._startTimeMs {
+      try visitor.visitSingularInt64Field(value: v, fieldNumber: 40)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -630,6 +666,7 @@ nonisolated extension Cordwood_V1_AddMirrorRequest: SwiftProtobuf.Message, Swift
     if lhs.topics != rhs.topics {return false}
     if lhs.groups != rhs.groups {return false}
     if lhs.dryRun != rhs.dryRun {return false}
+    if lhs._startTimeMs != rhs._startTimeMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -855,7 +892,7 @@ nonisolated extension Cordwood_V1_ListMirrorsResponse: SwiftProtobuf.Message, Sw
 
 nonisolated extension Cordwood_V1_MirrorProgress: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".MirrorProgress"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{3}cluster_id\0\u{1}paused\0\u{3}topic_patterns\0\u{3}group_patterns\0\u{1}failures\0\u{3}import_age_ms\0\u{1}groups\0\u{1}skipped\0\u{1}topics\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{3}cluster_id\0\u{1}paused\0\u{3}topic_patterns\0\u{3}group_patterns\0\u{1}failures\0\u{3}import_age_ms\0\u{1}groups\0\u{1}skipped\0\u{1}topics\0\u{4}\u{1e}start_time_ms\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -873,6 +910,7 @@ nonisolated extension Cordwood_V1_MirrorProgress: SwiftProtobuf.Message, SwiftPr
       case 8: try { try decoder.decodeSingularInt32Field(value: &self.groups) }()
       case 9: try { try decoder.decodeRepeatedMessageField(value: &self.skipped) }()
       case 10: try { try decoder.decodeRepeatedMessageField(value: &self.topics) }()
+      case 40: try { try decoder.decodeSingularInt64Field(value: &self._startTimeMs) }()
       default: break
       }
     }
@@ -913,6 +951,9 @@ nonisolated extension Cordwood_V1_MirrorProgress: SwiftProtobuf.Message, SwiftPr
     if !self.topics.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.topics, fieldNumber: 10)
     }
+    try { if let v = self._startTimeMs {
+      try visitor.visitSingularInt64Field(value: v, fieldNumber: 40)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -927,6 +968,7 @@ nonisolated extension Cordwood_V1_MirrorProgress: SwiftProtobuf.Message, SwiftPr
     if lhs.groups != rhs.groups {return false}
     if lhs.skipped != rhs.skipped {return false}
     if lhs.topics != rhs.topics {return false}
+    if lhs._startTimeMs != rhs._startTimeMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -969,7 +1011,7 @@ nonisolated extension Cordwood_V1_SkippedTopic: SwiftProtobuf.Message, SwiftProt
 
 nonisolated extension Cordwood_V1_MirrorTopic: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".MirrorTopic"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}phase\0\u{3}refused_settings\0\u{3}source_surplus\0\u{1}partitions\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}phase\0\u{3}refused_settings\0\u{3}source_surplus\0\u{1}partitions\0\u{2}#warnings\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -982,6 +1024,7 @@ nonisolated extension Cordwood_V1_MirrorTopic: SwiftProtobuf.Message, SwiftProto
       case 3: try { try decoder.decodeRepeatedStringField(value: &self.refusedSettings) }()
       case 4: try { try decoder.decodeSingularInt64Field(value: &self.sourceSurplus) }()
       case 5: try { try decoder.decodeRepeatedMessageField(value: &self.partitions) }()
+      case 40: try { try decoder.decodeRepeatedStringField(value: &self.warnings) }()
       default: break
       }
     }
@@ -1003,6 +1046,9 @@ nonisolated extension Cordwood_V1_MirrorTopic: SwiftProtobuf.Message, SwiftProto
     if !self.partitions.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.partitions, fieldNumber: 5)
     }
+    if !self.warnings.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.warnings, fieldNumber: 40)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1012,6 +1058,7 @@ nonisolated extension Cordwood_V1_MirrorTopic: SwiftProtobuf.Message, SwiftProto
     if lhs.refusedSettings != rhs.refusedSettings {return false}
     if lhs.sourceSurplus != rhs.sourceSurplus {return false}
     if lhs.partitions != rhs.partitions {return false}
+    if lhs.warnings != rhs.warnings {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -28,10 +28,11 @@ public nonisolated struct Cordwood_V1_Transaction: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// The `transactional.id` of the producer.
+  /// The `transactional.id` of the producer. Empty for a mirrored transaction.
   public var id: String = String()
 
-  /// "Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit" or "CompleteAbort".
+  /// "Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit" or "CompleteAbort";
+  /// "Mirrored" for an open transaction of a mirror's source, which only that source can end.
   public var state: String = String()
 
   /// The id of the current producer.
@@ -71,6 +72,9 @@ public nonisolated struct Cordwood_V1_Transaction: Sendable {
   /// describe.
   public var groups: [String] = []
 
+  /// The mirror that has copied the transaction. Empty for a transaction of this cluster.
+  public var mirror: String = String()
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -99,10 +103,11 @@ public nonisolated struct Cordwood_V1_ListTransactionsResponse: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// The ids, sorted by their bytes.
+  /// The ids, sorted by their bytes, and then the mirrored transactions.
   public var transactions: [Cordwood_V1_Transaction] = []
 
-  /// Whether some ids were left out, because a response ends at about 3 MiB.
+  /// Whether some ids were left out, because a response ends at about 3 MiB, or because a server
+  /// has not reported its mirrored transactions.
   public var hasMore_p: Bool = false
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -189,7 +194,7 @@ fileprivate nonisolated let _protobuf_package = "cordwood.v1"
 
 nonisolated extension Cordwood_V1_Transaction: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".Transaction"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}state\0\u{3}producer_id\0\u{3}producer_epoch\0\u{3}timeout_ms\0\u{3}start_time_ms\0\u{3}age_ms\0\u{1}topics\0\u{1}groups\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}state\0\u{3}producer_id\0\u{3}producer_epoch\0\u{3}timeout_ms\0\u{3}start_time_ms\0\u{3}age_ms\0\u{1}topics\0\u{1}groups\0\u{2}\u{1f}mirror\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -206,6 +211,7 @@ nonisolated extension Cordwood_V1_Transaction: SwiftProtobuf.Message, SwiftProto
       case 7: try { try decoder.decodeSingularInt64Field(value: &self._ageMs) }()
       case 8: try { try decoder.decodeRepeatedMessageField(value: &self.topics) }()
       case 9: try { try decoder.decodeRepeatedStringField(value: &self.groups) }()
+      case 40: try { try decoder.decodeSingularStringField(value: &self.mirror) }()
       default: break
       }
     }
@@ -243,6 +249,9 @@ nonisolated extension Cordwood_V1_Transaction: SwiftProtobuf.Message, SwiftProto
     if !self.groups.isEmpty {
       try visitor.visitRepeatedStringField(value: self.groups, fieldNumber: 9)
     }
+    if !self.mirror.isEmpty {
+      try visitor.visitSingularStringField(value: self.mirror, fieldNumber: 40)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -256,6 +265,7 @@ nonisolated extension Cordwood_V1_Transaction: SwiftProtobuf.Message, SwiftProto
     if lhs._ageMs != rhs._ageMs {return false}
     if lhs.topics != rhs.topics {return false}
     if lhs.groups != rhs.groups {return false}
+    if lhs.mirror != rhs.mirror {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -22,14 +22,16 @@ extension ClusterServiceProvider {
     ) async throws -> ServerResponse<Cordwood_V1_AddMirrorResponse> {
         try await answer {
             let message = request.message
+            let startTime = message.hasStartTimeMs ? message.startTimeMs : nil
             let change = AuditChange(
                 "add mirror \(message.name)" + Self.clause("of topics", message.topics)
                     + Self.clause("and groups", message.groups)
+                    + (startTime.map { " from time \($0)" } ?? "")
             ).dryRun(message.dryRun)
             let plan = try await broker(for: change, request.metadata, context).operateMirrors {
                 $0.add(
                     message.name, topics: message.topics, groups: message.groups,
-                    isDryRun: message.dryRun, then: $1)
+                    startTime: startTime, isDryRun: message.dryRun, then: $1)
             }
             return Cordwood_V1_AddMirrorResponse(plan)
         }

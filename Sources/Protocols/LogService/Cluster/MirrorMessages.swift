@@ -53,6 +53,7 @@ extension Cordwood_V1_MirrorProgress {
         paused = mirror.isPaused
         topicPatterns = mirror.topics
         groupPatterns = mirror.groups
+        if let time = mirror.startTime { startTimeMs = time }
         failures = status.failures
         groups = Int32(clamping: status.groupCount)
         if let age = status.importAge { importAgeMs = age }
@@ -68,6 +69,7 @@ extension Cordwood_V1_MirrorTopic {
         phase = topic.phase.word
         refusedSettings = topic.refusedSettings
         sourceSurplus = topic.sourceSurplus
+        warnings = topic.warnings
         partitions = topic.partitions.map(Cordwood_V1_MirrorPartition.init)
     }
 }

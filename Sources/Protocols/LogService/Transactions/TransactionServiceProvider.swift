@@ -2,6 +2,7 @@
 
 internal import AccessCore
 internal import BrokerRuntime
+internal import ClusterCore
 internal import GRPCCore
 internal import LogAPI
 internal import Records
@@ -27,17 +28,19 @@ struct TransactionServiceProvider: Cordwood_V1_TransactionService.ServiceProtoco
         try await answer {
             let scope = serviceContext.scope(of: request.metadata, context)
             let (found, hasMore) = try await scope.transactions(openOnly: !request.message.all)
+            let mirrored = try await scope.mirroredTransactions()
+            let all = found.map { message(of: $0, in: scope) } + Self.messages(of: mirrored)
             var response = Cordwood_V1_ListTransactionsResponse()
             var bytes = 0
-            for description in found {
+            for transaction in all {
                 guard bytes < Self.listBytesMax else { break }
-                let transaction = message(of: description, in: scope)
                 let encoded: [UInt8] = try transaction.serializedBytes()
                 // The tag and the length of the field take up to 4 bytes.
                 bytes += encoded.count + 4
                 response.transactions.append(transaction)
             }
-            response.hasMore_p = hasMore || response.transactions.count < found.count
+            response.hasMore_p =
+                hasMore || mirrored.isIncomplete || response.transactions.count < all.count
             return response
         }
     }
@@ -70,6 +73,29 @@ struct TransactionServiceProvider: Cordwood_V1_TransactionService.ServiceProtoco
                 .transactionToAbort(request.message.id).abort()
             return Cordwood_V1_AbortTransactionResponse()
         }
+    }
+
+    /// One message for each producer of a source, with the partitions of its open transaction.
+    private static func messages(of mirrored: MirroredTransactions) -> [Cordwood_V1_Transaction] {
+        var messages: [Cordwood_V1_Transaction] = []
+        for entry in mirrored.entries {
+            var message = Cordwood_V1_Transaction()
+            message.state = "Mirrored"
+            message.mirror = entry.mirror
+            message.producerID = entry.producer.id
+            message.producerEpoch = Int32(entry.producer.epoch)
+            if let last = messages.last, last.mirror == message.mirror,
+                last.producerID == message.producerID, last.producerEpoch == message.producerEpoch
+            {
+                message = messages.removeLast()
+            }
+            if message.topics.last?.topic != entry.topic {
+                message.topics.append(.with { $0.topic = entry.topic })
+            }
+            message.topics[message.topics.count - 1].partitions.append(entry.partition)
+            messages.append(message)
+        }
+        return messages
     }
 
     /// A transactional id, with the participants that the caller may see.

@@ -9,13 +9,22 @@ import { h, Part, part, Rows, say, table } from "./dom.js";
  * @typedef {{partition: number, leader?: number, state: string, reason: string, start: number, end: number,
  *   lag_offsets?: number, lag_ms: number, missed?: {first: number, end: number}}} Partition
  * @typedef {{name: string, phase: string, partitions: Partition[], source_surplus: number,
- *   refused_settings: string[]}} Topic
+ *   refused_settings: string[], warnings?: string[]}} Topic
  * @typedef {{name: string, cluster_id: string, paused: boolean, topic_patterns: string[], failures: string[],
  *   import_age_ms?: number, groups: number, skipped: {topic: string, reason: string}[], topics: Topic[]}} Mirror
  */
 
 /** Problems that a mirror lists. */
 const NOTES_MAX = 50;
+
+/** The states of a partition that replace the phase of its topic, the most urgent first. */
+const TROUBLES = ["diverged", "stale", "overtaken", "retrying", "unknown", "paused"];
+
+/**
+ * The most urgent state of a topic's partitions, if any does not copy.
+ * @param {Partition[]} partitions
+ */
+const trouble = (partitions) => TROUBLES.find((state) => partitions.some((each) => each.state === state));
 
 /**
  * The progress, the lag in offsets and the lag in time of a topic.
@@ -29,14 +38,16 @@ function figures({ partitions }) {
   const copied = sum((each) => each.end - each.start);
   const percent = lag > 0 ? Math.min(99, Math.floor(100 * copied / (copied + lag))) : 100;
   const times = partitions.filter((each) => "leader" in each).map((each) => each.lag_ms);
-  return [Number.isNaN(lag) ? "–" : `${percent}%`, count(lag), span(Math.max(...times))];
+  // The lag is that of the last contact, after which the source may have grown.
+  const isCurrent = lag > 0 || lag === 0 && !trouble(partitions);
+  return [isCurrent ? `${percent}%` : "–", count(lag), span(Math.max(...times))];
 }
 
 /**
  * The problems of a topic.
  * @param {Topic} topic
  */
-function notes({ name, partitions, source_surplus: surplus, refused_settings: settings }) {
+function notes({ name, partitions, source_surplus: surplus, refused_settings: settings, warnings = [] }) {
   return [
     ...partitions.flatMap(({ partition, state, reason, missed }) => [
       !["copying", "paused", "promoting"].includes(state) &&
@@ -44,6 +55,7 @@ function notes({ name, partitions, source_surplus: surplus, refused_settings: se
       missed && `${name}-${partition} missed offsets ${missed.first} to ${missed.end - 1}.`,
     ]),
     surplus > 0 && `${name} has grown by ${number(surplus, "offset")} at the source since its promotion.`,
+    ...warnings,
     ...settings.map((text) => `Setting of ${name} not copied: ${text}`),
   ].filter(Boolean);
 }
@@ -69,7 +81,8 @@ function section({ name }) {
       ),
     /** @type {(...given: any[]) => void} */
     change: (/** @type {HTMLTableRowElement} */ row, /** @type {Topic} */ topic) =>
-      [topic.phase, ...figures(topic)].forEach((text, place) => say(row.cells[place + 1], text)),
+      [trouble(topic.partitions) ?? topic.phase, ...figures(topic)]
+        .forEach((text, place) => say(row.cells[place + 1], text)),
   });
   const lines = new Rows(problems, { key: String, make: (/** @type {string} */ text) => h("p.warning", text) });
   content.body.append(problems, list.node, rows.more);

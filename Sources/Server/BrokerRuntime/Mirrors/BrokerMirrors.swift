@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import ClusterCore
+package import Faults
 package import Meters
 
 /// The mirrors of a server, as its broker uses them; `MirrorRuntime` implements them.
@@ -15,6 +17,8 @@ package protocol BrokerMirrors: Sendable {
     func wake()
     /// Adds the metrics of the mirrored partitions that this server leads.
     func add(to page: inout MetricPage)
+    /// Lists the transactions of sources that are open in the cluster's mirrored topics.
+    func openTransactions() async throws(Fault) -> MirroredTransactions
     /// Ends all work, and closes the connections to the sources.
     func stop() async
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import AccessCore
-internal import ClusterCore
+package import ClusterCore
 internal import CommitLog
 package import Coordinators
 package import Faults
@@ -132,6 +132,18 @@ extension RequestScope {
             hasMore = hasMore || response.hasMore
         }
         return (found.sorted { $0.id < $1.id }, hasMore)
+    }
+
+    /// The transactions of sources that are open in the mirrored topics that the caller may see.
+    package func mirroredTransactions() async throws(Fault) -> MirroredTransactions {
+        guard let mirrors = broker.mirrors, !broker.clusterState.mirrors.isEmpty else {
+            return MirroredTransactions()
+        }
+        var found = try await mirrors.openTransactions()
+        found.entries.removeAll {
+            !allows(.describe, on: Resource(.topic, $0.topic), isSilent: true)
+        }
+        return found
     }
 
     private func sees(_ description: TransactionDescription) -> Bool {

@@ -122,8 +122,8 @@ final class SourceBrokers {
             row.name = topic.name
             row.topicId = uuid(of: topic)
             row.partitions = topic.logs.enumerated().map { number, log in
-                // A broker may be an election behind.
-                let epoch = max(0, log.epoch - (isFaulty() && !source.isOld ? 1 : 0))
+                // A broker may be an election behind, and one before Kafka 2.4 may stay so.
+                let epoch = max(0, log.epoch - (isFaulty() || source.isOld ? 1 : 0))
                 return made {
                     $0.partitionIndex = Int32(number)
                     $0.leaderId = log.leader
@@ -189,11 +189,12 @@ final class SourceBrokers {
                 let (log, code) = log(
                     topic(asked.name), item.partitionIndex, at: broker,
                     epoch: item.currentLeaderEpoch)
-                let offset = (item.timestamp == -2 ? log?.start : log?.end) ?? -1
+                let offset = (item.timestamp == -1 ? log?.end : log?.start) ?? -1
                 return made {
                     $0.partitionIndex = item.partitionIndex
                     $0.errorCode = code
                     $0.offset = offset
+                    $0.leaderEpoch = log?.epoch ?? -1
                 }
             }
             return rows

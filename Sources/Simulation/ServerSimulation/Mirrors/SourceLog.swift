@@ -103,7 +103,9 @@ final class SourceLog {
 
     /// Removes superseded and aborted records, and the tombstones and markers that have had their time.
     func compact(at now: Int64, retention: Int64, _ random: inout SplitMix64) {
-        let limit = min(open.first?.offset ?? end, stored.last?.offsets.lowerBound ?? end)
+        // Some brokers also remove the last batch, so that the last offsets have none.
+        let kept = random.happens(percent: 30) ? nil : stored.last
+        let limit = min(open.first?.offset ?? end, kept?.offsets.lowerBound ?? end)
         cleanedEnd = end
         var latest: [UInt8: Int64] = [:]
         for entry in committed where entry.offset < limit { latest[entry.key] = entry.offset }

@@ -119,7 +119,8 @@ final class CopierFixture {
         let time = NodeTime(wall: Timestamp(milliseconds: now), milliseconds: now)
         _ = batches.flatMap(\.bytes).withUnsafeBytes {
             copier.enqueueRecords(
-                $0, bounds: Offset(sourceStart)..<Offset(100), memoryReservation: nil,
+                $0, bounds: Offset(sourceStart)..<Offset(100), hadRoom: true,
+                memoryReservation: nil,
                 countMax: .max,
                 sendTime: time.wall, at: time)
         }

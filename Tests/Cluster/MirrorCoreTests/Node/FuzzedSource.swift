@@ -18,6 +18,12 @@ final class FuzzedSource {
     /// The batches to return for the next partition of a fetch response, instead of generated
     /// batches.
     var nextBatches: [TestBatch]?
+    /// The offsets for which a fetch returns no batch.
+    var silentOffsets: Range<Int64> = 0..<0
+    /// The offset below which the records are only in object storage.
+    var localStart = start
+    /// The leader epoch in Metadata, which then has the version of Kafka 2.1; the leader's is 5.
+    var staleEpoch: Int32?
     private(set) var keys: Set<ApiKey> = []
     private let oddPercent: Int
 
@@ -28,7 +34,8 @@ final class FuzzedSource {
 
     func respond(to request: SourceRequest) -> Result<SourceResponse, Fault> {
         keys.insert(request.key)
-        let version = request.versions.randomElement(using: &random) ?? 0
+        let isOld = staleEpoch != nil && request.key == .metadata
+        let version = isOld ? 7 : request.versions.randomElement(using: &random) ?? 0
         var writer = KafkaWriter()
         request.message.encode(into: &writer, version: version)
         guard !isOdd, let response = response(to: request.message) else {
@@ -105,7 +112,7 @@ extension FuzzedSource {
                 row.partitions = rows(Self.partitions) {
                     $0.partitionIndex = odd($1)
                     $0.leaderId = odd(1)
-                    $0.leaderEpoch = odd(5)
+                    $0.leaderEpoch = staleEpoch ?? odd(5)
                 }
             }
         }
@@ -124,6 +131,7 @@ extension FuzzedSource {
                     row.logStartOffset = odd(Self.start)
                     row.highWatermark = odd(end)
                     let bases = stride(from: asked.fetchOffset, to: end, by: 2).prefix(3)
+                        .prefix { !silentOffsets.contains($0) }
                     row.records = .bytes((nextBatches.take() ?? bases.map(batch)).flatMap(\.bytes))
                 }
             }
@@ -144,7 +152,8 @@ extension FuzzedSource {
                 topic.partitions = rows(asked.partitions) { row, asked in
                     row.partitionIndex = odd(asked.partitionIndex)
                     row.errorCode = code
-                    row.offset = odd(asked.timestamp == -2 ? Self.start : end)
+                    row.offset = odd([-1: end, -4: localStart][asked.timestamp] ?? Self.start)
+                    row.leaderEpoch = odd(5)
                 }
             }
         }

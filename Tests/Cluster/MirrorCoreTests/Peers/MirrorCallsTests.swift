@@ -28,14 +28,25 @@ struct MirrorCallsTests {
         #expect(faults == [], sourceLocation: sourceLocation)
     }
 
+    @Test("the call for mirrored transactions keeps its bytes")
+    func transactions() {
+        let entry = MirrorTransactionsCall.Entry(
+            group: RaftGroupID(topic: id, partition: 3), producer: ProducerIdentity(id: 4, epoch: 5)
+        )
+        #expect(MirrorTransactionsCall().encoded.isEmpty)
+        check(
+            MirrorTransactionsCall.Response(entries: [entry], hasMore: true),
+            "00000001 \(idHex) 00000003 0000000000000004 0005 01")
+    }
+
     @Test("each kind of call about mirrors keeps its number on the wire")
     func kinds() {
         let kinds = [
             ProbeSourceCall.kind, MirrorReportCall.kind, RefreshMirrorCall.kind,
             ImportOffsetsCall.kind,
-            EndImportsCall.kind,
+            EndImportsCall.kind, MirrorTransactionsCall.kind,
         ]
-        #expect(kinds.map(\.rawValue) == [29, 30, 31, 32, 33] && kinds == MirrorNode.callKinds)
+        #expect(kinds.map(\.rawValue) == [29, 30, 31, 32, 33, 46] && kinds == MirrorNode.callKinds)
     }
 
     @Test(
