@@ -36,6 +36,8 @@ public struct ClusterState: Sendable, Equatable {
     package internal(set) var remote = RemoteState()
     /// The mirrors, sorted by name.
     package internal(set) var mirrors: [Mirror] = []
+    /// The deleted topics of mirrors in which groups keep their positions, oldest first.
+    package internal(set) var deletedCopies: [DeletedCopy] = []
     /// The first producer id that may still be given; earlier ones may be those of a mirror's source.
     package internal(set) var producerIDsStart: Int64 = 0
     /// The first producer id that is not reserved.
@@ -122,6 +124,7 @@ extension ClusterState {
         let outcome: ClusterOutcome
         do throws(Fault) {
             outcome = try decide(event)
+            dropObsoleteCopies()
         } catch {
             // An outcome's bytes have no hint, and a server that reads them knows the same answer.
             outcome = .refused(Fault(error.code, error.message))

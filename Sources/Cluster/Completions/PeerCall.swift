@@ -42,6 +42,8 @@ package enum PeerCallKind: UInt16, CaseIterable, Sendable {
     case bucketUse = 36
     case forecast = 38
     case detour = 39
+    case mirrorPositions = 40
+    case inheritPositions = 41
     case mirrorTransactions = 46
 
     /// Whether a call may go through a third server while the link to its receiver is cut.
@@ -50,7 +52,7 @@ package enum PeerCallKind: UInt16, CaseIterable, Sendable {
         case .transactionSteps, .transactionStates, .shareState, .resumeShare, .deadLetters,
             .mirrorProbe, .mirrorReport, .mirrorRefresh, .importOffsets, .endImports, .describe,
             .find, .backlog, .positions, .forecast, .archive, .audit, .redeem, .transfer, .follow,
-            .report, .clients, .mirrorTransactions:
+            .report, .clients, .mirrorPositions, .inheritPositions, .mirrorTransactions:
             true
         // The controller must see the caller's own connection, over which it also sends the
         // metadata log. Its role moves to a server that reaches both ends of the link.

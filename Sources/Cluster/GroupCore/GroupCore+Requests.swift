@@ -36,7 +36,9 @@ extension GroupCore {
                 }
             }
         case .offsetCommit(let request):
-            if request.claim == nil {
+            if let amendment = request.amendment {
+                amend(request, id, amendment)
+            } else if request.claim == nil {
                 commit(request, id, in: nil)
             } else {
                 commit(request, id, granted: nil)
@@ -46,6 +48,7 @@ extension GroupCore {
             let offsets = request.isShare ? group.startOffsets(turn.topics) : group.offsets
             var answer = group.fetch(request, from: offsets)
             if request.requiresStable { group.markUnstable(&answer, turn) }
+            if request.marksTopicsInUse { group.markTopicsInUse(&answer) }
             turn.answer(id, .offsetFetch(answer))
         case .describeGroups(let request): describe(request, id)
         case .describeConsumerGroups(let request): describe(request, id)
@@ -139,6 +142,19 @@ extension GroupCore {
             }
         }
         if request.retention != nil { scheduleRetentionCheck() }
+    }
+
+    /// Amends the positions of a group; a missing group has none.
+    private mutating func amend(_ body: OffsetCommit, _ id: RequestID, _ amendment: MirrorAmendment)
+    {
+        let request = GroupRequest.offsetCommit(body)
+        guard let group = groups[body.groupID] else {
+            return turn.answer(id, .offsetCommit(.init(errors: body.entries.map { _ in nil })))
+        }
+        guard group.isAvailable else {
+            return turn.answer(id, request.refused(.coordinatorNotAvailable))
+        }
+        change(body.groupID) { $0.amend(id, body, amendment, &$1) }
     }
 
     /// Refuses a commit that may be for the deleted predecessor of the topic whose offset it replaces.

@@ -12,5 +12,7 @@
 // is in the logs, and each topic's phase and stopped partitions are in the cluster's state. Its
 // `MirrorHost` does the I/O.
 //
+// The dry run, the status and a promotion all judge the source's groups by a `MirrorInventory`.
+//
 // A source is untrusted. Its responses are decoded here, and every number is checked before its
 // use.

@@ -47,6 +47,7 @@ package final class MirrorService: BrokerMirrors {
         var settings = settings
         settings.sources = settings.sources.filter { links[$0.key] != nil }
         settings.messageBytesLimit = broker.messageBytesLimit
+        settings.deadLetterPrefix = broker.deadLetterPrefix
         let disk = broker.replicas.disk
         readers.withLock { $0 = disk.readers }
         thread.start(clock: disk.clock.monotonic) { [self, settings] in

@@ -49,6 +49,7 @@ struct ServersSimulatorTests {
         for seed: UInt64 in 1...2 { total.add(try ServersSimulator.run(seed: seed, options)) }
         #expect(total.marks.contains(.offsetImported))
         #expect(total.marks.contains(.mirrorPromoted))
+        #expect(total.marks.contains(.positionChecked))
     }
 
     @Test("repeat a run exactly, and run otherwise without an act")

@@ -17,6 +17,8 @@ package import Bytes
 ///  136 seal     topic id, list of i64 floors
 ///  137 finish   topic id
 ///  138 abandon  text name, list of topic ids, u64 last term of their partitions
+///  140 retain   topic id
+///  141 release  topic id
 ///  146 ends     topic id, list of the source's ends
 /// ```
 public struct MirrorChange: Sendable, Equatable {
@@ -39,14 +41,18 @@ public struct MirrorChange: Sendable, Equatable {
         case seal(TopicID, floors: [Int64])
         /// All partitions are sealed.
         case finish(TopicID)
+        /// Groups keep their positions in a topic that the next event deletes; see ``DeletedCopy``.
+        case retainPositions(TopicID)
+        /// The new copy of a deleted topic has inherited the positions.
+        case releasePositions(TopicID)
     }
 
     package let action: Action
 
-    /// The topic that the change is about; `nil` for a whole mirror.
+    /// The topic that the change alters, if any.
     var topic: TopicID? {
         switch action {
-        case .add, .setPaused, .remove, .abandon: nil
+        case .add, .setPaused, .remove, .abandon, .retainPositions, .releasePositions: nil
         case .create(_, let change): ClusterEvent.topic(change).topics.first
         case .copy(let id, _), .stop(let id, _), .accept(let id, _), .promote(let id, _),
             .seal(let id, _), .finish(let id), .recordEnds(let id, _):
@@ -68,6 +74,8 @@ extension MirrorChange: ByteCodable {
         case seal = 136
         case finish = 137
         case abandon = 138
+        case retainPositions = 140
+        case releasePositions = 141
         case recordEnds = 146
     }
 
@@ -95,6 +103,10 @@ extension MirrorChange: ByteCodable {
             action = .seal(try reader.read(), floors: try reader.readMirrorOffsets())
         case .finish:
             action = .finish(try reader.read())
+        case .retainPositions:
+            action = .retainPositions(try reader.read())
+        case .releasePositions:
+            action = .releasePositions(try reader.read())
         case .abandon:
             action = .abandon(
                 try reader.read(), topics: try reader.read(), lastTerm: try reader.read())
@@ -144,6 +156,12 @@ extension MirrorChange: ByteCodable {
             bytes.write(floors)
         case .finish(let id):
             bytes.write(Kind.finish)
+            bytes.write(id)
+        case .retainPositions(let id):
+            bytes.write(Kind.retainPositions)
+            bytes.write(id)
+        case .releasePositions(let id):
+            bytes.write(Kind.releasePositions)
             bytes.write(id)
         case .abandon(let name, let topics, let lastTerm):
             bytes.write(Kind.abandon)

@@ -57,6 +57,8 @@ extension ClusterState {
             let index = try index(of: id, in: .promoting, partitionCount: floors.count)
             topics[index].mirror?.phase = .sealing
             topics[index].mirror?.floors = floors
+        case .retainPositions(let id): retainPositions(in: id)
+        case .releasePositions(let id): deletedCopies.removeAll { $0.id == id }
         case .finish(let id): finishPromotion(at: try index(of: id, in: .sealing))
         }
     }

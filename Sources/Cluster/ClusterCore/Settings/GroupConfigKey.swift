@@ -102,7 +102,7 @@ package enum GroupConfigKey: String, CaseIterable, Sendable {
     }
 
     /// Validates a value, and returns it as it is stored.
-    func parse(_ text: String) throws(Fault) -> String {
+    package func parse(_ text: String) throws(Fault) -> String {
         var expected = words.joined(separator: " or ")
         if let range {
             if let value = Int64(text), range.contains(value) { return "\(value)" }

@@ -31,6 +31,7 @@ package import Bytes
 ///       …  from kind 55 on: the bucket, as in RemoteState
 ///       …  from kind 56 on: i64 first producer id that may be given, list of mirrors; for each topic, in
 ///          the order above, u8 1 and the mirrored topic, or 0
+///       …  from kind 57 on: list of deleted copies
 /// ```
 ///
 /// A state with other fields needs another kind of event.
@@ -54,12 +55,15 @@ extension ClusterState: ByteCodable {
         case bucket = 55
         /// Mirrors; needs feature level 14.
         case mirrors = 56
+        /// Deleted copies; needs feature level 15.
+        case deletedCopies = 57
 
         static func < (left: Kind, right: Kind) -> Bool { left.rawValue < right.rawValue }
     }
 
     /// The oldest kind that can hold the state.
     private var kind: Kind {
+        if !deletedCopies.isEmpty { return .deletedCopies }
         if !mirrors.isEmpty || producerIDsStart > 0 { return .mirrors }
         if remote != RemoteState() { return .bucket }
         if !registry.isPristine { return .schemas }
@@ -95,6 +99,7 @@ extension ClusterState: ByteCodable {
         if kind >= .schemas { registry = try reader.read() }
         if kind >= .bucket { remote = try reader.read() }
         if kind >= .mirrors { try readMirrors(from: &reader) }
+        if kind >= .deletedCopies { deletedCopies = try reader.read() }
         guard flaw == nil else { throw ByteReader.Malformed() }
     }
 
@@ -119,6 +124,7 @@ extension ClusterState: ByteCodable {
         if kind >= .schemas { bytes.write(registry) }
         if kind >= .bucket { bytes.write(remote) }
         if kind >= .mirrors { writeMirrors(to: &bytes) }
+        if kind >= .deletedCopies { bytes.write(deletedCopies) }
     }
 
     // MARK: Sections that add fields to servers and topics

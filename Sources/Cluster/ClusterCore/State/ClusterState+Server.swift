@@ -51,6 +51,8 @@ extension ClusterState {
     package static let mirrorsLevel: UInt16 = 14
     /// The feature level from which the state has what guards the last copy of a record.
     package static let lastCopyLevel: UInt16 = 15
+    /// The feature level from which mirrors track the positions of groups, and import share groups.
+    package static let mirrorPositionsLevel: UInt16 = 15
     /// The feature level from which a topic can have more than 1,024 partitions.
     package static let largeTopicsLevel: UInt16 = 15
     /// The feature level from which the schema registry reserves ids, and has ``RegistryOption``s.

@@ -128,6 +128,7 @@ struct RestoredGroupRecords {
             let isMirror = source.point.state.topic(id: id)?.isMirror == true
             var restored = ShareState(
                 start: isMirror ? state.start : min(state.start, end.rawValue))
+            restored.origin = state.origin
             restored.importRound = state.importRound.map { min($0, 1) }
             return .shareState(group: group, partition, restored)
         case .consumerGroup(let group, let metadata) where metadata.isShare && storesGroup(group):

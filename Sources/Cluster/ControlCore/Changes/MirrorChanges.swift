@@ -42,6 +42,15 @@ package final class MirrorChanges {
             else: .invalidArgument)
     }
 
+    /// Throws unless the feature level lets mirrors track the positions of groups.
+    ///
+    /// - Parameter willStore: Whether the caller is going to store formats of that level.
+    package func checkPositionsLevel(willStore: Bool) throws(Fault) {
+        let level = ClusterState.mirrorPositionsLevel
+        try gate.require(level, for: "tracking the positions of groups", else: .unsupportedFormat)
+        if willStore { try gate.recordLevel(level) }
+    }
+
     /// Adds a mirror, or replaces the name patterns that select what an existing mirror copies.
     package func add(_ mirror: Mirror, then completion: @escaping Completion<Void>) throws(Fault) {
         try checkLevel(for: mirror)

@@ -262,12 +262,24 @@ package final class TopicChanges {
                 if let id, topic.id != id {
                     throw Fault(.topicNotFound, "topic \(name) with id \(id.text) does not exist")
                 }
+                let retention = try eventsRetainingPositions(in: topic)
                 guard let lastTerm = try terms.prepareDeletion(of: [topic], reportedTerms) else {
-                    return [.topicDeleted(id: topic.id)]
+                    return retention + [.topicDeleted(id: topic.id)]
                 }
-                return [.topic(.delete(id: topic.id, lastTerm: lastTerm))]
+                return retention + [.topic(.delete(id: topic.id, lastTerm: lastTerm))]
             }
         }
+    }
+
+    /// The events that precede the deletion of a topic which a mirror is going to copy again.
+    private func eventsRetainingPositions(in topic: ClusterState.Topic) throws(Fault)
+        -> [ClusterEvent]
+    {
+        guard gate.level >= ClusterState.mirrorPositionsLevel,
+            context.state.deletedCopy(of: topic) != nil
+        else { return [] }
+        try gate.recordLevel(ClusterState.mirrorPositionsLevel)
+        return [ClusterEvent(mirror: .retainPositions(topic.id))]
     }
 
     /// Proposes a change of a topic, and passes the resulting topic to `completion`.

@@ -15,6 +15,8 @@ extension ClusterEvent {
         // until all steps of joining succeed, and a later step may fail as long as the disk is
         // full.
         case .server(.start(let number, let start)): state.server(number)?.start?.id != start.id
+        // This event is committed together with the deletion of a topic.
+        case .mirror(let change): if case .retainPositions = change.action { true } else { false }
         default: false
         }
     }

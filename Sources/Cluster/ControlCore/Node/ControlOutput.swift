@@ -12,9 +12,10 @@ package import Replication
 package enum ControlOutput {
     /// Apply a change to the copy of the cluster view that other threads read.
     case view(ViewChange)
-    /// Remove deleted topics from the server's topic catalog, and remove their committed offsets
-    /// from the consumer groups.
+    /// Remove deleted topics from the server's topic catalog.
     case topicsDeleted([ClusterState.Topic])
+    /// Remove the positions that groups have in deleted topics.
+    case positionsObsolete([TopicID])
     /// Send a command to the local replicas.
     case replicas(ReplicaCommand)
     /// Add or update topics in the server's topic catalog.

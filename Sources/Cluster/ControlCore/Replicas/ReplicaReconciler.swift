@@ -44,6 +44,8 @@ final class ReplicaReconciler {
 
     private let context: ControlContext
     private var reconciledTopics: [TopicID: ReconciledTopic] = [:]
+    /// The deleted topics in which groups keep their positions for a new copy.
+    private var retainedTopics: Set<TopicID> = []
     private var defaults: TopicDefaults?
     /// The replica directories that were found at startup or built by a restore, and are not open.
     ///
@@ -69,6 +71,7 @@ final class ReplicaReconciler {
         }
         unopenedFolders = folders.known.sorted { $0.name < $1.name }
         _ = updateDefaults()
+        updateRetainedTopics()
         reconcile(context.state.topics, areNew: false)
         for folder in unopenedFolders where reconciledTopics[folder.topic] == nil {
             let fields: KeyValuePairs = ["folder": context.directory.path(of: folder)]
@@ -90,6 +93,7 @@ final class ReplicaReconciler {
         let concernsAll = events.contains { event in
             if case .state = event { true } else { event.movesServers }
         }
+        updateRetainedTopics()
         let haveDefaultsChanged = updateDefaults()
         let named = Set(events.flatMap(\.topics))
         guard concernsAll || haveDefaultsChanged || !named.isEmpty else { return }
@@ -145,10 +149,20 @@ final class ReplicaReconciler {
         return true
     }
 
+    /// Follows the state's deleted copies, and has the positions removed that are no longer kept.
+    private func updateRetainedTopics() {
+        let retained = Set(context.state.deletedCopies.map(\.id))
+        let released = retainedTopics.subtracting(retained).filter { reconciledTopics[$0] == nil }
+        retainedTopics = retained
+        if !released.isEmpty { context.outputs.append(.positionsObsolete(released.sorted())) }
+    }
+
     private func removeDeletedTopics(_ ids: [TopicID]) {
         let deleted = ids.compactMap { reconciledTopics.removeValue(forKey: $0) }
         guard !deleted.isEmpty else { return }
         context.outputs.append(.topicsDeleted(deleted.map(\.applied.topic)))
+        let obsolete = deleted.map(\.applied.topic.id).filter { !retainedTopics.contains($0) }
+        context.outputs.append(.positionsObsolete(obsolete))
         for entry in deleted {
             let topic = entry.applied.topic
             let groups = entry.folders.indices.map { RaftGroupID(topic: topic.id, partition: $0) }

@@ -22,7 +22,9 @@ extension Group {
         let projected = projectedPending(turn)
         let order = transaction == nil ? 0 : projected.nextOrder
         var room = OffsetRoom(self, turn, pending: transaction == nil ? nil : projected)
-        let imports = request.importRound.map { OffsetImport($0, into: self, turn) }
+        let imports = request.importRound.map {
+            OffsetImport($0, overwrites: request.overwrites, into: self, turn)
+        }
         var records: [GroupRecord] = []
         var errors: [GroupError?] = []
         for entry in request.entries {
@@ -48,6 +50,9 @@ extension Group {
                     .pending(group: self.id, partition, producerID: transaction.producer.id, offset)
                 )
             } else {
+                committed.origin =
+                    imports == nil
+                    ? origin(in: partition, of: entry.topicID, turn) : request.origin(of: entry)
                 records += projected.deletions(in: partition, of: self.id)
                 records.append(.offset(group: self.id, partition, committed))
             }

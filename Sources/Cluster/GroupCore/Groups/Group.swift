@@ -20,6 +20,8 @@ struct Group: Sendable {
     var appendsUnderWay = 0
     var offsetsUnderWay = 0
     var offsetBytesUnderWay = 0
+    /// Whether a mirror has amended positions, so that commits take origins from pending appends too.
+    var isAmended = false
     /// The time of the group's next timer; its other ``Deadline``s are obsolete.
     var wakeTime: Int64?
 

@@ -2,7 +2,8 @@
 
 /// Decides which offsets a group takes from the source of a mirror.
 ///
-/// Invariant: an import never replaces the position of a consumer here, nor that of a later round.
+/// Invariant: an import never replaces the offset of a later round, or of a topic that members read.
+/// It replaces the commit of a consumer here only if the request says so.
 struct OffsetImport {
     enum Verdict {
         case take
@@ -13,6 +14,7 @@ struct OffsetImport {
     }
 
     private let round: UInt64
+    private let overwrites: Bool
     private let offsets: OffsetTable
     private let pending: PendingOffsets
     /// The topics that members may read; `nil` for any.
@@ -20,17 +22,12 @@ struct OffsetImport {
     private let committedUnderWay: Set<TopicPartition>
     private let laterUnderWay: Set<TopicPartition>
 
-    init(_ round: UInt64, into group: Group, _ turn: Turn) {
+    init(_ round: UInt64, overwrites: Bool, into group: Group, _ turn: Turn) {
         self.round = round
+        self.overwrites = overwrites
         offsets = group.offsets
         pending = group.projectedPending(turn)
-        let membership = group.membership
-        let isKnown =
-            membership.protocolType == ConsumerGroup.protocolType
-            && membership.subscribedTopics != nil
-            && membership.consumer?.members.all.contains { $0.stored.subscription.pattern != nil }
-                != true
-        subscribed = membership.emptySince != nil ? [] : isKnown ? group.subscribedTopics : nil
+        subscribed = group.topicsInUse
         committedUnderWay = Set(turn.partitionsUnderWay(in: group.id) { $0.importRound == nil })
         laterUnderWay = Set(turn.partitionsUnderWay(in: group.id) { $0.isImported(after: round) })
     }
@@ -42,11 +39,33 @@ struct OffsetImport {
             $0.knownTopicID == nil || $0.knownTopicID == entry.topicID ? $0 : nil
         }
         let isLocalCommit = stored != nil && stored?.importRound == nil
-        guard subscribed?.contains(entry.topic) == false, !isLocalCommit,
-            pending.offsets(in: partition).isEmpty, !committedUnderWay.contains(partition)
+        let isOwn = isLocalCommit || committedUnderWay.contains(partition)
+        guard subscribed?.contains(entry.topic) == false, overwrites || !isOwn,
+            pending.offsets(in: partition).isEmpty
         else { return .inUse }
         return stored?.isImported(after: round) == true || laterUnderWay.contains(partition)
             ? .outdated : .take
+    }
+}
+
+extension Group {
+    /// The topics that members may read; `nil` for any.
+    var topicsInUse: Set<String>? {
+        guard membership.emptySince == nil else { return [] }
+        guard !isShare else { return subscribedTopics }
+        let isKnown =
+            membership.protocolType == ConsumerGroup.protocolType
+            && membership.subscribedTopics != nil
+            && membership.consumer?.members.all.contains { $0.stored.subscription.pattern != nil }
+                != true
+        return isKnown ? subscribedTopics : nil
+    }
+
+    func markTopicsInUse(_ answer: inout OffsetFetch.Answer) {
+        let inUse = topicsInUse
+        for (index, topic) in answer.topics.enumerated() {
+            answer.topics[index].isInUse = inUse?.contains(topic.name) != false
+        }
     }
 }
 

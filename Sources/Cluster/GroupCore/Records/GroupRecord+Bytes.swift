@@ -39,6 +39,7 @@ internal import Records
 ///
 /// imported offset: version 2, the fields of an offset, u64 round
 /// imported share state: version 2, the state, u64 round
+/// either with an origin: version 3, the fields, u64 round or 0, i64 origin, u8 1 if confirmed
 /// pending offset: the fields of an offset, the transaction as in a begin entry, u64 order
 /// ```
 ///
@@ -50,6 +51,7 @@ extension GroupRecord {
     private static let consumerGroupVersion: UInt8 = 2
     private static let shareGroupVersion: UInt8 = 3
     private static let importedVersion: UInt8 = 2
+    private static let originVersion: UInt8 = 3
 
     /// The version, with room for most keys and offsets behind it.
     private static func begin() -> [UInt8] {
@@ -115,10 +117,13 @@ extension GroupRecord {
         if key.starts(with: [Self.version, 6]) {
             let key = try Self.decode(key, "the key", Self.shareKey)
             let state = try value.map { bytes throws(GroupRecordError) in
-                bytes.first == Self.importedVersion
-                    ? try Self.decode(
-                        bytes, "the share state", version: Self.importedVersion, Self.importedState)
-                    : try Self.decode(bytes, "the share state", ShareState.init(_:))
+                let version = Self.positionVersion(of: bytes)
+                return try Self.decode(bytes, "the share state", version: version) {
+                    reader throws(ByteReader.Malformed) in
+                    var state = try ShareState(&reader)
+                    (state.importRound, state.origin) = try Self.mirrorFields(&reader, version)
+                    return state
+                }
             }
             self = .shareState(group: key.group, key.partition, state)
             return
@@ -152,9 +157,13 @@ extension GroupRecord {
             return
         }
         let committed = try value.map { bytes throws(GroupRecordError) in
-            bytes.first == Self.importedVersion
-                ? try Self.decode(bytes, "the offset", version: Self.importedVersion, Self.imported)
-                : try Self.decode(bytes, "the offset", Self.committed)
+            let version = Self.positionVersion(of: bytes)
+            return try Self.decode(bytes, "the offset", version: version) {
+                reader throws(ByteReader.Malformed) in
+                var committed = try Self.committed(&reader)
+                (committed.importRound, committed.origin) = try Self.mirrorFields(&reader, version)
+                return committed
+            }
         }
         self = .offset(group: group, partition, committed)
     }
@@ -194,20 +203,8 @@ extension GroupRecord {
     private static func encode(_ state: ShareState) -> [UInt8] {
         var bytes = begin()
         state.append(to: &bytes)
-        guard let importRound = state.importRound else { return bytes }
-        bytes[0] = importedVersion
-        bytes.appendBigEndian(importRound)
+        appendMirrorFields(state.importRound, state.origin, to: &bytes)
         return bytes
-    }
-
-    private static func importedState(_ reader: inout ByteReader) throws(ByteReader.Malformed)
-        -> ShareState
-    {
-        var state = try ShareState(&reader)
-        let importRound = try reader.integer(UInt64.self)
-        guard importRound > 0 else { throw ByteReader.Malformed() }
-        state.importRound = importRound
-        return state
     }
 
     /// Reads a key: the group, the partition of an offset, and the producer id of a pending one.
@@ -309,20 +306,33 @@ extension GroupRecord {
         bytes.appendBigEndian(committed.commitTime.rawValue)
         bytes.appendBigEndian(committed.expireTime?.rawValue ?? -1)
         bytes.appendText(committed.metadata)
-        guard let importRound = committed.importRound else { return bytes }
-        bytes[0] = importedVersion
-        bytes.appendBigEndian(importRound)
+        appendMirrorFields(committed.importRound, committed.origin, to: &bytes)
         return bytes
     }
 
-    private static func imported(_ reader: inout ByteReader) throws(ByteReader.Malformed)
-        -> CommittedOffset
+    /// Appends what a mirror has stored with an offset or a share state, and sets the version.
+    private static func appendMirrorFields(
+        _ importRound: UInt64?, _ origin: MirrorOrigin?, to bytes: inout [UInt8]
+    ) {
+        guard importRound != nil || origin != nil else { return }
+        bytes[0] = origin == nil ? importedVersion : originVersion
+        bytes.appendBigEndian(importRound ?? 0)
+        origin?.append(to: &bytes)
+    }
+
+    /// The version in which to decode an offset or a share state; an unknown version fails as 1.
+    private static func positionVersion(of bytes: [UInt8]) -> UInt8 {
+        [importedVersion, originVersion].first { $0 == bytes.first } ?? version
+    }
+
+    private static func mirrorFields(_ reader: inout ByteReader, _ version: UInt8)
+        throws(ByteReader.Malformed) -> (importRound: UInt64?, origin: MirrorOrigin?)
     {
-        var committed = try committed(&reader)
-        let importRound = try reader.integer(UInt64.self)
-        guard importRound > 0 else { throw ByteReader.Malformed() }
-        committed.importRound = importRound
-        return committed
+        guard version != Self.version else { return (nil, nil) }
+        let round = try reader.integer(UInt64.self)
+        if version == originVersion { return (round == 0 ? nil : round, try MirrorOrigin(&reader)) }
+        guard round > 0 else { throw ByteReader.Malformed() }
+        return (round, nil)
     }
 
     private static func committed(

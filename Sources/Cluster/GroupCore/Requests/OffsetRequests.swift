@@ -20,6 +20,8 @@ public struct CommittedOffset: Sendable, Hashable {
     public var expireTime: Timestamp?
     /// The round in which a mirror has imported the offset, from 1; `nil` for a local commit.
     package var importRound: UInt64?
+    /// The source's offset from which this offset descends; `nil` if no mirror has recorded one.
+    package var origin: MirrorOrigin?
 
     public init(
         topicID: UInt128, offset: Offset, leaderEpoch: Int32 = -1, metadata: String = "",
@@ -85,6 +87,10 @@ public struct OffsetCommit: Sendable, Equatable {
     package var isShare = false
     /// Whether an import also replaces positions that were stored here, if no member reads the topic.
     package var overwrites = false
+    /// Whether an import records each offset as an origin, which needs feature level 15.
+    package var recordsOrigins = false
+    /// The change that a mirror makes instead of storing the offsets; it needs feature level 15.
+    package var amendment: MirrorAmendment?
 
     public init(
         groupID: String, generation: Int32 = -1, memberID: String = "", instanceID: String? = nil,
@@ -100,6 +106,11 @@ public struct OffsetCommit: Sendable, Equatable {
 
     /// Whether the sender names a generation or member epoch, as the members of a group do.
     var hasGeneration: Bool { generation >= 0 }
+
+    /// The origin that an import stores with an entry.
+    func origin(of entry: Entry) -> MirrorOrigin? {
+        recordsOrigins ? MirrorOrigin(entry.offset) : nil
+    }
 
     /// The error of each entry, in the request's order; `nil` for one that is durable.
     public struct Answer: Sendable, Equatable {
@@ -132,6 +143,8 @@ public struct OffsetFetch: Sendable, Equatable {
     public var memberEpoch: Int32 = -1
     /// Whether to mark the offsets that an open transaction has written too.
     package var requiresStable = false
+    /// Whether to mark the topics that members may read.
+    package var marksTopicsInUse = false
     /// Whether to return the start offsets of a share group instead.
     package var isShare = false
 
@@ -157,6 +170,8 @@ public struct OffsetFetch: Sendable, Equatable {
     public struct TopicRows: Sendable, Equatable {
         public var name: String
         public var rows: [Row]
+        /// Whether members may read the topic; only if the request asks for that.
+        package var isInUse = false
 
         public init(name: String, rows: [Row]) {
             self.name = name

@@ -17,7 +17,8 @@ extension Group {
                 throw .groupIDNotFound
             }
             let (starts, errors) = selectStarts(of: request, round: round, turn)
-            var records = try shares.resets(to: starts, importRound: round, &turn)
+            var records = try shares.resets(
+                to: starts, importRound: round, recordsOrigins: request.recordsOrigins, &turn)
             guard !records.isEmpty else {
                 return turn.answer(id, .offsetCommit(OffsetCommit.Answer(errors: errors)))
             }

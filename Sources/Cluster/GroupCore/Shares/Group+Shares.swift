@@ -99,6 +99,7 @@ extension Group {
             var committed = CommittedOffset(
                 topicID: key.topicID, offset: Offset(state.start), commitTime: .none)
             committed.importRound = state.importRound
+            committed.origin = state.origin
             return GroupOverview.Commit(
                 partition: TopicPartition(topic: topic.name, partition: key.partition),
                 committed: committed, share: state)

@@ -69,6 +69,8 @@ public struct ShareState: Sendable, Equatable {
     ///
     /// Only the coordinator knows it: it is part of the ``GroupRecord``, not of the bytes above.
     package var importRound: UInt64?
+    /// The source's start offset from which this state descends; only the coordinator knows it too.
+    package var origin: MirrorOrigin?
 
     package init(start: Int64) { end = start }
 

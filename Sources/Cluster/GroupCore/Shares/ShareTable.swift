@@ -76,6 +76,7 @@ struct ShareTable: Sendable {
             guard let former, written.epoch == former.epoch, written.sequence > former.sequence
             else { throw .fencedState }
             state = written
+            state.origin = former.origin
         }
         let growth = footprint(of: state) - footprint(of: former)
         guard turn.hasRoom(for: growth, isMember: former != nil) else { throw .groupMaxSizeReached }
@@ -84,7 +85,8 @@ struct ShareTable: Sendable {
 
     /// The records of a reset or an import, which forgets the records in flight and keeps the counts.
     func resets(
-        to starts: [GroupPartition: Int64], importRound: UInt64? = nil, _ turn: inout Turn
+        to starts: [GroupPartition: Int64], importRound: UInt64? = nil,
+        recordsOrigins: Bool = false, _ turn: inout Turn
     ) throws(GroupError) -> [GroupRecord] {
         let size = footprint(of: ShareState(start: 0))
         let newCount = starts.keys.count { !states.contains($0) }
@@ -98,6 +100,7 @@ struct ShareTable: Sendable {
             state.end = start
             state.spans = []
             state.importRound = importRound
+            if recordsOrigins { state.origin = MirrorOrigin(Offset(start)) }
             // The terms of a partition that has lost all its replicas may have begun again.
             state.leaderTerm = .zero
             return .shareState(group: group, partition, state)

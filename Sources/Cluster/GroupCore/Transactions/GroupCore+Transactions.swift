@@ -111,7 +111,9 @@ extension GroupCore {
                 continue
             }
             records += pending.deletions(in: key.partition, of: group, through: offset.order)
-            records.append(.offset(group: group, key.partition, offset.committed))
+            var committed = offset.committed
+            committed.origin = groups[group]?.origin(in: key.partition, of: committed.topicID, turn)
+            records.append(.offset(group: group, key.partition, committed))
         }
         let end = PendingAppend.TransactionEnd(
             request: id, group: group, transaction: transaction, closes: !records.isEmpty)

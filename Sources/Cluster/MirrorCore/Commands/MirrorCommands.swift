@@ -31,6 +31,14 @@ package final class MirrorCommands {
         package var activeGroups: [String]
     }
 
+    /// The result of `mirror promote`.
+    package struct PromotionResult: Sendable {
+        /// The status that the topics had before the promotion.
+        package var topics: [MirrorStatus.Topic]
+        /// The consequences that the inventory has named; empty for a forced promotion.
+        package var warnings: [String]
+    }
+
     /// The ACLs of a source cluster, converted to this cluster's access rules.
     package struct SourceAccessRules: Sendable {
         package var rules: [AccessRule] = []
@@ -175,6 +183,41 @@ package final class MirrorCommands {
             .run(then: completion)
     }
 
+    /// Reports like ``status(of:then:)``, and adds the inventories, for which it asks the sources.
+    package func statusWithInventory(
+        of name: String?, then completion: @escaping Completion<[MirrorStatus]>
+    ) {
+        metadataCatchUp
+            .then { [self] _, next in status(of: name, then: next) }
+            .then { [self] (statuses, next: @escaping Completion<[MirrorStatus]>) in
+                gather(statuses, run: addInventory) { next(values(of: $0)) }
+            }
+            .run(then: completion)
+    }
+
+    private func addInventory(
+        to status: MirrorStatus, then completion: @escaping Completion<MirrorStatus>
+    ) {
+        let mirror = status.mirror
+        let source = context.sourceClient(mirror.name)
+        Steps { next in source.readMetadata(of: nil, clusterID: mirror.clusterID, then: next) }
+            .then { [context] (metadata, next: @escaping Completion<MirrorInventory>) in
+                // The groups of a recreated topic have nothing to do with its copy.
+                let names = context.topics(of: mirror.name).filter { !metadata.wasRecreated($0) }
+                    .map(\.name)
+                InventoryReader(of: mirror, topics: names, metadata, context).read(then: next)
+            }
+            .run { result in
+                var status = status
+                var inventory = result.value ?? MirrorInventory()
+                if let fault = result.failure {
+                    inventory.items = [.unknown(.group, because: fault)]
+                }
+                status.inventory = inventory
+                completion(.success(status))
+            }
+    }
+
     private func status(of name: String?, in report: CombinedMirrorReport) throws(Fault)
         -> [MirrorStatus]
     {
@@ -287,25 +330,42 @@ package final class MirrorCommands {
     ///
     /// - Parameter groups: Patterns of group ids; if empty, the mirror's own patterns apply.
     package func importOffsets(
-        _ name: String, groups: [String], then completion: @escaping Completion<OffsetImportResult>
+        _ name: String, groups: [String], policy: ConflictPolicy = .report,
+        then completion: @escaping Completion<OffsetImportResult>
     ) {
         metadataCatchUp
+            .then { [self] _, next throws(Fault) in try check(policy, for: groups, then: next) }
             .map { _ throws(Fault) in try Mirror.check(patterns: groups) }
             .map { [context] _ throws(Fault) in try context.state.mirror(name) }
             .then { [self] mirror, next in
-                importOffsets(mirror, patterns: groups.isEmpty ? mirror.groups : groups, then: next)
+                importOffsets(
+                    mirror, patterns: groups.isEmpty ? mirror.groups : groups, policy, then: next)
             }
             .run(then: completion)
     }
 
+    /// Fails unless a decision about conflicts names its groups, and all servers know it.
+    private func check(
+        _ policy: ConflictPolicy, for groups: [String], then completion: @escaping Completion<Void>
+    ) throws(Fault) {
+        guard policy != .report else { return completion(.success(())) }
+        guard !groups.isEmpty else {
+            throw Fault(.invalidArgument, "to overwrite or keep positions, name the groups")
+        }
+        context.checkPositionsLevel(willStore: false) { result in
+            completion(result.flatMap { refusal in refusal.map { .failure($0) } ?? .success(()) })
+        }
+    }
+
     private func importOffsets(
-        _ mirror: Mirror, patterns: [String],
+        _ mirror: Mirror, patterns: [String], _ policy: ConflictPolicy,
         then completion: @escaping Completion<OffsetImportResult>
     ) {
         let source = context.sourceClient(mirror.name)
         let topics = context.topics(of: mirror.name).filter(\.isMirror)
         let names = topics.map(\.name)
-        let refresh = RefreshMirrorCall(mirror: mirror.name, readsTopics: false, groups: patterns)
+        let refresh = RefreshMirrorCall(
+            mirror: mirror.name, readsTopics: false, groups: patterns, policy: policy)
         Steps { next in source.readMetadata(of: names, clusterID: mirror.clusterID, then: next) }
             .map { metadata in SourceGroupReader(source: source, metadata: metadata) }
             .then { groups, next in
@@ -338,8 +398,6 @@ package final class MirrorCommands {
 
     /// Promotes the mirrored topics that match the patterns, which opens them to producers.
     ///
-    /// `completion` gets the status that the topics had before the promotion.
-    ///
     /// - Parameters:
     ///   - isForced: Whether to promote without comparing the topics with the source.
     ///   - gap: The number of offsets that each partition skips before the first record from a
@@ -347,7 +405,7 @@ package final class MirrorCommands {
     ///   - isDryRun: Whether to read the status and change nothing.
     package func promote(
         _ patterns: [String], isForced: Bool, gap: Int64, isDryRun: Bool,
-        then completion: @escaping Completion<[MirrorStatus.Topic]>
+        then completion: @escaping Completion<PromotionResult>
     ) {
         metadataCatchUp
             .map { [context] _ throws(Fault) -> PromotionRequest in

@@ -22,20 +22,13 @@ package struct MirrorPlan: Sendable {
         package var refusedSettings: [String]
     }
 
-    /// A consumer group whose committed offsets the mirror would import.
-    package struct Group: Sendable {
-        package var id: String
-        /// The number of copied partitions in which the group has committed an offset.
-        package var partitionCount: Int
-    }
-
     /// The limit on the combined number of messages in `missingRights` and `warnings`.
     private static let messagesMax = 200
 
     /// The id of the source cluster.
     package var clusterID: String
     package var topics: [Topic]
-    package var groups: [Group] = []
+    package var inventory = MirrorInventory()
     /// One message for each permission that the source denies.
     package var missingRights: [String] = []
     package var warnings: [String] = []

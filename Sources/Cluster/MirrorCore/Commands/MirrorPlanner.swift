@@ -12,6 +12,7 @@ internal import Records
 /// Once the source's topics are known, a failure only adds a message to the plan.
 final class MirrorPlanner {
     private let mirror: Mirror
+    private let context: MirrorContext
     private let source: SourceClient
     private let metadata: SourceMetadata
     private var plan: MirrorPlan
@@ -30,6 +31,7 @@ final class MirrorPlanner {
 
     private init(_ mirror: Mirror, _ listing: SourceTopicListing, _ context: MirrorContext) {
         self.mirror = mirror
+        self.context = context
         source = context.sourceClient(mirror.name)
         metadata = listing.metadata
         let topics = listing.entries.map { entry in
@@ -63,7 +65,7 @@ final class MirrorPlanner {
     private func run(then completion: @escaping Completion<MirrorPlan>) {
         Steps(countOffsets)
             .then { [self] _, next in readSizes(then: next) }
-            .then { [self] _, next in findGroups(then: next) }
+            .then { [self] _, next in takeInventory(then: next) }
             .map { [self] _ in plan }
             .run(then: completion)
     }
@@ -179,23 +181,16 @@ final class MirrorPlanner {
         }
     }
 
-    /// Adds to the plan the matching consumer groups that have committed offsets in its topics.
-    private func findGroups(then completion: @escaping Completion<Void>) {
-        let reader = SourceGroupReader(source: source, metadata: metadata)
-        let names = Set(copiedNames)
-        reader.listGroups(matching: mirror.groups) { [self] groups, fault in
-            plan.addProblem(fault)
-            warnOfUnmatched(mirror.groups, among: groups.map(\.id), kind: "group")
-            gather(groups) { group, done in
-                reader.fetchOffsets(of: group, in: names, then: done)
-            } then: { [self] results in
-                for (group, result) in zip(groups, results) {
-                    plan.addProblem(result.failure)
-                    guard let count = result.value?.count, count > 0 else { continue }
-                    plan.groups.append(MirrorPlan.Group(id: group.id, partitionCount: count))
+    private func takeInventory(then completion: @escaping Completion<Void>) {
+        Steps(InventoryReader(of: mirror, topics: copiedNames, metadata, context).read)
+            .map { [self] inventory in
+                plan.inventory = inventory
+                plan.addProblem(inventory.failure)
+                for group in inventory.groups where group.isSelected {
+                    plan.addProblem(group.failure)
                 }
-                completion(.success(()))
+                warnOfUnmatched(mirror.groups, among: inventory.listedIDs, kind: "group")
             }
-        }
+            .run(then: completion)
     }
 }

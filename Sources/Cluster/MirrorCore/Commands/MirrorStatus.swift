@@ -62,6 +62,8 @@ package struct MirrorStatus: Sendable {
     package var importAge: Int64?
     /// The number of consumer groups in the last successful import of committed offsets.
     package var groupCount: Int
+    /// The inventory of the source; `nil` unless it was requested.
+    package var inventory: MirrorInventory?
 
     init(of mirror: Mirror, topics: [ClusterState.Topic], _ report: CombinedMirrorReport) {
         self.mirror = mirror

@@ -3,7 +3,6 @@
 internal import ClusterCore
 internal import Completions
 internal import Faults
-internal import GroupCore
 internal import Records
 
 /// Checks that topics of one mirror can be promoted without losing records or committed offsets.
@@ -11,10 +10,17 @@ internal import Records
 /// The check has three conditions:
 /// - the source's end offsets do not change during the check;
 /// - the local logs have reached those end offsets;
-/// - no mirrored consumer group still consumes the topics at the source.
+/// - the ``MirrorInventory`` has no group that would skip or repeat records.
 struct PromotionCheck {
     /// The source's end offset of each partition, by topic.
     typealias EndOffsets = [TopicID: [Int64]]
+
+    /// The result of a check that has passed.
+    struct Outcome {
+        var ends: EndOffsets
+        /// The consequences that the inventory names.
+        var warnings: [String]
+    }
 
     /// The source's metadata and end offsets at one moment.
     private struct SourceSnapshot {
@@ -37,22 +43,25 @@ struct PromotionCheck {
         source = context.sourceClient(mirror.name)
     }
 
-    /// Runs the check, and passes the source's end offsets to `completion`.
-    ///
-    /// The check includes a final import of the committed offsets.
-    func run(then completion: @escaping Completion<EndOffsets>) {
+    /// Runs the check, which includes a final import of the groups' offsets.
+    func run(then completion: @escaping Completion<Outcome>) {
         Steps { next in readSource(expecting: [:], then: next) }
-            .then { first, next in confirmSourceIsIdle(first, then: next) }
+            .then { (first, next: @escaping Completion<Outcome>) in
+                Steps(inventoryReader(first.metadata).readGroups)
+                    .then { groups, next in confirmSourceIsIdle(first, groups, then: next) }
+                    .run(then: next)
+            }
             .run(then: completion)
     }
 
     /// Confirms that the topics have been idle at the source since the snapshot `first`.
     ///
-    /// After waiting for ``MirrorSettings/promotionQuietTime``, it checks the local logs and the
-    /// source's consumers. It then imports the committed offsets, and checks that the source's end
-    /// offsets have not changed.
+    /// After waiting for ``MirrorSettings/promotionQuietTime``, it checks the local logs, and imports
+    /// the groups' offsets. It then takes the inventory again, and checks that neither the groups'
+    /// offsets nor the source's end offsets have changed.
     private func confirmSourceIsIdle(
-        _ first: SourceSnapshot, then completion: @escaping Completion<EndOffsets>
+        _ first: SourceSnapshot, _ earlier: MirrorInventory,
+        then completion: @escaping Completion<Outcome>
     ) {
         let lastImport = RefreshMirrorCall(
             mirror: mirror.name, readsTopics: true, groups: mirror.groups, topics: topics.map(\.id))
@@ -60,11 +69,37 @@ struct PromotionCheck {
             context.schedule(after: context.settings.promotionQuietTime) { next(.success(())) }
         }
         .then { _, next in checkLogs(reach: first.ends, then: next) }
-        .then { _, next in checkNoConsumers(in: first.metadata, then: next) }
         .then { _, next in context.callController(lastImport, then: next) }
-        .then { _, next in readSource(expecting: first.ends, then: next) }
-        .map { last in last.ends }
+        // The import may have changed the settings of share groups.
+        .then { _, next in context.catchUpWithMetadata(then: next) }
+        .then { _, next in checkInventory(since: earlier, then: next) }
+        .then { (inventory, next: @escaping Completion<Outcome>) in
+            readSource(expecting: first.ends) { result in
+                next(result.map { Outcome(ends: $0.ends, warnings: inventory.warnings) })
+            }
+        }
         .run(then: completion)
+    }
+
+    // MARK: The inventory
+
+    private func inventoryReader(_ metadata: SourceMetadata) -> InventoryReader {
+        InventoryReader(of: mirror, topics: topics.map(\.name), metadata, context)
+    }
+
+    /// Takes the inventory, and fails if a group would skip or repeat records.
+    private func checkInventory(
+        since earlier: MirrorInventory, then completion: @escaping Completion<MirrorInventory>
+    ) {
+        Steps { next in source.readMetadata(of: nil, clusterID: mirror.clusterID, then: next) }
+            .then { metadata, next in inventoryReader(metadata).read(then: next) }
+            .map { found throws(Fault) -> MirrorInventory in
+                var inventory = found
+                inventory.noteCommits(since: earlier)
+                if let refusal = inventory.refusal { throw refusal }
+                return inventory
+            }
+            .run(then: completion)
     }
 
     // MARK: The source
@@ -122,24 +157,6 @@ struct PromotionCheck {
             .invalidArgument,
             "\(topic.name)-\(partition) still grows at the source, from offset \(expected[partition]) to \(found[partition])",
             hint: hint)
-    }
-
-    /// Fails if a mirrored consumer group still consumes one of the topics at the source.
-    private func checkNoConsumers(
-        in metadata: SourceMetadata, then completion: @escaping Completion<Void>
-    ) {
-        let groups = SourceGroupReader(source: source, metadata: metadata)
-        let names = Set(topics.map(\.name))
-        Steps { next in
-            groups.findActiveGroups(consuming: names, matching: mirror.groups, then: next)
-        }
-        .map { consumers throws(Fault) -> Void in
-            guard let (group, topic) = consumers.first else { return }
-            throw Fault(
-                .invalidArgument, "\(group.displayName) still consumes \(topic) at the source",
-                hint: Self.hint)
-        }
-        .run(then: completion)
     }
 
     // MARK: The local logs

@@ -27,6 +27,8 @@ final class PromotionRequest {
     private let gap: Int64
     /// The source's end offsets for the topics that have passed the ``PromotionCheck``.
     private var checkedEnds: PromotionCheck.EndOffsets = [:]
+    /// The consequences that the checks have named.
+    private var warnings: [String] = []
 
     init(of topics: [ClusterState.Topic], isForced: Bool, gap: Int64, _ context: MirrorContext)
         throws(Fault)
@@ -49,8 +51,8 @@ final class PromotionRequest {
         topics.filter { $0.mirror?.phase == .copying }
     }
 
-    /// Promotes the topics, and passes the status that they had beforehand to `completion`.
-    func run(isDryRun: Bool, then completion: @escaping Completion<[MirrorStatus.Topic]>) {
+    func run(isDryRun: Bool, then completion: @escaping Completion<MirrorCommands.PromotionResult>)
+    {
         Steps(readReport)
             .map { [requested] report in
                 requested.map { MirrorStatus.Topic($0, isPaused: false, report) }
@@ -58,6 +60,9 @@ final class PromotionRequest {
             .then { [self] (status, next: @escaping Completion<[MirrorStatus.Topic]>) in
                 guard !isDryRun else { return next(.success(status)) }
                 promote { result in next(result.map { status }) }
+            }
+            .map { [self] status in
+                MirrorCommands.PromotionResult(topics: status, warnings: warnings)
             }
             .run(then: completion)
     }
@@ -90,7 +95,10 @@ final class PromotionRequest {
     private func check(_ mirror: Mirror, then completion: @escaping Completion<Void>) {
         let topics = copyingTopics.filter { $0.mirror?.source == mirror.name }
         Steps(PromotionCheck(of: topics, in: mirror, context).run)
-            .map { [self] ends in checkedEnds.merge(ends) { _, new in new } }
+            .map { [self] outcome in
+                checkedEnds.merge(outcome.ends) { _, new in new }
+                warnings += outcome.warnings
+            }
             .run(then: completion)
     }
 

@@ -22,6 +22,7 @@ final class MirrorController {
     let term: Term
     private let context: MirrorContext
     private let promotions: PromotionDriver
+    private let inheritances: InheritanceDriver
     /// The time at which this server began to work as the controller of mirrors.
     private let startTime: Int64
     /// The topic watcher and the offset importer of each mirror, by the mirror's name.
@@ -31,6 +32,7 @@ final class MirrorController {
         self.term = term
         self.context = context
         promotions = PromotionDriver(context)
+        inheritances = InheritanceDriver(context)
         startTime = context.now
     }
 
@@ -52,6 +54,7 @@ final class MirrorController {
     /// offsets.
     func tick(_ mirrors: [(mirror: Mirror, topics: [ClusterState.Topic])]) {
         tasks = tasks.filter { name, _ in mirrors.contains { $0.mirror.name == name } }
+        inheritances.tick()
         promotions.tick(mirrors.flatMap(\.topics))
         for (mirror, topics) in mirrors where !mirror.isPaused {
             let known = tasks(of: mirror)
@@ -103,7 +106,7 @@ final class MirrorController {
         then completion: @escaping Completion<[GroupOffsets]>
     ) {
         importer.task.enqueue(
-            { importer.importAll(groups: call.groups, topics: call.topics, then: $0) },
+            { importer.importAll(for: call, then: $0) },
             then: completion)
     }
 

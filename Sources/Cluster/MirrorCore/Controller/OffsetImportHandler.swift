@@ -4,9 +4,7 @@ internal import ClusterCore
 internal import Completions
 internal import Faults
 internal import GroupCore
-internal import HostCore
 internal import Records
-internal import Replication
 
 /// Passes a source's committed offsets to this server's group coordinators.
 ///
@@ -20,8 +18,6 @@ internal import Replication
 /// - The import chose an earlier coordinator. That coordinator can no longer commit.
 /// - The import chose the same coordinator. The ``EndImportsCall`` waits for the import.
 final class OffsetImportHandler {
-    private static let noCoordinator = Fault(
-        .notLeader, "some groups currently have no coordinator")
     /// The milliseconds between two checks of whether a topic's offset imports have completed.
     private static let pollInterval: Int64 = 10
 
@@ -42,16 +38,6 @@ final class OffsetImportHandler {
         }
     }
 
-    /// Returns this server's coordinator for a partition of the internal topic for consumer groups.
-    private func coordinator(ofGroupsPartition groupsPartition: Int) throws(Fault)
-        -> MirrorHost.Coordinator
-    {
-        guard let coordinator = context.host.coordinator(ofGroupsPartition: groupsPartition) else {
-            throw Self.noCoordinator
-        }
-        return coordinator
-    }
-
     func checkInvariants() {
         for (topic, count) in inFlightCounts {
             precondition(count > 0, "\(count) imports of topic \(topic) are in flight")
@@ -63,9 +49,11 @@ final class OffsetImportHandler {
     private func handle(
         _ call: ImportOffsetsCall, then completion: @escaping Completion<ImportOffsetsCall.Response>
     ) throws(Fault) {
-        let coordinator = try coordinator(ofGroupsPartition: call.groupsPartition)
+        let coordinator = try context.localCoordinator(ofGroupsPartition: call.groupsPartition)
         Steps(context.catchUpWithMetadata)
             .then { [self] _, next in commitOffsets(of: call, at: coordinator, then: next) }
+            .then { [self] response, next in settle(response, of: call, at: coordinator, then: next)
+            }
             .run(then: completion)
     }
 
@@ -73,7 +61,7 @@ final class OffsetImportHandler {
         of call: ImportOffsetsCall, at coordinator: @escaping MirrorHost.Coordinator,
         then completion: @escaping Completion<ImportOffsetsCall.Response>
     ) {
-        let copying = context.state.topics.filter { $0.mirror?.phase == .copying }
+        let copying = context.state.topics.filter(context.state.takesImports)
         let topics = Dictionary(copying.map { ($0.id, $0) }) { first, _ in first }
         var groups = call.groups.filter {
             context.groupsPartition(of: $0.group) == call.groupsPartition
@@ -86,7 +74,11 @@ final class OffsetImportHandler {
             groups[index].entries.removeAll {
                 topics[$0.topic]?.importsOffsets(of: Int($0.partition)) != true
             }
-            let commit = Self.offsetCommit(for: groups[index], in: topics, round: call.round)
+            var commit = Self.offsetCommit(for: groups[index], in: topics)
+            commit.importRound = call.round
+            commit.recordsOrigins = call.options != nil
+            commit.isShare = call.options?.isShare == true
+            commit.overwrites = call.options?.policy == .overwrite
             updateInFlightCounts(groups[index], change: 1)
             coordinator(.offsetCommit(commit)) { [self] response in
                 updateInFlightCounts(groups[index], change: -1)
@@ -102,13 +94,13 @@ final class OffsetImportHandler {
         }
     }
 
-    /// Builds the OffsetCommit request that imports one consumer group's offsets.
+    /// Builds the OffsetCommit request with one group's offsets.
     private static func offsetCommit(
-        for group: GroupOffsets, in topics: [TopicID: ClusterState.Topic], round: UInt64
+        for group: GroupOffsets, in topics: [TopicID: ClusterState.Topic]
     ) -> OffsetCommit {
         // Drop the source's leader epochs: in this cluster they would make consumers stall or
         // rewind.
-        var commit = OffsetCommit(
+        OffsetCommit(
             groupID: group.group,
             entries: group.entries.map {
                 .init(
@@ -116,8 +108,6 @@ final class OffsetImportHandler {
                     partition: $0.partition, offset: $0.offset, leaderEpoch: -1,
                     metadata: $0.metadata)
             })
-        commit.importRound = round
-        return commit
     }
 
     /// Adds `change` to `inFlightCounts` for the topic of each of the group's offsets.
@@ -129,29 +119,94 @@ final class OffsetImportHandler {
         }
     }
 
+    // MARK: Conflicts
+
+    /// Applies the call's ``ConflictPolicy`` to the positions that the import has left alone.
+    private func settle(
+        _ response: ImportOffsetsCall.Response, of call: ImportOffsetsCall,
+        at coordinator: @escaping MirrorHost.Coordinator,
+        then completion: @escaping Completion<ImportOffsetsCall.Response>
+    ) {
+        guard let options = call.options, options.policy != .report else {
+            return completion(.success(response))
+        }
+        let copying = context.state.topics.filter(context.state.takesImports)
+        let topics = Dictionary(copying.map { ($0.id, $0) }) { first, _ in first }
+        gather(response.groups) { (group, done: @escaping Completion<Void>) in
+            if options.policy == .keep {
+                Self.confirmPositions(of: group, in: topics, at: coordinator, then: done)
+            } else {
+                let ids = Set(options.topics).intersection(topics.keys)
+                Steps { next in
+                    PositionHandler.readPositions(
+                        of: group.group, isShare: false, in: ids, at: coordinator, then: next)
+                }
+                .then { stored, next in
+                    Self.delete(stored, missingFrom: group, in: topics, at: coordinator, then: next)
+                }
+                .run(then: done)
+            }
+        } then: { results in
+            completion(values(of: results).map { _ in response })
+        }
+    }
+
+    private static func confirmPositions(
+        of group: GroupOffsets, in topics: [TopicID: ClusterState.Topic],
+        at coordinator: MirrorHost.Coordinator, then completion: @escaping Completion<Void>
+    ) {
+        var commit = offsetCommit(for: group, in: topics)
+        commit.amendment = .confirm
+        coordinator(.offsetCommit(commit)) { response in
+            guard case .offsetCommit(let answer) = response, answer.errors.allSatisfy({ $0 == nil })
+            else { return completion(.failure(MirrorContext.noCoordinator)) }
+            completion(.success(()))
+        }
+    }
+
+    /// Deletes the offsets that a trial run has committed where the source's group has none.
+    ///
+    /// The offsets of a topic that members read stay, as in the import.
+    private static func delete(
+        _ stored: [StoredPosition], missingFrom group: GroupOffsets,
+        in topics: [TopicID: ClusterState.Topic], at coordinator: MirrorHost.Coordinator,
+        then completion: @escaping Completion<Void>
+    ) {
+        let imported = Set(
+            group.entries.map { GroupPartition(topicID: $0.topic.number, partition: $0.partition) })
+        let entries = stored.compactMap { position -> OffsetDelete.Entry? in
+            let key = GroupPartition(topicID: position.topic.number, partition: position.partition)
+            guard let topic = topics[position.topic], !imported.contains(key),
+                topic.importsOffsets(of: Int(position.partition))
+            else { return nil }
+            return OffsetDelete.Entry(topic: topic.name, partition: position.partition)
+        }
+        guard !entries.isEmpty else { return completion(.success(())) }
+        coordinator(.offsetDelete(OffsetDelete(groupID: group.group, entries: entries))) {
+            response in
+            guard case .offsetDelete(let answer) = response,
+                ([answer.error] + answer.errors).allSatisfy({
+                    $0 == nil || $0 == .groupSubscribedToTopic
+                })
+            else { return completion(.failure(MirrorContext.noCoordinator)) }
+            completion(.success(()))
+        }
+    }
+
     // MARK: Ending imports
 
     private func handle(
         _ call: EndImportsCall, then completion: @escaping Completion<EndImportsCall.Response>
     ) throws(Fault) {
-        let coordinator = try coordinator(ofGroupsPartition: call.groupsPartition)
+        let coordinator = try context.localCoordinator(ofGroupsPartition: call.groupsPartition)
         Steps(context.catchUpWithMetadata)
             .then { [self] _, next in
-                confirmLeadership(ofGroupsPartition: call.groupsPartition, then: next)
+                context.confirmLeadership(ofGroupsPartition: call.groupsPartition, then: next)
             }
             .then { [self] _, next in awaitImports(of: call.topic, then: next) }
             .then { topic, next in Self.findHighestOffsets(in: topic, at: coordinator, then: next) }
             .map { offsets in EndImportsCall.Response(offsets: offsets) }
             .run(then: completion)
-    }
-
-    /// Confirms that this server still leads a partition of the internal topic for consumer groups.
-    private func confirmLeadership(
-        ofGroupsPartition groupsPartition: Int, then completion: @escaping Completion<Void>
-    ) {
-        guard context.hasPeers else { return completion(.success(())) }
-        let log = RaftGroupID(topic: GroupsTopic.id, partition: groupsPartition)
-        context.host.confirmLeadership(of: log, then: completion)
     }
 
     /// Waits until no offset import of a topic is in flight, and passes the topic to `completion`.
@@ -177,7 +232,7 @@ final class OffsetImportHandler {
     ) {
         coordinator(.listGroups(ListGroups())) { response in
             guard case .listGroups(let listed) = response, listed.error == nil else {
-                return completion(.failure(noCoordinator))
+                return completion(.failure(MirrorContext.noCoordinator))
             }
             var highest = [Int64](repeating: 0, count: topic.partitionCount)
             gather(listed.groups) { (group, done: @escaping Completion<Void>) in
@@ -204,7 +259,7 @@ final class OffsetImportHandler {
         request.isShare = group.isShare
         coordinator(.offsetFetch(request)) { response in
             guard case .offsetFetch(let answer) = response, answer.error == nil else {
-                return completion(.failure(noCoordinator))
+                return completion(.failure(MirrorContext.noCoordinator))
             }
             // In a forced promotion, include the offsets that local consumers have committed. A
             // consumer that moved here while the mirror was behind may have committed an offset
@@ -220,6 +275,13 @@ final class OffsetImportHandler {
             }
             completion(.success(offsets))
         }
+    }
+}
+
+extension ClusterState {
+    /// Whether a topic is being copied, and has inherited the positions in any deleted copy.
+    func takesImports(_ topic: Topic) -> Bool {
+        topic.mirror?.phase == .copying && predecessor(of: topic) == nil
     }
 }
 

@@ -6,7 +6,7 @@ internal import Faults
 internal import GroupCore
 internal import Records
 
-/// Imports the committed offsets of a source's consumer groups into this cluster.
+/// Imports the offsets of a source's groups into this cluster, and the settings of its share groups.
 ///
 /// It runs on the controller, and sends the offsets to this cluster's group coordinators.
 final class OffsetImporter {
@@ -23,6 +23,12 @@ final class OffsetImporter {
         }
     }
 
+    /// The properties that all groups in one ``ImportOffsetsCall`` share.
+    private struct Destination: Hashable {
+        var groupsPartition: Int
+        var isShare: Bool
+    }
+
     /// The state of one import of committed offsets.
     private final class ImportRound {
         /// The import's sequence number.
@@ -35,6 +41,9 @@ final class OffsetImporter {
         ///
         /// A full import fails if an open transaction makes an offset unreadable.
         let isFull: Bool
+        let policy: ConflictPolicy
+        /// The ids of the share groups among the imported groups.
+        var shareGroups: Set<[UInt8]> = []
         /// The topics whose offsets are imported, by name.
         var topics: [String: ClusterState.Topic] = [:]
         /// The number of consumer groups that have committed offsets in these topics.
@@ -43,10 +52,11 @@ final class OffsetImporter {
         /// partitions.
         private(set) var failure: Fault?
 
-        init(_ number: UInt64, patterns: [String], isFull: Bool) {
+        init(_ number: UInt64, patterns: [String], isFull: Bool, policy: ConflictPolicy = .report) {
             self.number = number
             self.patterns = patterns
             self.isFull = isFull
+            self.policy = policy
         }
 
         /// Remembers a fault as the import's failure, unless the import has failed already.
@@ -82,6 +92,9 @@ final class OffsetImporter {
     private var storedOffsets: [OffsetKey: GroupOffsets.Entry] = [:]
     /// The time at which the cache `storedOffsets` was last emptied.
     private var cacheResetTime: Int64
+    /// Whether the feature level is known to allow origins and share groups.
+    private var tracksPositions = false
+    private let shareSettings: ShareSettingsImporter
 
     /// Creates the offset importer of a mirror.
     ///
@@ -91,6 +104,7 @@ final class OffsetImporter {
         self.term = term
         self.context = context
         cacheResetTime = context.now
+        shareSettings = ShareSettingsImporter(context)
     }
 
     /// Imports the changed committed offsets of the mirror's consumer groups.
@@ -108,14 +122,29 @@ final class OffsetImporter {
             .run(then: completion)
     }
 
-    /// Imports all committed offsets of the consumer groups that match the patterns in `groups`.
-    ///
-    /// - Parameter topics: The topics whose offsets are imported; all copied topics if empty.
+    /// Imports all offsets of the groups and topics that a call names.
     func importAll(
-        groups: [String], topics: [TopicID], then completion: @escaping Completion<[GroupOffsets]>
+        for call: RefreshMirrorCall, then completion: @escaping Completion<[GroupOffsets]>
     ) {
-        let round = ImportRound(context.nextImportRound(in: term), patterns: groups, isFull: true)
-        runImport(round, topics: topics, then: completion)
+        let round = ImportRound(
+            context.nextImportRound(in: term), patterns: call.groups, isFull: true,
+            policy: call.policy)
+        runImport(round, topics: call.topics, then: completion)
+    }
+
+    /// Begins to record origins and to import share groups, once the feature level allows it.
+    private func enableTracking(for round: ImportRound, then completion: @escaping Completion<Void>)
+    {
+        guard !tracksPositions else { return completion(.success(())) }
+        Steps { [context] next in context.checkPositionsLevel(willStore: true, then: next) }
+            .map { [self] refusal throws(Fault) -> Void in
+                if let refusal, round.policy != .report { throw refusal }
+                guard refusal == nil else { return }
+                tracksPositions = true
+                // The stored offsets have no origins yet.
+                storedOffsets = [:]
+            }
+            .run(then: completion)
     }
 
     private func runImport(
@@ -130,7 +159,10 @@ final class OffsetImporter {
         }
         let source = context.sourceClient(name)
         let names = topics.map(\.name)
-        Steps { next in source.readMetadata(of: names, clusterID: mirror.clusterID, then: next) }
+        Steps { [self] next in enableTracking(for: round, then: next) }
+            .then { _, next in
+                source.readMetadata(of: names, clusterID: mirror.clusterID, then: next)
+            }
             .then { [self] (metadata, next: @escaping Completion<[GroupOffsets]>) in
                 selectTopics(topics, in: metadata, for: round, areRequired: !ids.isEmpty)
                 transferOffsets(
@@ -145,6 +177,14 @@ final class OffsetImporter {
         areRequired: Bool
     ) {
         for topic in topics {
+            guard context.state.takesImports(topic) else {
+                let reason =
+                    "the groups' positions in the deleted copy of \(topic.name) are being passed on"
+                if round.isFull {
+                    round.recordFailure(Fault(.unreachable, reason, hint: "Try again."))
+                }
+                continue
+            }
             do throws(Fault) {
                 _ = try metadata.sourceTopic(of: topic)
                 round.topics[topic.name] = topic
@@ -167,7 +207,11 @@ final class OffsetImporter {
             .then { [self] groups, next in
                 clampOffsets(groups, in: round, source.metadata, then: next)
             }
-            .then { [self] groups, next in sendToCoordinators(groups, in: round, then: next) }
+            .then { [self] (groups, next: @escaping Completion<[GroupOffsets]>) throws(Fault) in
+                // An overwrite would take an unreadable offset for a missing offset.
+                if round.policy == .overwrite, let fault = round.failure { throw fault }
+                sendToCoordinators(groups, in: round, then: next)
+            }
             .map { groups throws(Fault) -> [GroupOffsets] in
                 if let fault = round.failure { throw fault }
                 return groups
@@ -182,17 +226,31 @@ final class OffsetImporter {
         then completion: @escaping Completion<[GroupOffsets]>
     ) {
         let names = Set(round.topics.keys)
-        source.listGroups(matching: round.patterns) { [self] groups, fault in
+        source.listGroups(matching: round.patterns) { [self] listed, fault in
             round.recordFailure(fault)
+            let groups = listed.filter { $0.kind != .share || tracksPositions }
             gather(groups) { [self] (group, done: @escaping Completion<GroupOffsets>) in
-                source.fetchOffsets(of: group, in: names) { [self] result in
-                    done(result.map { offsetsToImport($0, of: group.id, in: round) })
+                Steps { [self] next in
+                    importSettings(of: group, for: round, from: source, then: next)
                 }
+                .then { _, next in source.fetchOffsets(of: group, in: names, then: next) }
+                .map { [self] offsets in offsetsToImport(offsets, of: group.id, in: round) }
+                .run(then: done)
             } then: { results in
                 round.recordFailure(in: results)
-                completion(.success(results.compactMap(\.value).filter { !$0.entries.isEmpty }))
+                completion(.success(results.compactMap(\.value)))
             }
         }
+    }
+
+    private func importSettings(
+        of group: SourceGroupReader.Group, for round: ImportRound, from source: SourceGroupReader,
+        then completion: @escaping Completion<Void>
+    ) {
+        guard group.kind == .share else { return completion(.success(())) }
+        round.shareGroups.insert(Array(group.id.utf8))
+        shareSettings.copy(
+            of: group, from: source, overwrites: round.policy == .overwrite, then: completion)
     }
 
     private func offsetsToImport(
@@ -282,19 +340,27 @@ final class OffsetImporter {
         -> [ImportOffsetsCall]
     {
         var calls: [ImportOffsetsCall] = []
-        var unfilled: [Int: (index: Int, size: Int)] = [:]
-        for group in groups where !group.entries.isEmpty {
-            let groupsPartition = context.groupsPartition(of: group.group)
-            var batch = unfilled[groupsPartition] ?? (index: calls.count, size: 0)
+        var unfilled: [Destination: (index: Int, size: Int)] = [:]
+        let overwrites = round.policy == .overwrite
+        let topics = overwrites ? round.topics.values.map(\.id).sorted() : []
+        for group in groups where !group.entries.isEmpty || overwrites {
+            let destination = Destination(
+                groupsPartition: context.groupsPartition(of: group.group),
+                isShare: round.shareGroups.contains(Array(group.group.utf8)))
+            var batch = unfilled[destination] ?? (index: calls.count, size: 0)
             if batch.index == calls.count {
+                let options = ImportOffsetsCall.Options(
+                    isShare: destination.isShare, policy: round.policy, topics: topics)
                 calls.append(
                     ImportOffsetsCall(
-                        groupsPartition: groupsPartition, round: round.number, groups: []))
+                        groupsPartition: destination.groupsPartition, round: round.number,
+                        groups: [],
+                        options: tracksPositions ? options : nil))
             }
             calls[batch.index].groups.append(group)
             batch.size += group.group.utf8.count
             for entry in group.entries { batch.size += Self.entrySize + entry.metadata.utf8.count }
-            unfilled[groupsPartition] = batch.size < Self.callSize ? batch : nil
+            unfilled[destination] = batch.size < Self.callSize ? batch : nil
         }
         return calls
     }
@@ -303,11 +369,9 @@ final class OffsetImporter {
         for entry in group.entries {
             switch entry.error {
             case nil: storedOffsets[OffsetKey(entry, of: group.group)] = entry
-            // Not a failure: the local consumer group keeps its own committed offset.
-            case .groupSubscribedToTopic: break
-            // Not a failure: a local share group has the same id, so there is nothing to import
-            // into.
-            case .groupIDNotFound: break
+            // The local group keeps its own position, or is of another kind. The inventory says
+            // whether that does harm.
+            case .groupSubscribedToTopic, .groupIDNotFound: break
             case let error?:
                 round.recordFailure(
                     Fault(

@@ -23,7 +23,9 @@ final class PromotionDriver {
     /// A step that has failed is repeated at the next tick.
     func tick(_ topics: [ClusterState.Topic]) {
         let idle = topics.filter { !topicsInProgress.contains($0.id) }
-        let promoting = idle.filter { $0.mirror?.phase == .promoting }
+        let promoting = idle.filter {
+            $0.mirror?.phase == .promoting && context.state.predecessor(of: $0) == nil
+        }
         for topic in promoting.prefix(max(0, Self.topicsInProgressMax - topicsInProgress.count)) {
             endImportsAndCommitBounds(topic)
         }

@@ -11,6 +11,8 @@ internal import Replication
 
 /// The host, timers and sources that all components of a ``MirrorNode`` share.
 final class MirrorContext {
+    static let noCoordinator = Fault(.notLeader, "some groups currently have no coordinator")
+
     unowned let host: any MirrorHost
     let settings: MirrorSettings
     /// This server's number in its cluster.
@@ -96,6 +98,38 @@ final class MirrorContext {
     func nextImportRound(in term: Term) -> UInt64 {
         importCount += 1
         return term.rawValue << 32 | UInt64(importCount)
+    }
+
+    /// Passes the reason why this cluster cannot track positions to `completion`; `nil` if it can.
+    ///
+    /// - Parameter willStore: Whether the caller is going to store positions with origins.
+    func checkPositionsLevel(willStore: Bool, then completion: @escaping Completion<Fault?>) {
+        let check: ControlNode.Operation = { node, done throws(Fault) in
+            done(.success(try node.mirrors.checkPositionsLevel(willStore: willStore)))
+        }
+        host.runOnControlPlane(check) { result in
+            guard let fault = result.failure else { return completion(.success(nil)) }
+            completion(fault.code == .unsupportedFormat ? .success(fault) : .failure(fault))
+        }
+    }
+
+    /// Returns this server's coordinator for a partition of the internal groups topic.
+    func localCoordinator(ofGroupsPartition groupsPartition: Int) throws(Fault)
+        -> MirrorHost.Coordinator
+    {
+        guard let coordinator = host.coordinator(ofGroupsPartition: groupsPartition) else {
+            throw Self.noCoordinator
+        }
+        return coordinator
+    }
+
+    /// Confirms that this server still leads a partition of the internal groups topic.
+    func confirmLeadership(
+        ofGroupsPartition groupsPartition: Int, then completion: @escaping Completion<Void>
+    ) {
+        guard hasPeers else { return completion(.success(())) }
+        let log = RaftGroupID(topic: GroupsTopic.id, partition: groupsPartition)
+        host.confirmLeadership(of: log, then: completion)
     }
 
     // MARK: Timers

@@ -19,6 +19,7 @@ package final class MirrorNode {
     /// The kinds of calls between servers that ``answer(kind:payload:then:)`` handles.
     package static let callKinds: [PeerCallKind] = [
         .mirrorProbe, .mirrorReport, .mirrorRefresh, .importOffsets, .endImports,
+        .mirrorPositions, .inheritPositions,
         .mirrorTransactions,
     ]
 
@@ -58,6 +59,7 @@ package final class MirrorNode {
         commands = MirrorCommands(context)
         importHandler = OffsetImportHandler(context)
         importHandler.register(in: &handlers)
+        PositionHandler(context: context).register(in: &handlers)
         handlers.add(ProbeSourceCall.self) { [context] call, _, completion in
             context.sourceClient(call.source).readMetadata(of: [], clusterID: nil) {
                 completion($0.map { .init(clusterID: $0.clusterID) })

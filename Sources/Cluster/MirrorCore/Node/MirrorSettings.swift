@@ -22,7 +22,9 @@ package struct MirrorSettings: Sendable, Equatable {
     package var ownClusterID: String?
     /// The highest `max.message.bytes` that a mirrored topic copies from the source.
     package var messageBytesLimit = 64 << 20
-    /// The milliseconds for which the source's end offsets must not change before a promotion.
+    /// The prefix that the dead-letter topic of an imported share group must have.
+    package var deadLetterPrefix = ""
+    /// The milliseconds for which the source's offsets must not change before a promotion.
     package var promotionQuietTime: Int64 = 5000
 
     package init() {}

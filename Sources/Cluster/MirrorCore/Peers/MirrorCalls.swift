@@ -41,6 +41,7 @@ extension ProbeSourceCall.Response {
 /// - whether to read the topics and their settings (u8, 1 for yes)
 /// - the patterns of the consumer groups whose offsets are imported (list of strings)
 /// - the topics whose offsets are imported (list of topic ids; empty for all topics)
+/// - the ``ConflictPolicy`` (u8), unless it is `report`
 struct RefreshMirrorCall: PeerCall {
     /// The committed offsets that were read from the source.
     ///
@@ -56,6 +57,7 @@ struct RefreshMirrorCall: PeerCall {
     var groups: [String] = []
     /// The topics whose offsets are imported; all topics if empty.
     var topics: [TopicID] = []
+    var policy = ConflictPolicy.report
 }
 
 extension RefreshMirrorCall {
@@ -64,6 +66,7 @@ extension RefreshMirrorCall {
         readsTopics = try reader.read()
         groups = try reader.read()
         topics = try reader.read()
+        if !reader.isAtEnd { policy = try reader.read() }
     }
 
     func append(to bytes: inout [UInt8]) {
@@ -71,6 +74,7 @@ extension RefreshMirrorCall {
         bytes.write(readsTopics)
         bytes.write(groups)
         bytes.write(topics)
+        if policy != .report { bytes.write(policy) }
     }
 }
 
@@ -141,10 +145,20 @@ extension GroupOffsets.Entry: ByteCodable {
 /// - the coordinator's partition of the internal topic for consumer groups (u8)
 /// - the import's sequence number (u64)
 /// - the offsets (list of ``GroupOffsets``)
+/// - from feature level 15 on: whether the groups are share groups (u8, 1 for yes), the
+///   ``ConflictPolicy`` (u8), and the topics that it applies to (list of topic ids)
 ///
 /// The response repeats the offsets, each with its error code.
 struct ImportOffsetsCall: PeerCall {
     typealias Response = RefreshMirrorCall.Response
+
+    /// The part of the request that needs feature level 15; with it, imports record origins.
+    struct Options: Sendable {
+        var isShare: Bool
+        var policy: ConflictPolicy
+        /// The topics in which an overwrite also removes the offsets that the source lacks.
+        var topics: [TopicID]
+    }
 
     static let kind = PeerCallKind.importOffsets
     static let timeout = Duration.seconds(10)
@@ -154,6 +168,7 @@ struct ImportOffsetsCall: PeerCall {
     /// The import's sequence number, by which a coordinator rejects an outdated import.
     var round: UInt64
     var groups: [GroupOffsets]
+    var options: Options?
 }
 
 extension ImportOffsetsCall {
@@ -162,12 +177,19 @@ extension ImportOffsetsCall {
         round = try reader.read()
         groups = try reader.read()
         guard round > 0 else { throw ByteReader.Malformed() }
+        guard !reader.isAtEnd else { return }
+        options = Options(
+            isShare: try reader.read(), policy: try reader.read(), topics: try reader.read())
     }
 
     func append(to bytes: inout [UInt8]) {
         bytes.write(UInt8(groupsPartition))
         bytes.write(round)
         bytes.write(groups)
+        guard let options else { return }
+        bytes.write(options.isShare)
+        bytes.write(options.policy)
+        bytes.write(options.topics)
     }
 }
 

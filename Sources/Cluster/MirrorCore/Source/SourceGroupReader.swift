@@ -7,15 +7,25 @@ internal import GroupCore
 internal import KafkaProtocol
 internal import Records
 
-/// Reads the consumer groups of a source cluster, with their committed offsets and members.
+/// Reads the groups of a source cluster, with their offsets and members.
+///
+/// The start offsets of a share group count as its committed offsets.
 struct SourceGroupReader {
-    /// A consumer group at the source, and the broker that coordinates it.
+    /// A group at the source, and the broker that coordinates it.
     struct Group {
         var id: String
+        var kind: InventoryGroup.Kind
+        /// Whether the group has members; `nil` before Kafka 2.6, which lists no states.
+        var hasMembers: Bool?
         var coordinator: SourceAddress
 
         /// The words that name the group in an error message.
         var displayName: String { "group \(TopicName.quoted(id))" }
+
+        /// Whether a mirror with these patterns imports the group's offsets.
+        func isSelected(by patterns: [String]) -> Bool {
+            id.utf8.count <= Mirror.textSizeMax && Mirror.matches(id, anyOf: patterns)
+        }
     }
 
     /// A consumer group's committed offset in one partition, or the error of reading it.
@@ -23,6 +33,8 @@ struct SourceGroupReader {
         var partition: TopicPartition
         var offset: Result<Offset, Fault>
         var metadata: String
+        /// In a share group, the number of unfinished records from the offset on, if it is known.
+        var lag: Int64?
     }
 
     /// The longest metadata string of a committed offset that a coordinator may store, in bytes.
@@ -31,14 +43,20 @@ struct SourceGroupReader {
     let source: SourceClient
     let metadata: SourceMetadata
 
-    /// Lists the consumer groups that match patterns, sorted by id.
+    /// Lists the groups of all kinds that a mirror with these patterns imports, sorted by id.
     ///
     /// - Parameter resume: Gets the groups, and the fault of the first broker that could not list
     ///   its groups.
     func listGroups(matching patterns: [String], then resume: @escaping ([Group], Fault?) -> Void) {
         guard !patterns.isEmpty else { return resume([], nil) }
+        listAllGroups { groups, fault in
+            resume(groups.filter { $0.isSelected(by: patterns) }, fault)
+        }
+    }
+
+    func listAllGroups(then resume: @escaping ([Group], Fault?) -> Void) {
         gather(metadata.brokers) { address, done in
-            listGroups(at: address, matching: patterns, then: done)
+            listGroups(at: address, then: done)
         } then: { results in
             // Compare ids by their bytes: `String` treats canonically equivalent Unicode as equal,
             // but Kafka does not.
@@ -51,24 +69,34 @@ struct SourceGroupReader {
     }
 
     private func listGroups(
-        at address: SourceAddress, matching patterns: [String],
+        at address: SourceAddress,
         then completion: @escaping Completion<[Group]>
     ) {
         let request = SourceRequest(ListGroupsRequest(), .listGroups, 0...5, to: address)
         Steps<ListGroupsResponse> { next in source.send(request, then: next) }
             .map { response throws(Fault) -> [Group] in
                 try Self.check(response.errorCode, about: "the groups of \(address)")
-                let rows = response.groups.filter {
-                    ["", "consumer"].contains($0.protocolType)
-                        && $0.groupId.utf8.count <= Mirror.textSizeMax
-                        && Mirror.matches($0.groupId, anyOf: patterns)
+                return response.groups.map { row in
+                    let state = row.groupState.lowercased()
+                    return Group(
+                        id: row.groupId, kind: Self.kind(of: row),
+                        hasMembers: state.isEmpty ? nil : !["empty", "dead"].contains(state),
+                        coordinator: address)
                 }
-                return rows.map { Group(id: $0.groupId, coordinator: address) }
             }
             .run(then: completion)
     }
 
-    private static func check(_ code: KafkaErrorCode, about subject: String) throws(Fault) {
+    private static func kind(of row: ListGroupsResponse.ListedGroup) -> InventoryGroup.Kind {
+        switch (row.groupType.lowercased(), row.protocolType) {
+        case ("share", _), ("", "share"): .share
+        case ("streams", _), ("", "streams"): .streams
+        case (_, ""), (_, "consumer"): .consumer
+        default: .other
+        }
+    }
+
+    static func check(_ code: KafkaErrorCode, about subject: String) throws(Fault) {
         guard code == .none else { throw Fault(source: code, about: subject, needing: "Describe") }
     }
 
@@ -81,6 +109,9 @@ struct SourceGroupReader {
         of group: Group, in topics: Set<String>,
         then completion: @escaping Completion<[FetchedOffset]>
     ) {
+        guard group.kind != .share else {
+            return fetchStartOffsets(of: group, in: topics, then: completion)
+        }
         var fetch = OffsetFetchRequest()
         fetch.groupId = group.id
         fetch.topics = nil
@@ -141,8 +172,29 @@ struct SourceGroupReader {
     }
 
     /// Finds the topics that the members of a consumer group are subscribed or assigned to.
-    private func topics(consumedBy group: Group, then completion: @escaping Completion<Set<String>>)
-    {
+    func topics(consumedBy group: Group, then completion: @escaping Completion<Set<String>>) {
+        // A group with an empty id can commit offsets, but nobody can join or describe it.
+        guard group.hasMembers != false, !group.id.isEmpty else { return completion(.success([])) }
+        switch group.kind {
+        case .consumer: topics(consumedByConsumers: group, then: completion)
+        case .share: topics(consumedByShareGroup: group, then: completion)
+        case .other: topics(consumedByClassic: group, then: completion)
+        case .streams: topics(withOffsetsOf: group, then: completion)
+        }
+    }
+
+    /// Finds the topics in which a group has committed, for members whose topics are not known.
+    private func topics(
+        withOffsetsOf group: Group, then completion: @escaping Completion<Set<String>>
+    ) {
+        fetchOffsets(of: group, in: Set(metadata.topics.map(\.name))) { result in
+            completion(result.map { Set($0.map(\.partition.topic)) })
+        }
+    }
+
+    private func topics(
+        consumedByConsumers group: Group, then completion: @escaping Completion<Set<String>>
+    ) {
         var request = ConsumerGroupDescribeRequest()
         request.groupIds = [group.id]
         source.send(SourceRequest(request, .consumerGroupDescribe, 0...1, to: group.coordinator)) {
@@ -191,11 +243,9 @@ struct SourceGroupReader {
         for member in response.groups[0].members {
             // During a rebalance Kafka shows no subscriptions, so use the topics with committed
             // offsets.
-            guard let subscription = ConsumerSubscription(member.memberMetadata) else {
-                return fetchOffsets(of: group, in: Set(metadata.topics.map(\.name))) { result in
-                    completion(result.map { Set($0.map(\.partition.topic)) })
-                }
-            }
+            guard group.kind == .consumer,
+                let subscription = ConsumerSubscription(member.memberMetadata)
+            else { return topics(withOffsetsOf: group, then: completion) }
             names.formUnion(subscription.topics)
         }
         completion(.success(names))

@@ -93,11 +93,22 @@ public nonisolated struct Cordwood_V1_AddMirrorResponse: Sendable {
   /// Clears the value of `seconds`. Subsequent reads from it will return its default value.
   public mutating func clearSeconds() {self._seconds = nil}
 
+  /// The source's groups, schemas, rules, users and quotas.
+  public var inventory: Cordwood_V1_MirrorInventory {
+    get {_inventory ?? Cordwood_V1_MirrorInventory()}
+    set {_inventory = newValue}
+  }
+  /// Returns true if `inventory` has been explicitly set.
+  public var hasInventory: Bool {self._inventory != nil}
+  /// Clears the value of `inventory`. Subsequent reads from it will return its default value.
+  public mutating func clearInventory() {self._inventory = nil}
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
 
   fileprivate var _seconds: Int64? = nil
+  fileprivate var _inventory: Cordwood_V1_MirrorInventory? = nil
 }
 
 /// A topic of the source.
@@ -171,6 +182,118 @@ public nonisolated struct Cordwood_V1_PlannedGroup: Sendable {
   public init() {}
 }
 
+/// What a promotion carries over from the source, and the consequences of what it does not.
+public nonisolated struct Cordwood_V1_MirrorInventory: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The groups that concern the mirror's topics, sorted by id.
+  public var groups: [Cordwood_V1_MirrorGroup] = []
+
+  /// The schemas, access rules, users and quotas.
+  public var items: [Cordwood_V1_MirrorItem] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// A group of the source.
+public nonisolated struct Cordwood_V1_MirrorGroup: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The group's id.
+  public var id: String = String()
+
+  /// "consumer", "streams", "share" or "other".
+  public var kind: String = String()
+
+  /// The most harmful state of its positions.
+  public var state: String = String()
+
+  /// Whether it has members at the source that consume the mirror's topics.
+  public var active: Bool = false
+
+  /// The positions, sorted by topic and partition.
+  public var positions: [Cordwood_V1_MirrorGroupPosition] = []
+
+  /// Whatever does not carry over, as text for people.
+  public var consequences: [String] = []
+
+  /// The way to resolve a conflict, as text for people. Empty if there is none.
+  public var remedy: String = String()
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// A group's committed offsets in a partition, or a share group's start offsets.
+public nonisolated struct Cordwood_V1_MirrorGroupPosition: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The topic's name.
+  public var topic: String = String()
+
+  /// The partition's number.
+  public var partition: Int32 = 0
+
+  /// The offset at the source. Absent if there is none.
+  public var sourceOffset: Int64 {
+    get {_sourceOffset ?? 0}
+    set {_sourceOffset = newValue}
+  }
+  /// Returns true if `sourceOffset` has been explicitly set.
+  public var hasSourceOffset: Bool {self._sourceOffset != nil}
+  /// Clears the value of `sourceOffset`. Subsequent reads from it will return its default value.
+  public mutating func clearSourceOffset() {self._sourceOffset = nil}
+
+  /// The offset in this cluster. Absent if there is none, or it is unknown.
+  public var offset: Int64 {
+    get {_offset ?? 0}
+    set {_offset = newValue}
+  }
+  /// Returns true if `offset` has been explicitly set.
+  public var hasOffset: Bool {self._offset != nil}
+  /// Clears the value of `offset`. Subsequent reads from it will return its default value.
+  public mutating func clearOffset() {self._offset = nil}
+
+  /// From harmless to harmful: "follows", "behind", "moved", "unknown", "left_out" or "conflict".
+  public var state: String = String()
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+
+  fileprivate var _sourceOffset: Int64? = nil
+  fileprivate var _offset: Int64? = nil
+}
+
+/// The schemas, or an access rule, a user or a quota of the source.
+public nonisolated struct Cordwood_V1_MirrorItem: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// "schema", "rule", "user" or "quota"; "group" if groups could not be compared.
+  public var kind: String = String()
+
+  /// The description. Empty for an entry about all items of the kind.
+  public var name: String = String()
+
+  /// The effect of its absence, as text for people. Empty if this cluster has it.
+  public var consequence: String = String()
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
 /// A request for the progress of mirrors.
 public nonisolated struct Cordwood_V1_ListMirrorsRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
@@ -179,6 +302,10 @@ public nonisolated struct Cordwood_V1_ListMirrorsRequest: Sendable {
 
   /// The name of a mirror. Empty means all.
   public var name: String = String()
+
+  /// Whether to ask the sources for their inventories, which name their users and rules. Requires
+  /// alter on the cluster.
+  public var inventory: Bool = false
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -242,6 +369,16 @@ public nonisolated struct Cordwood_V1_MirrorProgress: Sendable {
   /// The mirror's topics.
   public var topics: [Cordwood_V1_MirrorTopic] = []
 
+  /// The source's groups, schemas, rules, users and quotas. Absent unless it was requested.
+  public var inventory: Cordwood_V1_MirrorInventory {
+    get {_inventory ?? Cordwood_V1_MirrorInventory()}
+    set {_inventory = newValue}
+  }
+  /// Returns true if `inventory` has been explicitly set.
+  public var hasInventory: Bool {self._inventory != nil}
+  /// Clears the value of `inventory`. Subsequent reads from it will return its default value.
+  public mutating func clearInventory() {self._inventory = nil}
+
   /// The time at which new partitions start, in milliseconds since the Unix epoch. Absent for none.
   public var startTimeMs: Int64 {
     get {_startTimeMs ?? 0}
@@ -257,6 +394,7 @@ public nonisolated struct Cordwood_V1_MirrorProgress: Sendable {
   public init() {}
 
   fileprivate var _importAgeMs: Int64? = nil
+  fileprivate var _inventory: Cordwood_V1_MirrorInventory? = nil
   fileprivate var _startTimeMs: Int64? = nil
 }
 
@@ -498,6 +636,12 @@ public nonisolated struct Cordwood_V1_SyncMirrorRequest: Sendable {
   /// Patterns of groups. Empty means those of the mirror.
   public var groups: [String] = []
 
+  /// Whether the source's offsets replace those committed in this cluster. Requires `groups`.
+  public var overwrite: Bool = false
+
+  /// Whether the offsets committed in this cluster stay, and cease to be conflicts. Requires `groups`.
+  public var keep: Bool = false
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -577,6 +721,9 @@ public nonisolated struct Cordwood_V1_PromoteTopicsResponse: Sendable {
 
   /// Their last status before the promotion.
   public var topics: [Cordwood_V1_MirrorTopic] = []
+
+  /// Whatever was not carried over, with its consequence, as text for people. Empty with `force`.
+  public var warnings: [String] = []
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -674,7 +821,7 @@ nonisolated extension Cordwood_V1_AddMirrorRequest: SwiftProtobuf.Message, Swift
 
 nonisolated extension Cordwood_V1_AddMirrorResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".AddMirrorResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}cluster_id\0\u{1}topics\0\u{1}groups\0\u{3}missing_rights\0\u{1}warnings\0\u{3}bytes_per_second\0\u{1}seconds\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}cluster_id\0\u{1}topics\0\u{1}groups\0\u{3}missing_rights\0\u{1}warnings\0\u{3}bytes_per_second\0\u{1}seconds\0\u{2}\u{d}inventory\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -689,6 +836,7 @@ nonisolated extension Cordwood_V1_AddMirrorResponse: SwiftProtobuf.Message, Swif
       case 5: try { try decoder.decodeRepeatedStringField(value: &self.warnings) }()
       case 6: try { try decoder.decodeSingularInt64Field(value: &self.bytesPerSecond) }()
       case 7: try { try decoder.decodeSingularInt64Field(value: &self._seconds) }()
+      case 20: try { try decoder.decodeSingularMessageField(value: &self._inventory) }()
       default: break
       }
     }
@@ -720,6 +868,9 @@ nonisolated extension Cordwood_V1_AddMirrorResponse: SwiftProtobuf.Message, Swif
     try { if let v = self._seconds {
       try visitor.visitSingularInt64Field(value: v, fieldNumber: 7)
     } }()
+    try { if let v = self._inventory {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 20)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -731,6 +882,7 @@ nonisolated extension Cordwood_V1_AddMirrorResponse: SwiftProtobuf.Message, Swif
     if lhs.warnings != rhs.warnings {return false}
     if lhs.bytesPerSecond != rhs.bytesPerSecond {return false}
     if lhs._seconds != rhs._seconds {return false}
+    if lhs._inventory != rhs._inventory {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -830,9 +982,198 @@ nonisolated extension Cordwood_V1_PlannedGroup: SwiftProtobuf.Message, SwiftProt
   }
 }
 
+nonisolated extension Cordwood_V1_MirrorInventory: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".MirrorInventory"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}groups\0\u{1}items\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.groups) }()
+      case 2: try { try decoder.decodeRepeatedMessageField(value: &self.items) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.groups.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.groups, fieldNumber: 1)
+    }
+    if !self.items.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.items, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_MirrorInventory, rhs: Cordwood_V1_MirrorInventory) -> Bool {
+    if lhs.groups != rhs.groups {return false}
+    if lhs.items != rhs.items {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_MirrorGroup: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".MirrorGroup"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}kind\0\u{1}state\0\u{1}active\0\u{1}positions\0\u{1}consequences\0\u{1}remedy\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.id) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.kind) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self.state) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.active) }()
+      case 5: try { try decoder.decodeRepeatedMessageField(value: &self.positions) }()
+      case 6: try { try decoder.decodeRepeatedStringField(value: &self.consequences) }()
+      case 7: try { try decoder.decodeSingularStringField(value: &self.remedy) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.id.isEmpty {
+      try visitor.visitSingularStringField(value: self.id, fieldNumber: 1)
+    }
+    if !self.kind.isEmpty {
+      try visitor.visitSingularStringField(value: self.kind, fieldNumber: 2)
+    }
+    if !self.state.isEmpty {
+      try visitor.visitSingularStringField(value: self.state, fieldNumber: 3)
+    }
+    if self.active != false {
+      try visitor.visitSingularBoolField(value: self.active, fieldNumber: 4)
+    }
+    if !self.positions.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.positions, fieldNumber: 5)
+    }
+    if !self.consequences.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.consequences, fieldNumber: 6)
+    }
+    if !self.remedy.isEmpty {
+      try visitor.visitSingularStringField(value: self.remedy, fieldNumber: 7)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_MirrorGroup, rhs: Cordwood_V1_MirrorGroup) -> Bool {
+    if lhs.id != rhs.id {return false}
+    if lhs.kind != rhs.kind {return false}
+    if lhs.state != rhs.state {return false}
+    if lhs.active != rhs.active {return false}
+    if lhs.positions != rhs.positions {return false}
+    if lhs.consequences != rhs.consequences {return false}
+    if lhs.remedy != rhs.remedy {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_MirrorGroupPosition: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".MirrorGroupPosition"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topic\0\u{1}partition\0\u{3}source_offset\0\u{1}offset\0\u{1}state\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.topic) }()
+      case 2: try { try decoder.decodeSingularInt32Field(value: &self.partition) }()
+      case 3: try { try decoder.decodeSingularInt64Field(value: &self._sourceOffset) }()
+      case 4: try { try decoder.decodeSingularInt64Field(value: &self._offset) }()
+      case 5: try { try decoder.decodeSingularStringField(value: &self.state) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if !self.topic.isEmpty {
+      try visitor.visitSingularStringField(value: self.topic, fieldNumber: 1)
+    }
+    if self.partition != 0 {
+      try visitor.visitSingularInt32Field(value: self.partition, fieldNumber: 2)
+    }
+    try { if let v = self._sourceOffset {
+      try visitor.visitSingularInt64Field(value: v, fieldNumber: 3)
+    } }()
+    try { if let v = self._offset {
+      try visitor.visitSingularInt64Field(value: v, fieldNumber: 4)
+    } }()
+    if !self.state.isEmpty {
+      try visitor.visitSingularStringField(value: self.state, fieldNumber: 5)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_MirrorGroupPosition, rhs: Cordwood_V1_MirrorGroupPosition) -> Bool {
+    if lhs.topic != rhs.topic {return false}
+    if lhs.partition != rhs.partition {return false}
+    if lhs._sourceOffset != rhs._sourceOffset {return false}
+    if lhs._offset != rhs._offset {return false}
+    if lhs.state != rhs.state {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_MirrorItem: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".MirrorItem"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}kind\0\u{1}name\0\u{1}consequence\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.kind) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.name) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self.consequence) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.kind.isEmpty {
+      try visitor.visitSingularStringField(value: self.kind, fieldNumber: 1)
+    }
+    if !self.name.isEmpty {
+      try visitor.visitSingularStringField(value: self.name, fieldNumber: 2)
+    }
+    if !self.consequence.isEmpty {
+      try visitor.visitSingularStringField(value: self.consequence, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_MirrorItem, rhs: Cordwood_V1_MirrorItem) -> Bool {
+    if lhs.kind != rhs.kind {return false}
+    if lhs.name != rhs.name {return false}
+    if lhs.consequence != rhs.consequence {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension Cordwood_V1_ListMirrorsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".ListMirrorsRequest"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{2}\u{13}inventory\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -841,6 +1182,7 @@ nonisolated extension Cordwood_V1_ListMirrorsRequest: SwiftProtobuf.Message, Swi
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularStringField(value: &self.name) }()
+      case 20: try { try decoder.decodeSingularBoolField(value: &self.inventory) }()
       default: break
       }
     }
@@ -850,11 +1192,15 @@ nonisolated extension Cordwood_V1_ListMirrorsRequest: SwiftProtobuf.Message, Swi
     if !self.name.isEmpty {
       try visitor.visitSingularStringField(value: self.name, fieldNumber: 1)
     }
+    if self.inventory != false {
+      try visitor.visitSingularBoolField(value: self.inventory, fieldNumber: 20)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Cordwood_V1_ListMirrorsRequest, rhs: Cordwood_V1_ListMirrorsRequest) -> Bool {
     if lhs.name != rhs.name {return false}
+    if lhs.inventory != rhs.inventory {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -892,7 +1238,7 @@ nonisolated extension Cordwood_V1_ListMirrorsResponse: SwiftProtobuf.Message, Sw
 
 nonisolated extension Cordwood_V1_MirrorProgress: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".MirrorProgress"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{3}cluster_id\0\u{1}paused\0\u{3}topic_patterns\0\u{3}group_patterns\0\u{1}failures\0\u{3}import_age_ms\0\u{1}groups\0\u{1}skipped\0\u{1}topics\0\u{4}\u{1e}start_time_ms\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{3}cluster_id\0\u{1}paused\0\u{3}topic_patterns\0\u{3}group_patterns\0\u{1}failures\0\u{3}import_age_ms\0\u{1}groups\0\u{1}skipped\0\u{1}topics\0\u{2}\u{a}inventory\0\u{4}\u{14}start_time_ms\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -910,6 +1256,7 @@ nonisolated extension Cordwood_V1_MirrorProgress: SwiftProtobuf.Message, SwiftPr
       case 8: try { try decoder.decodeSingularInt32Field(value: &self.groups) }()
       case 9: try { try decoder.decodeRepeatedMessageField(value: &self.skipped) }()
       case 10: try { try decoder.decodeRepeatedMessageField(value: &self.topics) }()
+      case 20: try { try decoder.decodeSingularMessageField(value: &self._inventory) }()
       case 40: try { try decoder.decodeSingularInt64Field(value: &self._startTimeMs) }()
       default: break
       }
@@ -951,6 +1298,9 @@ nonisolated extension Cordwood_V1_MirrorProgress: SwiftProtobuf.Message, SwiftPr
     if !self.topics.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.topics, fieldNumber: 10)
     }
+    try { if let v = self._inventory {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 20)
+    } }()
     try { if let v = self._startTimeMs {
       try visitor.visitSingularInt64Field(value: v, fieldNumber: 40)
     } }()
@@ -968,6 +1318,7 @@ nonisolated extension Cordwood_V1_MirrorProgress: SwiftProtobuf.Message, SwiftPr
     if lhs.groups != rhs.groups {return false}
     if lhs.skipped != rhs.skipped {return false}
     if lhs.topics != rhs.topics {return false}
+    if lhs._inventory != rhs._inventory {return false}
     if lhs._startTimeMs != rhs._startTimeMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
@@ -1353,7 +1704,7 @@ nonisolated extension Cordwood_V1_RemoveMirrorResponse: SwiftProtobuf.Message, S
 
 nonisolated extension Cordwood_V1_SyncMirrorRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".SyncMirrorRequest"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}groups\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}groups\0\u{2}\u{12}overwrite\0\u{1}keep\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1363,6 +1714,8 @@ nonisolated extension Cordwood_V1_SyncMirrorRequest: SwiftProtobuf.Message, Swif
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularStringField(value: &self.name) }()
       case 2: try { try decoder.decodeRepeatedStringField(value: &self.groups) }()
+      case 20: try { try decoder.decodeSingularBoolField(value: &self.overwrite) }()
+      case 21: try { try decoder.decodeSingularBoolField(value: &self.keep) }()
       default: break
       }
     }
@@ -1375,12 +1728,20 @@ nonisolated extension Cordwood_V1_SyncMirrorRequest: SwiftProtobuf.Message, Swif
     if !self.groups.isEmpty {
       try visitor.visitRepeatedStringField(value: self.groups, fieldNumber: 2)
     }
+    if self.overwrite != false {
+      try visitor.visitSingularBoolField(value: self.overwrite, fieldNumber: 20)
+    }
+    if self.keep != false {
+      try visitor.visitSingularBoolField(value: self.keep, fieldNumber: 21)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Cordwood_V1_SyncMirrorRequest, rhs: Cordwood_V1_SyncMirrorRequest) -> Bool {
     if lhs.name != rhs.name {return false}
     if lhs.groups != rhs.groups {return false}
+    if lhs.overwrite != rhs.overwrite {return false}
+    if lhs.keep != rhs.keep {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1518,7 +1879,7 @@ nonisolated extension Cordwood_V1_PromoteTopicsRequest: SwiftProtobuf.Message, S
 
 nonisolated extension Cordwood_V1_PromoteTopicsResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".PromoteTopicsResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topics\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topics\0\u{2}\u{13}warnings\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1527,6 +1888,7 @@ nonisolated extension Cordwood_V1_PromoteTopicsResponse: SwiftProtobuf.Message, 
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeRepeatedMessageField(value: &self.topics) }()
+      case 20: try { try decoder.decodeRepeatedStringField(value: &self.warnings) }()
       default: break
       }
     }
@@ -1536,11 +1898,15 @@ nonisolated extension Cordwood_V1_PromoteTopicsResponse: SwiftProtobuf.Message, 
     if !self.topics.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.topics, fieldNumber: 1)
     }
+    if !self.warnings.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.warnings, fieldNumber: 20)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Cordwood_V1_PromoteTopicsResponse, rhs: Cordwood_V1_PromoteTopicsResponse) -> Bool {
     if lhs.topics != rhs.topics {return false}
+    if lhs.warnings != rhs.warnings {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -41,9 +41,15 @@ extension ClusterServiceProvider {
         request: ServerRequest<Cordwood_V1_ListMirrorsRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_ListMirrorsResponse> {
         try await answer {
-            let name = request.message.name
-            let mirrors = try await broker(for: .describe, request.metadata, context)
-                .operateMirrors { $0.status(of: name.isEmpty ? nil : name, then: $1) }
+            let name = request.message.name.isEmpty ? nil : request.message.name
+            let mirrors =
+                if request.message.inventory {
+                    try await broker(for: .alter, request.metadata, context)
+                        .operateMirrors { $0.statusWithInventory(of: name, then: $1) }
+                } else {
+                    try await broker(for: .describe, request.metadata, context)
+                        .operateMirrors { $0.status(of: name, then: $1) }
+                }
             return .with { $0.mirrors = mirrors.map(Cordwood_V1_MirrorProgress.init) }
         }
     }
@@ -97,9 +103,12 @@ extension ClusterServiceProvider {
         try await answer {
             let name = request.message.name
             let groups = request.message.groups
-            let change = AuditChange("sync mirror \(name)" + Self.clause("for groups", groups))
+            let policy = try ConflictPolicy(request.message)
+            let change = AuditChange(
+                "sync mirror \(name)" + Self.clause("for groups", groups)
+                    + (policy == .report ? "" : ", \(policy) positions"))
             let synced = try await broker(for: change, request.metadata, context)
-                .operateMirrors { $0.importOffsets(name, groups: groups, then: $1) }
+                .operateMirrors { $0.importOffsets(name, groups: groups, policy: policy, then: $1) }
             return Cordwood_V1_SyncMirrorResponse(synced)
         }
     }
@@ -113,12 +122,15 @@ extension ClusterServiceProvider {
                 "promote" + (message.force ? " by force with gap \(message.gap)" : "")
                     + Self.clause("topics", message.topics)
             ).dryRun(message.dryRun)
-            let topics = try await broker(for: change, request.metadata, context).operateMirrors {
+            let result = try await broker(for: change, request.metadata, context).operateMirrors {
                 $0.promote(
                     message.topics, isForced: message.force, gap: message.gap,
                     isDryRun: message.dryRun, then: $1)
             }
-            return .with { $0.topics = topics.map(Cordwood_V1_MirrorTopic.init) }
+            return .with {
+                $0.topics = result.topics.map(Cordwood_V1_MirrorTopic.init)
+                $0.warnings = result.warnings
+            }
         }
     }
 

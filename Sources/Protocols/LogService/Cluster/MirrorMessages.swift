@@ -2,6 +2,7 @@
 
 internal import AccessCore
 internal import ClusterCore
+internal import Faults
 internal import LogAPI
 internal import MirrorCore
 internal import SwiftProtobuf
@@ -35,12 +36,59 @@ extension Cordwood_V1_AddMirrorResponse {
                 if let obstacle = topic.skipReason { $0.obstacle = obstacle }
             }
         }
-        groups = plan.groups.map { group in
-            .with {
+        inventory = Cordwood_V1_MirrorInventory(plan.inventory)
+        groups = plan.inventory.groups.compactMap { group in
+            let count = group.positions.count { $0.sourceOffset != nil }
+            guard group.isSelected, count > 0 else { return nil }
+            return .with {
                 $0.id = group.id
-                $0.partitions = Int32(clamping: group.partitionCount)
+                $0.partitions = Int32(clamping: count)
             }
         }
+    }
+}
+
+extension Cordwood_V1_MirrorInventory {
+    init(_ inventory: MirrorInventory) {
+        self.init()
+        groups = inventory.groups.map(Cordwood_V1_MirrorGroup.init)
+        items = inventory.items.map { item in
+            .with {
+                $0.kind = item.kind.rawValue
+                $0.name = item.name
+                $0.consequence = item.consequence ?? ""
+            }
+        }
+    }
+}
+
+extension Cordwood_V1_MirrorGroup {
+    init(_ group: InventoryGroup) {
+        self.init()
+        id = group.id
+        kind = group.kind.rawValue
+        state = group.state.rawValue
+        active = group.isActive
+        consequences = group.consequences
+        remedy = group.remedy ?? ""
+        positions = group.positions.map { position in
+            .with {
+                $0.topic = position.topic
+                $0.partition = position.partition
+                $0.state = position.state.rawValue
+                if let offset = position.sourceOffset { $0.sourceOffset = offset }
+                if let offset = position.offset { $0.offset = offset }
+            }
+        }
+    }
+}
+
+extension ConflictPolicy {
+    init(_ request: Cordwood_V1_SyncMirrorRequest) throws(Fault) {
+        guard !(request.overwrite && request.keep) else {
+            throw Fault(.invalidArgument, "overwrite and keep exclude each other")
+        }
+        self = request.overwrite ? .overwrite : request.keep ? .keep : .report
     }
 }
 
@@ -56,6 +104,7 @@ extension Cordwood_V1_MirrorProgress {
         if let time = mirror.startTime { startTimeMs = time }
         failures = status.failures
         groups = Int32(clamping: status.groupCount)
+        if let found = status.inventory { inventory = Cordwood_V1_MirrorInventory(found) }
         if let age = status.importAge { importAgeMs = age }
         skipped = status.skipped.map { entry in .with { ($0.topic, $0.reason) = entry } }
         topics = status.topics.map(Cordwood_V1_MirrorTopic.init)

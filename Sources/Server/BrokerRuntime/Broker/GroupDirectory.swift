@@ -47,6 +47,7 @@ struct GroupDirectory: Sendable {
             },
             groupsLedBy: { server in Set(view.read { $0.groups(ledBy: server) }) },
             remotePositions: { await positions(ofPart: $0) })
+        source.retainedIDs = { view.read { $0.state.deletedCopies.map(\.id.number) } }
         source.version = { catalog.version }
         source.callServers = { router.send($0, reply: $1) }
         source.allocateProducerID = { router.allocateProducerID(then: $0) }

@@ -141,7 +141,8 @@ final class ControlThread: @unchecked Sendable {
         case .topicsDeleted(let topics):
             parts.catalog.remove(topics)
             countPartitionMemory()
-            for topic in topics { parts.groups.topicDeleted(topic.id.number) }
+        case .positionsObsolete(let ids):
+            for id in ids { parts.groups.topicDeleted(id.number) }
         case .replicas(let command): parts.replicas.perform(command)
         case .topicsChanged(let topics):
             parts.catalog.show(topics, from: parts.replicas)

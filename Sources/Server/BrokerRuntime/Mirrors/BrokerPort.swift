@@ -25,6 +25,8 @@ package struct BrokerPort: Sendable {
     package let hasPeers: Bool
     /// The upper limit of a topic's `max.message.bytes`.
     package let messageBytesLimit: Int
+    /// The prefix that the name of a dead-letter topic must have.
+    package let deadLetterPrefix: String
 
     private let view: SharedView
     private let control: ControlPlane
@@ -36,6 +38,7 @@ package struct BrokerPort: Sendable {
         metadata = broker.metadata
         hasPeers = broker.layout.hasPeers
         messageBytesLimit = broker.settings.messageBytesLimit
+        deadLetterPrefix = broker.settings.deadLetterPrefix
         view = broker.view
         control = broker.control
         groups = broker.groups

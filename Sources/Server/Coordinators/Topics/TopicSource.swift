@@ -45,6 +45,8 @@ package struct TopicSource: Sendable {
     }
     /// Has the leader of a partition load a share group's state.
     package var resumeShare: @Sendable (ShareKey) -> Void = { _ in }
+    /// The ids of the deleted topics of mirrors whose offsets stay valid for a new copy.
+    package var retainedIDs: @Sendable () -> [UInt128] = { [] }
 
     package init(
         topics: @escaping @Sendable () -> [TopicDescription],
@@ -79,6 +81,7 @@ package struct TopicSource: Sendable {
     func isCurrent(_ committed: CommittedOffset, _ name: String) -> Bool {
         // A name without a topic has no id.
         committed.topicID == 0 || committed.topicID == (try? topic(name))?.topicID.number
+            || retainedIDs().contains(committed.topicID)
     }
 
     /// All topics that this server knows, as the input of assignors.
@@ -89,6 +92,6 @@ package struct TopicSource: Sendable {
             })
     }
 
-    /// The ids of all topics that this server knows.
-    var topicIDs: Set<UInt128> { Set(topics().map(\.topicID.number)) }
+    /// The ids of all topics in which groups may have offsets.
+    var topicIDs: Set<UInt128> { Set(topics().map(\.topicID.number) + retainedIDs()) }
 }

@@ -27,6 +27,8 @@ final class MirrorLedger {
 
     /// Whether servers were lost, and with them perhaps promotions, commits and new records.
     var mayHaveLost = false
+    /// The applications whose positions are checked, in the order of their starts.
+    var applications: [MovingApplication] = []
 
     private let source: SimulatedSource
     private unowned let world: World
@@ -52,6 +54,12 @@ final class MirrorLedger {
         return (source.topics + source.replaced).first {
             $0.name == topic.name && (source.isOld || $0.id == id)
         }
+    }
+
+    /// The application that consumes the source's topic of which a topic is the copy.
+    func application(of topic: ClusterState.Topic) -> MovingApplication? {
+        let original = original(of: topic)
+        return applications.first { $0.original === original }
     }
 
     private func replicas(of group: RaftGroupID) -> [Replica] {
@@ -216,7 +224,9 @@ final class MirrorLedger {
                 }
                 guard let promotion = mirror.promotion else { continue }
                 world.timeline.mark(promotion.isForced ? .promotionForced : .mirrorPromoted)
-                if !promotion.isForced, original.isLeft { try checkOffsets(of: topic, original) }
+                guard !promotion.isForced, original.isLeft else { continue }
+                try checkOffsets(of: topic, original)
+                if !mayHaveLost { try application(of: topic)?.checkPosition(in: topic) }
             } catch {
                 world.timeline.fail(error.text)
             }
@@ -358,6 +368,7 @@ final class MirrorLedger {
     /// Takes a committed state.
     func note(_ state: ClusterState) {
         for topic in state.topics {
+            if topic.mirror != nil { application(of: topic)?.note(topic) }
             for stop in topic.mirror?.stops ?? [] where !stop.holds {
                 accepted.insert(RaftGroupID(topic: topic.id, partition: Int(stop.partition ?? 0)))
             }

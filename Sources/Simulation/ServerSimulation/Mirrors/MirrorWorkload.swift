@@ -46,6 +46,7 @@ final class MirrorWorkload {
             ledger.checkImports()
             guard !world.isCalm else { return }
             if state.mirrors.isEmpty { add() } else { act() }
+            runApplications()
             tick()
         }
     }
@@ -53,7 +54,8 @@ final class MirrorWorkload {
     /// Sends a command to a random server, if any runs.
     private func command<Value>(
         _ name: String, _ run: @escaping (MirrorCommands, @escaping Completion<Value>) -> Void,
-        then reply: @escaping (Value) -> Void = { _ in }
+        then reply: @escaping (Value) -> Void = { _ in },
+        orElse refused: @escaping (Fault) -> Void = { _ in }
     ) {
         guard !world.running.isEmpty else { return }
         let process = random.pick(world.running)
@@ -62,7 +64,9 @@ final class MirrorWorkload {
             run(node.commands) { result in
                 switch result {
                 case .success(let value): reply(value)
-                case .failure(let fault): process.trace("\(name) fails: \(fault)")
+                case .failure(let fault):
+                    process.trace("\(name) fails: \(fault)")
+                    refused(fault)
                 }
             }
         }
@@ -90,7 +94,7 @@ final class MirrorWorkload {
         case 4: command("sync") { $0.importOffsets(name, groups: ["s0"], then: $1) }
         case 5: commit(in: topic)
         case 6: configure(topic)
-        case 7 where topic.mirror?.stops.contains(where: \.holds) == true:
+        case 7 where topic.mirror?.stops.contains(where: \.holds) == true || mayRecopy(topic):
             world.request("delete \(topic.name)", &random) {
                 $0.topics.delete(topic.name, id: topic.id, then: $1)
             }
@@ -103,6 +107,11 @@ final class MirrorWorkload {
                 to: RaftGroupID(
                     topic: topic.id, partition: random.pick(Array(0..<topic.partitionCount))))
         }
+    }
+
+    /// Whether to copy a topic again although it has not stopped.
+    private func mayRecopy(_ topic: ClusterState.Topic) -> Bool {
+        topic.mirror?.phase == .copying && ledger.application(of: topic)?.habit == .earlyMove
     }
 
     private func configure(_ topic: ClusterState.Topic) {
@@ -122,15 +131,56 @@ final class MirrorWorkload {
         if !isForced, world.isCalm || random.happens(percent: 80),
             let original = source.topics.first(where: { $0.name == topic.name })
         {
+            let wasLeft = original.isLeft
             source.leave(original)
+            if !wasLeft { ledger.applications.first { $0.original === original }?.linger() }
         }
         let gap: Int64 = isForced ? random.pick([0, 0, 5, 1 << 33]) : 0
         command("promote \(topic.name), forced: \(isForced)") {
             $0.promote([topic.name], isForced: isForced, gap: gap, isDryRun: false, then: $1)
+        } then: { (_: MirrorCommands.PromotionResult) in
+        } orElse: { [self] fault in
+            resolveConflicts(named: fault, in: topic)
+        }
+    }
+
+    /// Follows the hint of a refused promotion for each group that the refusal names.
+    private func resolveConflicts(named refusal: Fault, in topic: ClusterState.Topic) {
+        var policies = [(SimulatedSource.groups[1], ConflictPolicy.keep)]
+        if let application = ledger.application(of: topic) {
+            policies.append(
+                (application.group, application.habit == .earlyMove ? .keep : .overwrite))
+        }
+        for (group, policy) in policies where refusal.message.contains("\"\(group)\" has offset") {
+            command("sync \(group), \(policy)") {
+                $0.importOffsets(SimulatedSource.name, groups: [group], policy: policy, then: $1)
+            } then: { [world] (_: MirrorCommands.OffsetImportResult) in
+                world.timeline.mark(.conflictResolved)
+            }
         }
     }
 
     // MARK: Clients
+
+    /// Starts an application for each new topic of the source, and lets each application act.
+    private func runApplications() {
+        for original in source.topics
+        where !original.isLeft && !ledger.applications.contains(where: { $0.original === original })
+        {
+            ledger.applications.append(
+                MovingApplication(of: original, in: world, random: random.fork()))
+        }
+        for topic in topics where random.happens(percent: 50) {
+            guard let application = ledger.application(of: topic) else { continue }
+            application.act(on: topic) { reply in
+                command("sync \(application.group)") {
+                    $0.importOffsets(SimulatedSource.name, groups: [application.group], then: $1)
+                } then: { (result: MirrorCommands.OffsetImportResult) in
+                    if let row = result.offsets.first, row.isImported { reply(row.offset) }
+                }
+            }
+        }
+    }
 
     private func leader(of group: RaftGroupID) -> ServerProcess? {
         world.running.first { $0.shards.replica(of: group)?.isReady == true }

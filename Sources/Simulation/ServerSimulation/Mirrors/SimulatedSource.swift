@@ -21,6 +21,9 @@ final class SimulatedSource {
             self.name = name
             self.id = id
         }
+
+        /// The group of the topic's ``MovingApplication``.
+        var applicationGroup: String { "s-\(name)-\(UInt32(truncatingIfNeeded: id >> 64))" }
     }
 
     static let name = "old"

@@ -71,13 +71,7 @@ final class SourceBrokers {
         case let request as ListOffsetsRequest: respond(offsets(request, at: broker))
         case let request as OffsetForLeaderEpochRequest: respond(epochs(request, at: broker))
         case let request as DescribeConfigsRequest: respond(configs(request))
-        case is ListGroupsRequest:
-            respond(
-                made { (response: inout ListGroupsResponse) in
-                    response.groups = [
-                        made { $0.groupId = SimulatedSource.groups[Int(broker) - 1] }
-                    ]
-                })
+        case is ListGroupsRequest: respond(groups(at: broker))
         case let request as OffsetFetchRequest: respond(commits(of: request.groupId))
         case is ConsumerGroupDescribeRequest:
             respond(
@@ -85,6 +79,9 @@ final class SourceBrokers {
                     response.groups = [made { $0.errorCode = .groupIdNotFound }]
                 })
         case is DescribeGroupsRequest: respond(members)
+        case is DescribeAclsRequest: respond(DescribeAclsResponse())
+        case is DescribeUserScramCredentialsRequest: respond(DescribeUserScramCredentialsResponse())
+        case is DescribeClientQuotasRequest: respond(DescribeClientQuotasResponse())
         case is DescribeLogDirsRequest: respond(DescribeLogDirsResponse())
         default: world.timeline.fail("a mirror sends \(type(of: request)) to its source")
         }
@@ -301,6 +298,15 @@ final class SourceBrokers {
     }
 
     // MARK: Groups
+
+    private func groups(at broker: Int32) -> ListGroupsResponse {
+        let applications = broker == 1 ? source.topics.map(\.applicationGroup) : []
+        var response = ListGroupsResponse()
+        response.groups = ([SimulatedSource.groups[Int(broker) - 1]] + applications).map { id in
+            made { $0.groupId = id }
+        }
+        return response
+    }
 
     private func commits(of group: String) -> OffsetFetchResponse {
         var response = OffsetFetchResponse()

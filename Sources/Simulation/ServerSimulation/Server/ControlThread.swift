@@ -160,7 +160,8 @@ final class ControlThread {
         case .membership(let membership): process.membership = membership
         case .topicsDeleted(let topics):
             catalog.subtract(topics.map(\.id))
-            for topic in topics { process.coordinators.noteDeletion(of: topic.id) }
+        case .positionsObsolete(let ids):
+            for id in ids { process.coordinators.noteDeletion(of: id) }
         case .topicsChanged(let topics): catalog.formUnion(topics.map(\.topic.id))
         case .replicas(.open(let specs, let areNew)):
             isBlocked = true

@@ -137,6 +137,8 @@ final class CoordinatorHost {
 
     private func hasTopic(_ number: UInt128) -> Bool {
         process.control.catalog.contains { $0.number == number }
+            || process.control.node?.view.state.deletedCopies.contains { $0.id.number == number }
+                == true
     }
 
     /// Passes a request to the coordinator of a log; the reply has its term.

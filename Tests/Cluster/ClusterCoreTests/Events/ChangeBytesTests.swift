@@ -115,8 +115,8 @@ struct ChangeBytesTests {
     @Test("a kind that no family has is refused, whatever follows it")
     func unknownKinds() {
         let known: [ClosedRange<UInt8>] = [
-            1...5, 16...26, 32...39, 48...56, 64...71, 80...80, 96...98, 112...120, 122...122,
-            126...138, 146...146, 150...150,
+            1...5, 16...26, 32...39, 48...57, 64...71, 80...80, 96...98, 112...120, 122...122,
+            126...138, 140...141, 146...146, 150...150,
         ]
         for kind in UInt8.min...UInt8.max where !known.contains(where: { $0.contains(kind) }) {
             for size in 0..<40 {

@@ -9,14 +9,21 @@ extension Driver {
     /// Imports an offset into the group `g`; returns the error, or `nil` while there is no answer.
     @discardableResult
     fileprivate mutating func mirror(
-        _ offset: Int64, round: UInt64, topic: String = "t", id: UInt128 = topicID
+        _ offset: Int64, round: UInt64, topic: String = "t", id: UInt128 = topicID,
+        _ adjust: (inout OffsetCommit) -> Void = { _ in }
     ) -> GroupError?? {
         let entry = OffsetCommit.Entry(
             topic: topic, topicID: id, partition: 0, offset: Offset(offset), metadata: "")
         var request = OffsetCommit(groupID: "g", entries: [entry])
         request.importRound = round
+        adjust(&request)
         let sent = send(.offsetCommit(request))
         return committed(sent)
+    }
+
+    /// The offset of the group `g`, as a coordinator has it after a restart.
+    fileprivate var replayed: CommittedOffset? {
+        Driver(replaying: log).core.overview(of: "g")?.commits.first?.committed
     }
 }
 
@@ -67,6 +74,66 @@ struct OffsetImportTests {
         driver = Driver()
         driver.join(type: "connect")
         #expect(driver.mirror(9, round: 1, topic: "u") == inUse)
+    }
+
+    @Test("leaves its origin in the commits of clients", arguments: [false, true])
+    mutating func origin(inTransaction: Bool) {
+        driver.mirror(100, round: 1) { $0.recordsOrigins = true }
+        if inTransaction {
+            driver.commit(800, in: TransactionIdentity(7))
+            driver.end(TransactionIdentity(7), .commit)
+        } else {
+            driver.commit(to: 800)
+        }
+        #expect(driver.replayed?.offset == Offset(800) && driver.replayed?.importRound == nil)
+        #expect(driver.replayed?.origin == MirrorOrigin(Offset(100)))
+    }
+
+    @Test("replaces a client's on request, but not while members read the topic")
+    mutating func overwrite() {
+        driver.commit(to: 1000)
+        driver.mirror(300, round: 1) { $0.overwrites = true }
+        #expect(driver.mirror(310, round: 2) == taken && driver.offset() == 310)
+        _ = driver.stableGroup(1, topics: ["t"])
+        #expect(driver.mirror(320, round: 3) { $0.overwrites = true } == inUse)
+    }
+
+    @Test("is confirmed without losing the commits that are under way")
+    mutating func confirmation() {
+        driver.isLogPrompt = false
+        driver.commit(to: 800)
+        driver.mirror(110, round: 1) { $0.amendment = .confirm }
+        driver.commit(to: 810)
+        driver.endAppends()
+        #expect(driver.replayed?.offset == Offset(810))
+        #expect(driver.replayed?.origin == MirrorOrigin(Offset(110), isConfirmed: true))
+    }
+
+    @Test("passes to a new copy, with its origin unless it has diverged", arguments: [false, true])
+    mutating func inheritance(isDiverged: Bool) {
+        driver.mirror(100, round: 1) { $0.recordsOrigins = true }
+        driver.commit(to: 800)
+        let amendment = MirrorAmendment.inherit(
+            from: Driver.topicID, diverged: isDiverged ? [0] : [])
+        #expect(driver.mirror(0, round: 2, id: 78) { $0.amendment = amendment } == taken)
+        #expect(driver.mirror(100, round: 3, id: 78) == inUse)
+        #expect(driver.replayed?.offset == Offset(800) && driver.replayed?.topicID == 78)
+        #expect(driver.replayed?.origin == (isDiverged ? nil : MirrorOrigin(Offset(100))))
+    }
+
+    @Test("is stored in version 3 if it has an origin") func originBytes() throws {
+        var committed = CommittedOffset(
+            topicID: 77, offset: Offset(5), commitTime: Timestamp(milliseconds: 1))
+        committed.origin = MirrorOrigin(Offset(4), isConfirmed: true)
+        let record = GroupRecord.offset(
+            group: "g", TopicPartition(topic: "t", partition: 0), committed)
+        let golden = """
+            03 0000000000000000 000000000000004d 0000000000000005 ffffffff
+            0000000000000001 ffffffffffffffff 0000 0000000000000000 0000000000000004 01
+            """
+        let value = try #require(record.value)
+        #expect(Hexadecimal.text(value) == golden.filter(\.isHexDigit))
+        #expect(try GroupRecord(key: record.key, value: value) == record)
     }
 
     @Test("is stored in version 2, with its round") func bytes() throws {

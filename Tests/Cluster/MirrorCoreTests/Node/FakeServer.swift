@@ -27,6 +27,8 @@ final class FakeServer: MirrorHost {
     private(set) var logs: [RaftGroupID: (end: Offset, mark: MirrorMark?)] = [:]
     private(set) var importCount = 0
     private var pending: [() -> Void] = []
+    /// The imported offsets, by group.
+    private var offsets: [String: [TopicPartition: CommittedOffset]] = [:]
 
     private(set) lazy var node = {
         var settings = MirrorSettings()
@@ -80,12 +82,33 @@ final class FakeServer: MirrorHost {
 
     func coordinator(ofGroupsPartition groupsPartition: Int) -> Coordinator? {
         { [unowned self] request, completion in
-            guard case .offsetCommit(let commit) = request else { return }
-            importCount += commit.entries.count
-            #expect(commit.importRound != nil)
-            #expect(commit.entries.allSatisfy { $0.leaderEpoch == -1 && $0.offset >= .zero })
-            later(.offsetCommit(.init(errors: commit.entries.map { _ in nil })), completion)
+            switch request {
+            case .offsetCommit(let commit): later(.offsetCommit(store(commit)), completion)
+            case .offsetFetch(let fetch):
+                let topics = (offsets[fetch.groupID] ?? [:]).map { key, committed in
+                    OffsetFetch.TopicRows(
+                        name: key.topic,
+                        rows: [.init(partition: key.partition, committed: committed)])
+                }
+                later(.offsetFetch(.init(topics: topics)), completion)
+            case .listGroups: later(.listGroups(.init(error: nil, groups: [])), completion)
+            default: Issue.record("a mirror sends \(request) to a coordinator")
+            }
         }
+    }
+
+    private func store(_ commit: OffsetCommit) -> OffsetCommit.Answer {
+        importCount += commit.entries.count
+        #expect(commit.importRound != nil)
+        for entry in commit.entries {
+            #expect(entry.leaderEpoch == -1 && entry.offset >= .zero)
+            var committed = CommittedOffset(
+                topicID: entry.topicID, offset: entry.offset, commitTime: time.wall)
+            committed.importRound = commit.importRound
+            let key = TopicPartition(topic: entry.topic, partition: entry.partition)
+            offsets[commit.groupID, default: [:]][key] = committed
+        }
+        return OffsetCommit.Answer(errors: commit.entries.map { _ in nil })
     }
 
     func send(

@@ -26,6 +26,8 @@ final class FuzzedSource {
     var staleEpoch: Int32?
     private(set) var keys: Set<ApiKey> = []
     private let oddPercent: Int
+    /// The version of the request that is being answered.
+    private var version: Int16 = 0
 
     init(random: SplitMix64, oddPercent: Int) {
         self.random = random
@@ -35,7 +37,7 @@ final class FuzzedSource {
     func respond(to request: SourceRequest) -> Result<SourceResponse, Fault> {
         keys.insert(request.key)
         let isOld = staleEpoch != nil && request.key == .metadata
-        let version = isOld ? 7 : request.versions.randomElement(using: &random) ?? 0
+        version = isOld ? 7 : request.versions.randomElement(using: &random) ?? 0
         var writer = KafkaWriter()
         request.message.encode(into: &writer, version: version)
         guard !isOdd, let response = response(to: request.message) else {
@@ -87,6 +89,10 @@ final class FuzzedSource {
         case is OffsetFetchRequest: return commits()
         case is ConsumerGroupDescribeRequest: return consumers()
         case is DescribeGroupsRequest: return classicMembers()
+        case is DescribeShareGroupOffsetsRequest: return startOffsets()
+        case is ShareGroupDescribeRequest: return shareMembers()
+        case is DescribeUserScramCredentialsRequest: return users()
+        case is DescribeClientQuotasRequest: return quotas()
         default:
             Issue.record("\(type(of: message)) may change the source")
             return nil
@@ -218,7 +224,50 @@ extension FuzzedSource {
     private func groups() -> ListGroupsResponse {
         make {
             $0.errorCode = code
-            $0.groups = rows(["g", "h"]) { $0.groupId = $1 }
+            $0.groups = rows(["consumer", "connect", "share", "streams"]) {
+                $0.groupId = $1
+                $0.protocolType = $1
+                $0.groupState = $1 == "streams" && !isOdd ? "Empty" : "Stable"
+                // The versions without states are older than streams groups.
+                if $1 == "streams", version < 4 { $0.protocolType = "consumer" }
+            }
+        }
+    }
+
+    private func startOffsets() -> DescribeShareGroupOffsetsResponse {
+        make { response in
+            response.groups = rows([0]) { group, _ in
+                group.errorCode = code
+                group.topics = rows(Self.topics) { topic, name in
+                    topic.topicName = name
+                    topic.partitions = rows(Self.partitions) {
+                        $0.partitionIndex = odd($1)
+                        $0.startOffset = odd(Self.start)
+                        $0.lag = odd(1)
+                        $0.errorCode = code
+                    }
+                }
+            }
+        }
+    }
+
+    private func shareMembers() -> ShareGroupDescribeResponse {
+        make { $0.groups = rows([0]) { row, _ in row.errorCode = code } }
+    }
+
+    private func users() -> DescribeUserScramCredentialsResponse {
+        make { $0.results = rows(["ann"]) { $0.user = $1 } }
+    }
+
+    private func quotas() -> DescribeClientQuotasResponse {
+        make { response in
+            response.entries = rows(["user", "ip"]) { entry, type in
+                entry.entity = rows([type]) { $0.entityType = $1 }
+                entry.values = rows([1, -1, .nan, .infinity] as [Double]) {
+                    $0.key = "producer_byte_rate"
+                    $0.value = $1
+                }
+            }
         }
     }
 

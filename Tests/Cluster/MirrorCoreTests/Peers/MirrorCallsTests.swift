@@ -44,9 +44,12 @@ struct MirrorCallsTests {
         let kinds = [
             ProbeSourceCall.kind, MirrorReportCall.kind, RefreshMirrorCall.kind,
             ImportOffsetsCall.kind,
-            EndImportsCall.kind, MirrorTransactionsCall.kind,
+            EndImportsCall.kind, MirrorPositionsCall.kind, InheritPositionsCall.kind,
+            MirrorTransactionsCall.kind,
         ]
-        #expect(kinds.map(\.rawValue) == [29, 30, 31, 32, 33, 46] && kinds == MirrorNode.callKinds)
+        #expect(
+            kinds.map(\.rawValue) == [29, 30, 31, 32, 33, 40, 41, 46]
+                && kinds == MirrorNode.callKinds)
     }
 
     @Test(
@@ -68,6 +71,38 @@ struct MirrorCallsTests {
         check(ImportOffsetsCall.Response(groups: groups), hex)
         check(EndImportsCall(groupsPartition: 5, topic: id), "05 \(idHex)")
         check(EndImportsCall.Response(offsets: [7]), "00000001 0000000000000007")
+    }
+
+    @Test("the calls about positions keep their wire format")
+    func positionCalls() {
+        check(
+            MirrorPositionsCall(groupsPartition: 5, groups: ["g"], topics: [id]),
+            "05 00000001 0001 67 00000001 \(idHex)")
+        let position = StoredPosition(
+            topic: id, partition: 3, offset: Offset(9), isHeld: true,
+            origin: MirrorOrigin(Offset(4)))
+        check(
+            MirrorPositionsCall.Response(groups: [
+                StoredGroup(isShare: false, positions: [position])
+            ]),
+            "00000001 01 00 00000001 \(idHex) 00000003 0000000000000009 01 01 0000000000000004 00")
+        check(InheritPositionsCall(groupsPartition: 5, deleted: id), "05 \(idHex)")
+    }
+
+    @Test("the fields of feature level 15 follow those that earlier releases read")
+    func trailingFields() throws {
+        let refresh = RefreshMirrorCall(mirror: "m", readsTopics: false)
+        var keeping = refresh
+        keeping.policy = .keep
+        #expect(keeping.encoded == refresh.encoded + [2])
+        #expect(RefreshMirrorCall(decoding: keeping.encoded)?.policy == .keep)
+
+        let plain = ImportOffsetsCall(groupsPartition: 5, round: 6, groups: [])
+        var call = plain
+        call.options = .init(isShare: true, policy: .overwrite, topics: [id])
+        #expect(call.encoded == plain.encoded + [1, 1] + [id].encoded)
+        let options = try #require(ImportOffsetsCall(decoding: call.encoded)?.options)
+        #expect(options.isShare && options.policy == .overwrite && options.topics == [id])
     }
 
     @Test("mirror calls keep their wire format when optional parts are absent")

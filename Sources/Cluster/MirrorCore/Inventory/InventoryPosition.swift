@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import GroupCore
+internal import Records
+
+/// A group's offsets in one partition at the source and in this cluster.
+package struct InventoryPosition: Sendable, Equatable {
+    /// The relation of the two offsets, from harmless to harmful.
+    package enum State: String, Sendable, CaseIterable {
+        /// The offset here is the source's, and imports keep it so.
+        case follows
+        /// The next import stores the source's offset.
+        case behind
+        /// Consumers here hold the position, and the source's offset has not changed since.
+        case moved
+        /// The offset here could not be read.
+        case unknown
+        /// No import copies the source's offset.
+        case leftOut = "left_out"
+        /// The group has gone different ways in the two clusters.
+        case conflict
+    }
+
+    /// The offset that a coordinator of this cluster has.
+    enum Local: Sendable, Equatable {
+        case unknown
+        case missing
+        case stored(StoredPosition)
+    }
+
+    package var topic: String
+    package var partition: Int32
+    /// The offset at the source, limited to the partition's end; `nil` if the group has none there.
+    package var sourceOffset: Int64?
+    /// The offset in this cluster; `nil` if the group has none, or it is unknown.
+    package var offset: Int64?
+    package var state: State
+
+    /// Compares the offsets.
+    ///
+    /// - Parameter isImported: Whether the mirror imports this group's offset in this partition.
+    init(_ key: TopicPartition, source: Int64?, here: Local, isImported: Bool) {
+        topic = key.topic
+        partition = key.partition
+        sourceOffset = source
+        let pending: State = isImported ? .behind : .leftOut
+        switch here {
+        case .unknown: state = isImported ? .unknown : .leftOut
+        case .missing: state = pending
+        case .stored(let stored):
+            offset = stored.offset.rawValue
+            state = Self.state(of: stored, source: source, pending: pending)
+        }
+    }
+
+    private static func state(of stored: StoredPosition, source: Int64?, pending: State) -> State {
+        let offset = stored.offset.rawValue
+        guard stored.isHeld else { return offset == source ? .follows : pending }
+        guard let source, source != offset else { return .moved }
+        guard let origin = stored.origin, origin.offset.rawValue == source else { return .conflict }
+        return offset > source || origin.isConfirmed ? .moved : .conflict
+    }
+
+    var key: TopicPartition { TopicPartition(topic: topic, partition: partition) }
+
+    /// The two offsets, as the predicate of a sentence about the group.
+    var comparison: String {
+        let there = sourceOffset.map { "offset \($0)" } ?? "no offset"
+        let here = offset.map { "\($0)" } ?? "none"
+        return "has \(there) in \(topic)-\(partition) at the source, and \(here) here"
+    }
+
+    /// The harm to a consumer that stops at the source and continues from the offset here.
+    var harm: String {
+        guard let offset, let sourceOffset else {
+            return "start where their offset reset policy says"
+        }
+        let verb = offset > sourceOffset ? "skip" : "repeat"
+        let count = max(offset, sourceOffset) - max(0, min(offset, sourceOffset))
+        return "\(verb) \(count) \(count == 1 ? "record" : "records")"
+    }
+}

@@ -1,0 +1,317 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import Completions
+internal import Faults
+internal import GroupCore
+internal import KafkaProtocol
+internal import Records
+
+/// Collects the facts of a ``MirrorInventory`` from the source and from this cluster.
+///
+/// A failure to read something becomes part of the inventory, which is thus never silent about it.
+final class InventoryReader {
+    /// The source's facts about one group.
+    private struct SourceGroup {
+        var listed: SourceGroupReader.Group
+        var entry: InventoryGroup
+        var offsets: [SourceGroupReader.FetchedOffset] = []
+    }
+
+    /// The most groups in one ``MirrorPositionsCall``.
+    private static let groupsPerCall = 32
+    /// The most rules, users and quotas each that an inventory lists.
+    private static let itemsMax = 20_000
+
+    private let mirror: Mirror
+    private let context: MirrorContext
+    private let source: SourceGroupReader
+    /// The names of the source's topics that the inventory is about.
+    private let names: Set<String>
+    /// The local copies of those topics, by name.
+    private let copies: [String: ClusterState.Topic]
+    private let namesByID: [TopicID: String]
+
+    private var inventory = MirrorInventory()
+    private var groups: [SourceGroup] = []
+    private var ends: [TopicPartition: Result<Offset, Fault>] = [:]
+    /// The reason why this cluster does not track positions; `nil` if it does.
+    private var lowLevel: Fault?
+
+    /// Creates a reader for a single inventory of the given topics of the source.
+    init(of mirror: Mirror, topics: [String], _ metadata: SourceMetadata, _ context: MirrorContext)
+    {
+        self.mirror = mirror
+        self.context = context
+        source = SourceGroupReader(source: context.sourceClient(mirror.name), metadata: metadata)
+        let names = Set(topics)
+        let local = context.topics(of: mirror.name).filter { names.contains($0.name) }
+        self.names = names
+        copies = Dictionary(local.map { ($0.name, $0) }) { first, _ in first }
+        namesByID = Dictionary(local.map { ($0.id, $0.name) }) { first, _ in first }
+    }
+
+    /// Reads the whole inventory.
+    func read(then completion: @escaping Completion<MirrorInventory>) {
+        Steps(readItems)
+            .then { [self] _, next in readGroups(then: next) }
+            .run(then: completion)
+    }
+
+    /// Reads an inventory that has only the groups.
+    func readGroups(then completion: @escaping Completion<MirrorInventory>) {
+        Steps { [context] next in context.checkPositionsLevel(willStore: false, then: next) }
+            .then { [self] (refusal, next: @escaping Completion<Void>) in
+                lowLevel = refusal
+                readSourceGroups(then: next)
+            }
+            .then { [self] _, next in readEnds(then: next) }
+            .then { [self] _, next in compareGroups(then: next) }
+            .map { [self] _ in inventory }
+            .run(then: completion)
+    }
+
+    // MARK: Groups at the source
+
+    private func readSourceGroups(then completion: @escaping Completion<Void>) {
+        source.listAllGroups { [self] listed, fault in
+            if let fault { inventory.items.append(.unknown(.group, because: fault)) }
+            if !mirror.groups.isEmpty { inventory.failure = fault }
+            inventory.listedIDs = listed.map(\.id)
+            gather(listed, run: read(_:then:)) { [self] results in
+                groups = results.compactMap(\.value)
+                completion(.success(()))
+            }
+        }
+    }
+
+    private func read(
+        _ listed: SourceGroupReader.Group, then completion: @escaping Completion<SourceGroup>
+    ) {
+        let isSelected = listed.isSelected(by: mirror.groups)
+        var group = SourceGroup(
+            listed: listed,
+            entry: InventoryGroup(
+                id: listed.id, kind: listed.kind, isSelected: isSelected, mirror: mirror.name))
+        // Read the members first: a member that leaves in between has committed by then.
+        Steps<Set<String>> { [source] next in
+            isSelected ? source.topics(consumedBy: listed, then: next) : next(.success([]))
+        }
+        .then { [self] (consumed, next: @escaping Completion<[SourceGroupReader.FetchedOffset]>) in
+            group.entry.activity = consumed.intersection(names).min().map { .members(topic: $0) }
+            source.fetchOffsets(of: listed, in: names, then: next)
+        }
+        .run { [self] result in
+            group.offsets = result.value ?? []
+            group.entry.failure = result.failure
+            guard listed.kind == .share, isSelected else { return completion(.success(group)) }
+            source.readSettings(of: listed) { [self] settings in
+                group.entry.remarks = remarks(on: settings, of: listed.id)
+                completion(.success(group))
+            }
+        }
+    }
+
+    private func remarks(on settings: Result<SourceShareSettings, Fault>, of group: String)
+        -> [String]
+    {
+        switch settings {
+        case .failure(let fault): return ["gets this cluster's settings: \(fault.message)"]
+        case .success(let settings):
+            // Before the first import, only the group's own settings here are going to differ.
+            let configs = context.state.groupConfigs
+            let differences = settings.differences(from: configs, of: group).filter {
+                !copies.isEmpty || configs.text($0.key, of: group) != nil
+            }
+            return settings.refused.map { "has a setting that is not copied: \($0)" }
+                + differences.map {
+                    "has \($0.key.rawValue)=\($0.source) at the source, and \(TopicName.quoted($0.here)) here"
+                }
+        }
+    }
+
+    /// Reads the ends of the partitions with offsets, to which an import limits these offsets.
+    private func readEnds(then completion: @escaping Completion<Void>) {
+        let keys = Set(groups.flatMap(\.offsets).map(\.partition).filter(exists)).sorted()
+        source.source.listOffsets(at: .latest, of: keys.map(source.metadata.partition)) {
+            [self] results in
+            ends = Dictionary(uniqueKeysWithValues: zip(keys, results))
+            completion(.success(()))
+        }
+    }
+
+    private func exists(_ key: TopicPartition) -> Bool {
+        source.metadata[key.topic]?.leaders.indices.contains(Int(key.partition)) == true
+    }
+
+    // MARK: Groups here
+
+    private func compareGroups(then completion: @escaping Completion<Void>) {
+        if let lowLevel, !mirror.groups.isEmpty {
+            let text = "the offsets here are not compared, and share groups are not imported"
+            inventory.items.append(
+                InventoryItem(kind: .group, name: "", consequence: "\(text): \(lowLevel.message)"))
+        }
+        let batches = batchesByCoordinator()
+        gather(batches, run: readStoredGroups) { [self] results in
+            var stored = [Result<StoredGroup, Fault>?](repeating: nil, count: groups.count)
+            for (batch, result) in zip(batches, results) {
+                for (number, index) in batch.enumerated() {
+                    stored[index] = result.map { $0[number] }
+                }
+            }
+            inventory.groups = zip(groups, stored).map(compare).filter(concernsTopics)
+            completion(.success(()))
+        }
+    }
+
+    /// The indices of the groups that may have positions here, in batches for one coordinator each.
+    private func batchesByCoordinator() -> [[Int]] {
+        guard lowLevel == nil, !copies.isEmpty else { return [] }
+        let asked = groups.indices.filter { groups[$0].listed.id.utf8.count <= Mirror.textSizeMax }
+        let byPartition = Dictionary(grouping: asked) {
+            context.groupsPartition(of: groups[$0].listed.id)
+        }
+        return byPartition.sorted { $0.key < $1.key }.flatMap { _, indices in
+            stride(from: 0, to: indices.count, by: Self.groupsPerCall).map {
+                Array(indices[$0...].prefix(Self.groupsPerCall))
+            }
+        }
+    }
+
+    private func readStoredGroups(
+        _ batch: [Int], then completion: @escaping Completion<[StoredGroup]>
+    ) {
+        let ids = batch.map { groups[$0].listed.id }
+        let call = MirrorPositionsCall(
+            groupsPartition: context.groupsPartition(of: ids[0]), groups: ids,
+            topics: copies.values.map(\.id).sorted())
+        let server = context.coordinator(ofGroupsPartition: call.groupsPartition)
+        Steps { [context] next in context.call(server, call, then: next) }
+            .map { response throws(Fault) -> [StoredGroup] in
+                guard response.groups.count == ids.count else {
+                    throw Fault(.unexpectedAnswer, "server \(server) has described other groups")
+                }
+                return response.groups
+            }
+            .run(then: completion)
+    }
+
+    /// Completes a group's entry with its positions on both sides.
+    ///
+    /// - Parameter stored: The group in this cluster; `nil` if no coordinator was asked.
+    private func compare(_ group: SourceGroup, _ stored: Result<StoredGroup, Fault>?)
+        -> InventoryGroup
+    {
+        var entry = group.entry
+        let isShare = entry.kind == .share
+        entry.failure = entry.failure ?? stored?.failure
+        entry.hasOtherKindHere = stored?.value?.isShare == !isShare
+        var here = entry.hasOtherKindHere ? [:] : positions(of: stored?.value)
+        let isUnknown = lowLevel != nil || stored?.failure != nil
+        var finishedCount: Int64 = 0
+        for fetched in group.offsets {
+            let key = fetched.partition
+            let local = here.removeValue(forKey: key)
+            do throws(Fault) {
+                guard let end = try ends[key]?.get() else { continue }
+                let offset = min(try fetched.offset.get(), end).rawValue
+                let position = InventoryPosition(
+                    key, source: offset,
+                    here: local.map { .stored($0) } ?? (isUnknown ? .unknown : .missing),
+                    isImported: entry.isSelected && imports(key, isShare: isShare))
+                entry.positions.append(position)
+                guard let lag = fetched.lag, position.state != .moved else { continue }
+                finishedCount += min(max(0, end.rawValue - offset - lag), Int64(Int32.max))
+            } catch {
+                entry.failure = entry.failure ?? error
+            }
+        }
+        for (key, position) in here where position.isHeld && entry.failure == nil {
+            entry.positions.append(
+                InventoryPosition(key, source: nil, here: .stored(position), isImported: false))
+        }
+        entry.positions.sort { $0.key < $1.key }
+        if finishedCount > 0 {
+            entry.remarks.append(
+                "has finished \(finishedCount) offsets after its start offsets, whose records are delivered again here"
+            )
+        }
+        if entry.kind == .streams {
+            entry.remarks.append(
+                "needs group.protocol=classic here, where it continues from the same offsets")
+        }
+        return entry
+    }
+
+    private func positions(of group: StoredGroup?) -> [TopicPartition: StoredPosition] {
+        guard let group, !group.positions.isEmpty else { return [:] }
+        var positions: [TopicPartition: StoredPosition] = [:]
+        for position in group.positions {
+            guard let name = namesByID[position.topic] else { continue }
+            positions[TopicPartition(topic: name, partition: position.partition)] = position
+        }
+        return positions
+    }
+
+    /// Whether the mirror imports offsets in a partition, or will once it has created the partition.
+    private func imports(_ key: TopicPartition, isShare: Bool) -> Bool {
+        guard !isShare || lowLevel == nil else { return false }
+        guard let copy = copies[key.topic]?.mirror else { return true }
+        return copy.phase == .copying && copy.stop(of: Int(key.partition))?.kind != .diverged
+    }
+
+    /// Whether a group has anything to do with the topics, or may have.
+    private func concernsTopics(_ group: InventoryGroup) -> Bool {
+        !group.positions.isEmpty || group.isActive || group.failure != nil
+    }
+
+    // MARK: Schemas, rules, users and quotas
+
+    private func readItems(then completion: @escaping Completion<Void>) {
+        let client = source.source
+        let access = context.state.access
+        inventory.items = InventoryItem.schemas(
+            sourceTopics: source.metadata.topics.map(\.name), here: context.state.registry)
+        var describeUsers = DescribeUserScramCredentialsRequest()
+        describeUsers.users = nil
+        let usersRequest = SourceRequest(
+            describeUsers, .describeUserScramCredentials, 0...0, to: nil)
+        let quotasRequest = SourceRequest(
+            DescribeClientQuotasRequest(), .describeClientQuotas, 0...1, to: nil)
+
+        let rules = Steps { [self] next in
+            MirrorCommands(context).readAccessRules(of: mirror.name, then: next)
+        }
+        .map { InventoryItem.rules($0, here: access) }
+        let users = Steps<DescribeUserScramCredentialsResponse> { next in
+            client.send(usersRequest, then: next)
+        }
+        .map { response throws(Fault) in try InventoryItem.users(response, here: access) }
+        let quotas = Steps<DescribeClientQuotasResponse> { next in
+            client.send(quotasRequest, then: next)
+        }
+        .map { response throws(Fault) in try InventoryItem.quotas(response, here: access) }
+        gather([rules, users, quotas]) { steps, done in
+            steps.run(then: done)
+        } then: { [self] (results: [Result<[InventoryItem], Fault>]) in
+            for (kind, result) in zip([InventoryItem.Kind.rule, .user, .quota], results) {
+                add(result, of: kind)
+            }
+            completion(.success(()))
+        }
+    }
+
+    private func add(_ result: Result<[InventoryItem], Fault>, of kind: InventoryItem.Kind) {
+        switch result {
+        case .success(let items):
+            inventory.items += items.prefix(Self.itemsMax)
+            guard items.count > Self.itemsMax else { return }
+            let fault = Fault(.overloaded, "only the first \(Self.itemsMax) are compared")
+            inventory.items.append(.unknown(kind, because: fault))
+        // A source without an authorizer has no rules.
+        case .failure(let fault) where fault == Fault(source: .securityDisabled, about: ""): break
+        case .failure(let fault): inventory.items.append(.unknown(kind, because: fault))
+        }
+    }
+}

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import Faults
+import GroupCore
+import Records
+import Testing
+
+@testable import MirrorCore
+
+@Suite("The inventory of a source")
+struct MirrorInventoryTests {
+    private func position(
+        source: Int64?, here: Int64?, isHeld: Bool = true, origin: MirrorOrigin? = nil,
+        isImported: Bool = true
+    ) -> InventoryPosition {
+        let stored = here.map {
+            StoredPosition(
+                topic: TopicID(high: 1, low: 1), partition: 0, offset: Offset($0), isHeld: isHeld,
+                origin: origin)
+        }
+        return InventoryPosition(
+            TopicPartition(topic: "t", partition: 0), source: source,
+            here: stored.map { .stored($0) } ?? .missing, isImported: isImported)
+    }
+
+    private func inventory(_ position: InventoryPosition, isSelected: Bool = true, count: Int = 1)
+        -> MirrorInventory
+    {
+        var inventory = MirrorInventory()
+        inventory.groups = (0..<count).map { number in
+            var group = InventoryGroup(
+                id: "g\(number)", kind: .consumer, isSelected: isSelected, mirror: "old")
+            group.positions = [position]
+            return group
+        }
+        return inventory
+    }
+
+    private let origin = MirrorOrigin(Offset(100))
+
+    @Test("a group has moved if the source has kept its offset, and conflicts otherwise")
+    func states() {
+        #expect(position(source: 100, here: 100, isHeld: false).state == .follows)
+        #expect(position(source: 300, here: 100, isHeld: false).state == .behind)
+        #expect(position(source: 300, here: nil).state == .behind)
+        #expect(position(source: 300, here: nil, isImported: false).state == .leftOut)
+        #expect(position(source: 100, here: 800, origin: origin).state == .moved)
+        #expect(position(source: 300, here: 300, origin: origin).state == .moved)
+        #expect(position(source: nil, here: 800).state == .moved)
+        #expect(position(source: 300, here: 1000, origin: origin).state == .conflict)
+        #expect(position(source: 300, here: 200, origin: origin).state == .conflict)
+        #expect(position(source: 100, here: 50, origin: origin).state == .conflict)
+        #expect(position(source: 100, here: 800).state == .conflict)
+    }
+
+    @Test("a confirmed position counts as moved until the source commits again")
+    func confirmed() {
+        let confirmed = MirrorOrigin(Offset(100), isConfirmed: true)
+        #expect(position(source: 100, here: 50, origin: confirmed).state == .moved)
+        #expect(position(source: 101, here: 50, origin: confirmed).state == .conflict)
+    }
+
+    @Test("a refusal names the group, the harm and the remedy")
+    func refusal() throws {
+        let fault = try #require(
+            inventory(position(source: 300, here: 1000, origin: origin)).refusal)
+        #expect(
+            fault.message
+                == "group \"g0\" has offset 300 in t-0 at the source, and 1000 here, so its consumers would skip 700 records"
+        )
+        #expect(fault.hint?.contains("mirror sync old --group 'g0' --overwrite") == true)
+        #expect(inventory(position(source: 300, here: 100, isHeld: false)).refusal != nil)
+    }
+
+    @Test("a group that has moved or is left out is named, but prevents no promotion")
+    func warnings() {
+        let moved = inventory(position(source: 100, here: 800, origin: origin))
+        let omitted = inventory(
+            position(source: 100, here: nil, isImported: false), isSelected: false)
+        for found in [moved, omitted] { #expect(found.refusal == nil && found.warnings.count == 1) }
+        #expect(inventory(position(source: 100, here: 100, isHeld: false)).warnings == [])
+    }
+
+    @Test("a commit at the source between two inventories prevents a promotion")
+    func commits() {
+        let later = inventory(position(source: 216, here: 216, isHeld: false))
+        for earlier in [
+            inventory(position(source: 111, here: 111, isHeld: false)), MirrorInventory(),
+        ] {
+            var compared = later
+            compared.noteCommits(since: earlier)
+            #expect(compared.refusal?.message.contains("still commits in t-0") == true)
+        }
+        var idle = later
+        idle.noteCommits(since: later)
+        #expect(idle.refusal == nil)
+    }
+
+    @Test("refusals and warnings count the groups that they do not name")
+    func limits() {
+        let found = inventory(position(source: 300, here: 1000), count: 30)
+        #expect(found.refusal?.message.hasSuffix("lists 25 more") == true)
+        #expect(found.warnings.count == 21 && found.warnings[20].hasPrefix("10 more"))
+    }
+
+    @Test("a source with a schema registry is named while this cluster has no schemas")
+    func schemas() {
+        #expect(InventoryItem.schemas(sourceTopics: ["t"], here: RegistryState()) == [])
+        let items = InventoryItem.schemas(sourceTopics: ["_schemas"], here: RegistryState())
+        #expect(items.first?.consequence?.contains("schema import") == true)
+    }
+}
