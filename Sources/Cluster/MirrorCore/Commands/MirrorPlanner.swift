@@ -182,7 +182,9 @@ final class MirrorPlanner {
     }
 
     private func takeInventory(then completion: @escaping Completion<Void>) {
-        Steps(InventoryReader(of: mirror, topics: copiedNames, metadata, context).read)
+        let reader = InventoryReader(of: mirror, topics: copiedNames, metadata, context)
+        reader.copyStarts = copySizes.mapValues(\.copyStart.rawValue)
+        Steps(reader.read)
             .map { [self] inventory in
                 plan.inventory = inventory
                 plan.addProblem(inventory.failure)

@@ -34,6 +34,8 @@ package struct InventoryGroup: Sendable {
     var failure: Fault?
     /// Whether this cluster has a group with the same id that cannot take these offsets.
     var hasOtherKindHere = false
+    /// Whether the mirror has a start time, rather than only a retention that an operator has shortened.
+    var hasStartTime = false
     /// Differences that cost no record, each as the predicate of a sentence about the group.
     var remarks: [String] = []
 
@@ -65,9 +67,15 @@ package struct InventoryGroup: Sendable {
         if hasOtherKindHere, state == .behind {
             return "Delete the group here, or repeat mirror add with --groups that leave it out."
         }
+        if state == .cutOff {
+            return "Let the group catch up at the source, or repeat mirror add with --groups that "
+                + "leave it out."
+        }
         guard state == .conflict else { return nil }
         let isPlain = id.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f && $0 != UInt8(ascii: "'") }
-        let pattern = isPlain && !id.isEmpty ? "'\(id)'" : "PATTERN"
+        let pattern =
+            isPlain && !id.isEmpty && !id.contains("*") && !id.hasPrefix("!")
+            ? "'\(id)'" : "PATTERN"
         return "After a trial run, stop the group's consumers here and run: cordwood mirror sync "
             + "\(mirror) --group \(pattern) --overwrite. If the group has moved here for good, "
             + "use --keep instead."
@@ -89,6 +97,9 @@ package struct InventoryGroup: Sendable {
                     + "from \(former.map { "offset \($0)" } ?? "no offset") to \(position.sourceOffset ?? 0)",
                 hint: Self.stopHint)
         case nil:
+            if state == .cutOff, hasStartTime, let consequence = positionConsequence {
+                return Fault(.invalidArgument, "\(name) \(consequence)", hint: remedy)
+            }
             guard let position = first(.conflict) ?? first(.behind) else { return nil }
             return Fault(
                 .invalidArgument,
@@ -122,6 +133,11 @@ package struct InventoryGroup: Sendable {
         if let position = first(.conflict) {
             return "\(position.comparison): it has been used in both clusters, and consumers that "
                 + "move here \(position.harm)"
+        }
+        if let position = first(.cutOff) {
+            return "has yet to consume offsets \(position.missing.lowerBound) to "
+                + "\(position.missing.upperBound - 1) of \(position.topic)-\(position.partition), "
+                + "which the copy lacks, so consumers that move here skip these records"
         }
         if let position = first(.leftOut) {
             return "\(position.comparison): the offset is not imported, so consumers that move "

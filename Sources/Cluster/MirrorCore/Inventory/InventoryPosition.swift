@@ -17,6 +17,8 @@ package struct InventoryPosition: Sendable, Equatable {
         case unknown
         /// No import copies the source's offset.
         case leftOut = "left_out"
+        /// The source still has records from the offset on, but the copy begins later.
+        case cutOff = "cut_off"
         /// The group has gone different ways in the two clusters.
         case conflict
     }
@@ -35,6 +37,8 @@ package struct InventoryPosition: Sendable, Equatable {
     /// The offset in this cluster; `nil` if the group has none, or it is unknown.
     package var offset: Int64?
     package var state: State
+    /// In the state `cutOff`, the offsets that the group has yet to consume, and that the copy lacks.
+    private(set) var missing: Range<Int64> = 0..<0
 
     /// Compares the offsets.
     ///
@@ -59,6 +63,15 @@ package struct InventoryPosition: Sendable, Equatable {
         guard let source, source != offset else { return .moved }
         guard let origin = stored.origin, origin.offset.rawValue == source else { return .conflict }
         return offset > source || origin.isConfirmed ? .moved : .conflict
+    }
+
+    /// Takes the offsets that the source has below the start of the copy.
+    mutating func note(omitted: Range<Int64>) {
+        guard state == .follows || state == .behind, let sourceOffset, !omitted.isEmpty,
+            sourceOffset < omitted.upperBound
+        else { return }
+        missing = max(sourceOffset, omitted.lowerBound)..<omitted.upperBound
+        state = .cutOff
     }
 
     var key: TopicPartition { TopicPartition(topic: topic, partition: partition) }

@@ -32,7 +32,12 @@ final class InventoryReader {
     private let copies: [String: ClusterState.Topic]
     private let namesByID: [TopicID: String]
 
+    /// The offsets at which the copies begin, or would begin if they do not exist yet.
+    var copyStarts: [TopicPartition: Int64] = [:]
+
     private var inventory = MirrorInventory()
+    /// The offsets that the source has below the start of each copy.
+    private var omitted: [TopicPartition: Range<Int64>] = [:]
     private var groups: [SourceGroup] = []
     private var ends: [TopicPartition: Result<Offset, Fault>] = [:]
     /// The reason why this cluster does not track positions; `nil` if it does.
@@ -66,6 +71,8 @@ final class InventoryReader {
                 readSourceGroups(then: next)
             }
             .then { [self] _, next in readEnds(then: next) }
+            .then { [self] _, next in readCopyStarts(then: next) }
+            .then { [self] _, next in readOmitted(then: next) }
             .then { [self] _, next in compareGroups(then: next) }
             .map { [self] _ in inventory }
             .run(then: completion)
@@ -140,6 +147,42 @@ final class InventoryReader {
         }
     }
 
+    private func readCopyStarts(then completion: @escaping Completion<Void>) {
+        guard !copies.isEmpty else { return completion(.success(())) }
+        Steps { [self] next in
+            CombinedMirrorReport.read(of: namesByID.keys.sorted(), in: context, then: next)
+        }
+        .map { [self] report in
+            for (name, copy) in copies {
+                for (number, progress) in report.progress(of: copy).enumerated() {
+                    let key = TopicPartition(topic: name, partition: Int32(number))
+                    copyStarts[key] = progress?.logStartOffset
+                }
+            }
+        }
+        .run(then: completion)
+    }
+
+    /// Reads the source's start in the partitions whose copy begins after some group's offset.
+    ///
+    /// The source's start is read last, because the start of a copy follows it.
+    private func readOmitted(then completion: @escaping Completion<Void>) {
+        let early = groups.flatMap(\.offsets).filter {
+            $0.offset.value?.rawValue ?? .max < copyStarts[$0.partition] ?? 0
+        }
+        let keys = Set(early.map(\.partition)).sorted()
+        source.source.listOffsets(at: .earliest, of: keys.map(source.metadata.partition)) {
+            [self] results in
+            for (key, result) in zip(keys, results) {
+                if let fault = result.failure { ends[key] = .failure(fault) }
+                guard let start = result.value?.rawValue, let end = copyStarts[key], start < end
+                else { continue }
+                omitted[key] = start..<end
+            }
+            completion(.success(()))
+        }
+    }
+
     private func exists(_ key: TopicPartition) -> Bool {
         source.metadata[key.topic]?.leaders.indices.contains(Int(key.partition)) == true
     }
@@ -206,6 +249,7 @@ final class InventoryReader {
         var entry = group.entry
         let isShare = entry.kind == .share
         entry.failure = entry.failure ?? stored?.failure
+        entry.hasStartTime = mirror.startTime != nil
         entry.hasOtherKindHere = stored?.value?.isShare == !isShare
         var here = entry.hasOtherKindHere ? [:] : positions(of: stored?.value)
         let isUnknown = lowLevel != nil || stored?.failure != nil
@@ -216,10 +260,11 @@ final class InventoryReader {
             do throws(Fault) {
                 guard let end = try ends[key]?.get() else { continue }
                 let offset = min(try fetched.offset.get(), end).rawValue
-                let position = InventoryPosition(
+                var position = InventoryPosition(
                     key, source: offset,
                     here: local.map { .stored($0) } ?? (isUnknown ? .unknown : .missing),
                     isImported: entry.isSelected && imports(key, isShare: isShare))
+                if let range = omitted[key] { position.note(omitted: range) }
                 entry.positions.append(position)
                 guard let lag = fetched.lag, position.state != .moved else { continue }
                 finishedCount += min(max(0, end.rawValue - offset - lag), Int64(Int32.max))

@@ -757,4 +757,4 @@ public enum DescriptorSet {
         """
 }
 
-// Hash of the inputs and output: bd2afab96a53e9d7dabf1867ce9246b54737743957dc7dd34e7e07ba8b973bfa
+// Hash of the inputs and output: 74b676cd986e19ca6236432f3c6f877a9fda6059fc4640bb463e2bc84d29da47

@@ -263,7 +263,8 @@ public nonisolated struct Cordwood_V1_MirrorGroupPosition: Sendable {
   /// Clears the value of `offset`. Subsequent reads from it will return its default value.
   public mutating func clearOffset() {self._offset = nil}
 
-  /// From harmless to harmful: "follows", "behind", "moved", "unknown", "left_out" or "conflict".
+  /// From harmless to harmful: "follows", "behind", "moved", "unknown", "left_out", "cut_off" or
+  /// "conflict".
   public var state: String = String()
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()

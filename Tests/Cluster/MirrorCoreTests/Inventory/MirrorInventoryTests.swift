@@ -82,6 +82,18 @@ struct MirrorInventoryTests {
         #expect(inventory(position(source: 100, here: 100, isHeld: false)).warnings == [])
     }
 
+    @Test("a group that needs records from before the mirror's start time prevents a promotion")
+    func cutOff() {
+        var early = position(source: 10, here: 10, isHeld: false)
+        early.note(omitted: 0..<10)
+        #expect(early.state == .follows)
+        early.note(omitted: 20..<50)
+        var found = inventory(early)
+        #expect(found.refusal == nil && found.warnings.first?.contains("offsets 20 to 49") == true)
+        found.groups[0].hasStartTime = true
+        #expect(found.refusal != nil)
+    }
+
     @Test("a commit at the source between two inventories prevents a promotion")
     func commits() {
         let later = inventory(position(source: 216, here: 216, isHeld: false))
