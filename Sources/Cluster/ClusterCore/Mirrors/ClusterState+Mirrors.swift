@@ -96,6 +96,7 @@ extension ClusterState {
         try check(adding: mirror)
         if let index = mirrors.firstIndex(where: { $0.name == mirror.name }) {
             (mirrors[index].topics, mirrors[index].groups) = (mirror.topics, mirror.groups)
+            mirrors[index].hadStartTime = mirrors[index].omitsOldRecords
             mirrors[index].startTime = mirror.startTime
             return
         }

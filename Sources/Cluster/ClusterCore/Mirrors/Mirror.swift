@@ -23,6 +23,8 @@ package struct Mirror: Sendable, Equatable {
     ///
     /// It is `nil` to copy all records. Compacted topics ignore it.
     package var startTime: Int64?
+    /// Whether a start time was replaced, so that some copies may still begin at it.
+    var hadStartTime = false
     package internal(set) var isPaused = false
 
     package init(
@@ -34,6 +36,9 @@ package struct Mirror: Sendable, Equatable {
         self.groups = groups
         self.startTime = startTime
     }
+
+    /// Whether a start time, present or former, may have left out records.
+    package var omitsOldRecords: Bool { startTime != nil || hadStartTime }
 
     /// Whether the mirror has an exclusion or a start time, which need feature level 15.
     package var isSelective: Bool {
@@ -129,10 +134,11 @@ package struct Mirror: Sendable, Equatable {
 }
 
 /// A text name, a text cluster id, two lists of texts, and u8 flags: 1 if the mirror is paused, 2 if
-/// its i64 start time follows.
+/// its i64 start time follows, 4 if it has had an earlier one.
 extension Mirror: ByteCodable {
     private static let pausedFlag: UInt8 = 1
     private static let startFlag: UInt8 = 2
+    private static let formerStartFlag: UInt8 = 4
 
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         name = try reader.read()
@@ -141,6 +147,7 @@ extension Mirror: ByteCodable {
         groups = try reader.read()
         let flags: UInt8 = try reader.read()
         isPaused = flags & Self.pausedFlag != 0
+        hadStartTime = flags & Self.formerStartFlag != 0
         guard flags & Self.startFlag != 0 else { return }
         let time: Int64 = try reader.read()
         guard time >= 0 else { throw ByteReader.Malformed() }
@@ -152,7 +159,10 @@ extension Mirror: ByteCodable {
         bytes.write(clusterID)
         bytes.write(topics)
         bytes.write(groups)
-        bytes.write((isPaused ? Self.pausedFlag : 0) | (startTime == nil ? 0 : Self.startFlag))
+        var flags: UInt8 = isPaused ? Self.pausedFlag : 0
+        if startTime != nil { flags |= Self.startFlag }
+        if hadStartTime { flags |= Self.formerStartFlag }
+        bytes.write(flags)
         if let startTime { bytes.write(startTime) }
     }
 }

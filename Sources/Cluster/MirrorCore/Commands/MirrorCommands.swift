@@ -29,6 +29,8 @@ package final class MirrorCommands {
         package var offsets: [Offset]
         /// The consumer groups that still have members at the source, and may commit later offsets.
         package var activeGroups: [String]
+        /// The consequences for groups that need records from before the mirror's start time.
+        package var warnings: [String] = []
     }
 
     /// The result of `mirror promote`.
@@ -377,6 +379,33 @@ package final class MirrorCommands {
                     let offsets = result.map { Self.offsets(in: $0.groups, of: topics) }
                     next(offsets.map { OffsetImportResult(offsets: $0, activeGroups: active) })
                 }
+            }
+            .then { [self] (result, next: @escaping Completion<OffsetImportResult>) in
+                guard mirror.omitsOldRecords else { return next(.success(result)) }
+                addCutOffGroups(to: result, of: mirror, patterns: patterns, then: next)
+            }
+            .run(then: completion)
+    }
+
+    /// Warns of the imported groups whose consumers would skip records, before they move.
+    private func addCutOffGroups(
+        to result: OffsetImportResult, of mirror: Mirror, patterns: [String],
+        then completion: @escaping Completion<OffsetImportResult>
+    ) {
+        var selection = mirror
+        selection.groups = patterns
+        let names = context.topics(of: mirror.name).filter(\.isMirror).map(\.name)
+        let source = context.sourceClient(mirror.name)
+        Steps { next in source.readMetadata(of: names, clusterID: mirror.clusterID, then: next) }
+            .then { [context, selection] (metadata, next: @escaping Completion<MirrorInventory>) in
+                InventoryReader(of: selection, topics: names, metadata, context).readGroups(
+                    then: next)
+            }
+            .map { inventory -> OffsetImportResult in
+                var result = result
+                result.warnings = inventory.groups.filter { $0.state == .cutOff }.flatMap(
+                    \.consequences)
+                return result
             }
             .run(then: completion)
     }

@@ -249,7 +249,7 @@ final class InventoryReader {
         var entry = group.entry
         let isShare = entry.kind == .share
         entry.failure = entry.failure ?? stored?.failure
-        entry.hasStartTime = mirror.startTime != nil
+        entry.hasStartTime = mirror.omitsOldRecords
         entry.hasOtherKindHere = stored?.value?.isShare == !isShare
         var here = entry.hasOtherKindHere ? [:] : positions(of: stored?.value)
         let isUnknown = lowLevel != nil || stored?.failure != nil

@@ -660,6 +660,9 @@ public nonisolated struct Cordwood_V1_SyncMirrorResponse: Sendable {
   /// The groups that still have members at the source.
   public var activeGroups: [String] = []
 
+  /// The groups that need records from before the mirror's start time, as text for people.
+  public var warnings: [String] = []
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -1750,7 +1753,7 @@ nonisolated extension Cordwood_V1_SyncMirrorRequest: SwiftProtobuf.Message, Swif
 
 nonisolated extension Cordwood_V1_SyncMirrorResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".SyncMirrorResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}offsets\0\u{3}active_groups\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}offsets\0\u{3}active_groups\0\u{2}&warnings\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1760,6 +1763,7 @@ nonisolated extension Cordwood_V1_SyncMirrorResponse: SwiftProtobuf.Message, Swi
       switch fieldNumber {
       case 1: try { try decoder.decodeRepeatedMessageField(value: &self.offsets) }()
       case 2: try { try decoder.decodeRepeatedStringField(value: &self.activeGroups) }()
+      case 40: try { try decoder.decodeRepeatedStringField(value: &self.warnings) }()
       default: break
       }
     }
@@ -1772,12 +1776,16 @@ nonisolated extension Cordwood_V1_SyncMirrorResponse: SwiftProtobuf.Message, Swi
     if !self.activeGroups.isEmpty {
       try visitor.visitRepeatedStringField(value: self.activeGroups, fieldNumber: 2)
     }
+    if !self.warnings.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.warnings, fieldNumber: 40)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Cordwood_V1_SyncMirrorResponse, rhs: Cordwood_V1_SyncMirrorResponse) -> Bool {
     if lhs.offsets != rhs.offsets {return false}
     if lhs.activeGroups != rhs.activeGroups {return false}
+    if lhs.warnings != rhs.warnings {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -147,6 +147,7 @@ extension Cordwood_V1_SyncMirrorResponse {
     init(_ synced: MirrorCommands.OffsetImportResult) {
         self.init()
         activeGroups = synced.activeGroups
+        warnings = synced.warnings
         offsets = synced.offsets.map { entry in
             .with {
                 $0.group = entry.group

@@ -179,7 +179,7 @@ struct MirrorChangeTests {
         accept(.add(mirror, producerIDGap: 1), .add(timed, producerIDGap: 1), .setPaused("m", true))
         #expect(state.mirrors.map(\.startTime) == [7])
         accept(.add(mirror, producerIDGap: 1))
-        #expect(state.mirrors.map(\.startTime) == [nil])
+        #expect(state.mirrors.map(\.startTime) == [nil] && state.mirrors[0].omitsOldRecords)
     }
 
     @Test("have exclusions that win in any order") func exclusions() throws {
