@@ -174,7 +174,7 @@ struct Dialer: Sendable {
             let isToken = login.mechanism == .oauthBearer
             let message =
                 isToken
-                ? InitialResponse.bearer(token: secret)
+                ? InitialResponse.bearer(token: secret, extensions: login.extensions)
                 : InitialResponse.plain(user: login.user, password: secret)
             let response = try await authenticate(message, login, in: session)
             // OAUTHBEARER announces a refusal with a challenge.
@@ -232,9 +232,10 @@ struct Dialer: Sendable {
             ? "error \(response.errorCode.rawValue)"
             : login.mechanism == .oauthBearer ? "invalid token" : "wrong password or unknown user"
         let detail = response.errorMessage.map { $0.isEmpty ? "" : " (\($0.excerpt))" } ?? ""
+        let user = login.user.isEmpty ? "" : " of \(login.user.excerpt)"
         throw Fault(
             .notAuthenticated, at: session.connection.address,
-            "refused the login of \(login.user.excerpt): \(cause)\(detail)")
+            "refused the login\(user): \(cause)\(detail)")
     }
 
     private func ask<Response: KafkaMessage>(

@@ -13,11 +13,19 @@ package struct SourceAccess: Sendable {
         package typealias Secret = @Sendable () async -> Result<String, Fault>
 
         let mechanism: SaslMechanism
+        /// Empty if the token comes from a file.
         let user: String
+        let extensions: [SaslExtension]
         let secret: Secret
 
-        package init(_ mechanism: SaslMechanism, user: String, secret: @escaping Secret) {
-            (self.mechanism, self.user, self.secret) = (mechanism, user, secret)
+        package init(
+            _ mechanism: SaslMechanism, user: String, extensions: [SaslExtension] = [],
+            secret: @escaping Secret
+        ) {
+            self.mechanism = mechanism
+            self.user = user
+            self.extensions = extensions
+            self.secret = secret
         }
     }
 

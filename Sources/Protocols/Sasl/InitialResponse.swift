@@ -8,7 +8,8 @@ package enum InitialResponse {
     }
 
     /// The message of OAUTHBEARER (RFC 7628, section 3.1).
-    package static func bearer(token: String) -> [UInt8] {
-        Array("n,,\u{1}auth=Bearer \(token)\u{1}\u{1}".utf8)
+    package static func bearer(token: String, extensions: [SaslExtension] = []) -> [UInt8] {
+        let pairs = ["auth=Bearer \(token)"] + extensions.map(\.description)
+        return Array("n,,\u{1}\(pairs.joined(separator: "\u{1}"))\u{1}\u{1}".utf8)
     }
 }

@@ -58,5 +58,9 @@ struct ScramLoginTests {
         let plain = try PlainMessage(InitialResponse.plain(user: "user", password: "pencil"))
         #expect(plain.user == "user" && plain.password == password)
         #expect(InitialResponse.bearer(token: "t") == Array("n,,\u{1}auth=Bearer t\u{1}\u{1}".utf8))
+        let extensions = try #require(SaslExtension.list(["pool=p-1", "zone=a=b"]))
+        #expect(
+            InitialResponse.bearer(token: "t", extensions: extensions)
+                == Array("n,,\u{1}auth=Bearer t\u{1}pool=p-1\u{1}zone=a=b\u{1}\u{1}".utf8))
     }
 }
