@@ -14,14 +14,14 @@ package import MirrorCore
 internal import NIOCore
 internal import NIOPosix
 
-/// The connections to one source: for each address, one for fetches and one for other requests.
+/// The connections to one source: one for each address and each lane of requests.
 ///
 /// Any thread may call. Unchecked `Sendable`: only the event loop touches the variables.
 package final class KafkaClient: @unchecked Sendable {
     private struct Route: Hashable, Sendable {
         /// `nil` for any bootstrap server.
         var address: SourceAddress?
-        var isForFetches: Bool
+        var lane: SourceRequest.Lane
     }
 
     /// A connection that is being made, and the requests that wait for it.
@@ -96,7 +96,7 @@ package final class KafkaClient: @unchecked Sendable {
     private func dispatch(
         _ request: SourceRequest, _ completion: @escaping BrokerConnection.Completion
     ) {
-        let route = Route(address: request.address, isForFetches: request.key == .fetch)
+        let route = Route(address: request.address, lane: request.lane)
         if let session = sessions[route] {
             if session.connection.isOpen, .now() < session.renewal {
                 return session.send(request, then: completion)

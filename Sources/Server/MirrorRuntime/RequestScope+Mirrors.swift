@@ -4,9 +4,25 @@ internal import AccessCore
 package import BrokerRuntime
 internal import ClusterCore
 package import Faults
-internal import MirrorCore
+package import MirrorCore
 
 extension RequestScope {
+    /// Runs an operation on the source's side of a mirror's topic.
+    ///
+    /// The caller needs Alter on the cluster, and Read on the topic.
+    package func readSource<Value: Sendable>(
+        of name: String,
+        _ operation:
+            @escaping @Sendable (SourceTopicReader, @escaping (Result<Value, Fault>) -> Void) ->
+            Void
+    ) async throws(Fault) -> Value {
+        let broker = try broker(for: .alter)
+        // Alter on the cluster includes knowing which topics exist.
+        _ = try broker.topic(name)
+        _ = try topic(name, for: .read)
+        return try await broker.operateMirrors { $0.readSource(of: name, then: $1, operation) }
+    }
+
     /// Removes a mirror and deletes the topics that it still copies, or changes nothing.
     ///
     /// The caller needs Alter on the cluster, and Delete on each of these topics.

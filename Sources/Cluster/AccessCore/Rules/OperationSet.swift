@@ -16,7 +16,9 @@ public struct OperationSet: OptionSet, Sendable, Hashable {
     }
 
     /// The operations that an ALLOW rule on the cluster permits on every topic.
-    static let inheritedByTopics: OperationSet = [OperationSet(.create), OperationSet(.delete)]
+    package static let inheritedByTopics: OperationSet = [
+        OperationSet(.create), OperationSet(.delete),
+    ]
 
     /// The operations that requests ask for on resources of a kind.
     package init(of kind: ResourceKind) {
@@ -42,7 +44,7 @@ public struct OperationSet: OptionSet, Sendable, Hashable {
     ///
     /// To allow READ, WRITE, DELETE or ALTER is to allow DESCRIBE too, and ALTER_CONFIGS includes
     /// DESCRIBE_CONFIGS. To deny them denies nothing else.
-    init(of rule: AccessRule) {
+    package init(of rule: AccessRule) {
         switch (rule.operation, rule.effect) {
         case (.all, _): self = .all
         case (.read, .allow), (.write, .allow), (.delete, .allow), (.alter, .allow):

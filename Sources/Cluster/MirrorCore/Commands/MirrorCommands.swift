@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import AccessCore
 package import ClusterCore
 package import Completions
 internal import ControlCore
@@ -39,13 +38,6 @@ package final class MirrorCommands {
         package var topics: [MirrorStatus.Topic]
         /// The consequences that the inventory has named; empty for a forced promotion.
         package var warnings: [String]
-    }
-
-    /// The ACLs of a source cluster, converted to this cluster's access rules.
-    package struct SourceAccessRules: Sendable {
-        package var rules: [AccessRule] = []
-        /// The rules that this cluster does not support, each with the reason.
-        package var refused: [String] = []
     }
 
     private let context: MirrorContext
@@ -461,52 +453,34 @@ package final class MirrorCommands {
         return topics
     }
 
+    // MARK: Verifying
+
+    /// Runs an operation on the source's side of a mirror's topic, which may be promoted.
+    package func readSource<Value>(
+        of topic: String, then completion: @escaping Completion<Value>,
+        _ operation: @escaping (SourceTopicReader, @escaping Completion<Value>) -> Void
+    ) {
+        Steps { [context] next throws(Fault) in
+            operation(try SourceTopicReader(of: topic, in: context), next)
+        }
+        .run(then: completion)
+    }
+
     // MARK: Access rules
 
     /// Reads the ACLs of a source cluster.
     ///
     /// The source must be defined in the settings, but needs no mirror.
+    ///
+    /// - Parameter review: The check that this server applies to new rules; `nil` if the
+    ///   rules are only compared.
     package func readAccessRules(
-        of name: String, then completion: @escaping Completion<SourceAccessRules>
+        of name: String, review: RuleReview?,
+        then completion: @escaping Completion<SourceAccessRules>
     ) {
-        let anyCode: Int8 = 1
-        var describe = DescribeAclsRequest()
-        describe.resourceTypeFilter = anyCode
-        describe.patternTypeFilter = anyCode
-        describe.operation = anyCode
-        describe.permissionType = anyCode
-        describe.resourceNameFilter = nil
-        describe.principalFilter = nil
-        describe.hostFilter = nil
-        let request = SourceRequest(describe, .describeAcls, 1...3, to: nil)
-        Steps { [context] next in context.sourceClient(name).send(request, then: next) }
-            .map(Self.convertACLs(in:))
+        let source = context.sourceClient(name)
+        Steps { next in source.send(SourceAccessRules.request, then: next) }
+            .map { response throws(Fault) in try SourceAccessRules(response, review: review) }
             .run(then: completion)
-    }
-
-    private static func convertACLs(in response: DescribeAclsResponse) throws(Fault)
-        -> SourceAccessRules
-    {
-        guard response.errorCode == .none else {
-            throw Fault(source: response.errorCode, about: "its cluster", needing: "Describe")
-        }
-        var found = SourceAccessRules()
-        for resource in response.resources {
-            for acl in resource.acls {
-                do throws(Fault) {
-                    let rule = try AccessRule(
-                        resourceType: resource.resourceType, name: resource.resourceName,
-                        patternType: resource.patternType, principal: acl.principal, host: acl.host,
-                        operation: acl.operation, permissionType: acl.permissionType)
-                    found.rules.append(rule)
-                } catch {
-                    found.refused.append(
-                        "\(TopicName.quoted(acl.principal)) on \(TopicName.quoted(resource.resourceName)): \(error.message)"
-                    )
-                }
-            }
-        }
-        found.rules.sort()
-        return found
     }
 }

@@ -48,7 +48,7 @@ package struct InventoryItem: Sendable, Equatable {
         return [InventoryItem(kind: .schema, name: "schema registry", consequence: consequence)]
     }
 
-    static func rules(_ found: MirrorCommands.SourceAccessRules, here access: AccessState)
+    static func rules(_ found: SourceAccessRules, here access: AccessState)
         -> [InventoryItem]
     {
         let supported = found.rules.map { rule -> InventoryItem in
@@ -64,7 +64,7 @@ package struct InventoryItem: Sendable, Equatable {
             + found.refused.map {
                 InventoryItem(
                     kind: .rule, name: $0,
-                    consequence: "this cluster cannot have the rule for \($0)")
+                    consequence: "a rule is not carried over: \($0)")
             }
     }
 

@@ -326,7 +326,7 @@ final class InventoryReader {
             DescribeClientQuotasRequest(), .describeClientQuotas, 0...1, to: nil)
 
         let rules = Steps { [self] next in
-            MirrorCommands(context).readAccessRules(of: mirror.name, then: next)
+            MirrorCommands(context).readAccessRules(of: mirror.name, review: nil, then: next)
         }
         .map { InventoryItem.rules($0, here: access) }
         let users = Steps<DescribeUserScramCredentialsResponse> { next in

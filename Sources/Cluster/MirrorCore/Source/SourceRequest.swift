@@ -22,6 +22,15 @@ package struct SourceAddress: Sendable, Hashable, Comparable, CustomStringConver
 
 /// A read-only Kafka request to a source.
 package struct SourceRequest: Sendable {
+    /// The requests that share a connection to a broker, which answers them one at a time.
+    package enum Lane: Sendable {
+        /// The fetches of the mirror, which wait for new records.
+        case copying
+        /// The fetches of `mirror verify`.
+        case verifying
+        case other
+    }
+
     /// The broker to send the request to; `nil` for any of the bootstrap servers.
     package var address: SourceAddress?
     package var key: ApiKey
@@ -30,6 +39,7 @@ package struct SourceRequest: Sendable {
     /// The request is sent in the highest of these versions that the broker supports.
     package var versions: ClosedRange<Int16>
     package var message: any KafkaMessage
+    package var lane: Lane
 
     package init(
         _ message: any KafkaMessage, _ key: ApiKey, _ versions: ClosedRange<Int16>,
@@ -39,6 +49,7 @@ package struct SourceRequest: Sendable {
         self.key = key
         self.versions = versions
         self.address = address
+        lane = key == .fetch ? .copying : .other
     }
 
     /// The largest batch that a mirror copies, in bytes.

@@ -360,6 +360,32 @@ public enum Cordwood_V1_ClusterService: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "DescribeMirrorSource" metadata.
+        public enum DescribeMirrorSource: Sendable {
+            /// Request type for "DescribeMirrorSource".
+            public typealias Input = Cordwood_V1_DescribeMirrorSourceRequest
+            /// Response type for "DescribeMirrorSource".
+            public typealias Output = Cordwood_V1_DescribeMirrorSourceResponse
+            /// Descriptor for "DescribeMirrorSource".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.ClusterService"),
+                method: "DescribeMirrorSource",
+                type: .unary
+            )
+        }
+        /// Namespace for "ReadMirrorSource" metadata.
+        public enum ReadMirrorSource: Sendable {
+            /// Request type for "ReadMirrorSource".
+            public typealias Input = Cordwood_V1_ReadMirrorSourceRequest
+            /// Response type for "ReadMirrorSource".
+            public typealias Output = Cordwood_V1_ReadMirrorSourceResponse
+            /// Descriptor for "ReadMirrorSource".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.ClusterService"),
+                method: "ReadMirrorSource",
+                type: .unary
+            )
+        }
         /// Descriptors for all methods in the "cordwood.v1.ClusterService" service.
         public static let descriptors: [GRPCCore.MethodDescriptor] = [
             GetClusterStatus.descriptor,
@@ -387,7 +413,9 @@ public enum Cordwood_V1_ClusterService: Sendable {
             RemoveMirror.descriptor,
             SyncMirror.descriptor,
             PromoteTopics.descriptor,
-            ListMirrorRules.descriptor
+            ListMirrorRules.descriptor,
+            DescribeMirrorSource.descriptor,
+            ReadMirrorSource.descriptor
         ]
     }
 }
@@ -902,6 +930,43 @@ extension Cordwood_V1_ClusterService {
             request: GRPCCore.StreamingServerRequest<Cordwood_V1_ListMirrorRulesRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ListMirrorRulesResponse>
+
+        /// Handle the "DescribeMirrorSource" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Describes the source's side of a mirror's topic. Requires alter on the cluster, and read on the
+        /// > topic.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_DescribeMirrorSourceRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_DescribeMirrorSourceResponse` messages.
+        func describeMirrorSource(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_DescribeMirrorSourceRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_DescribeMirrorSourceResponse>
+
+        /// Handle the "ReadMirrorSource" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Reads committed records from the source's side of a mirror's topic. Requires the same rights.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_ReadMirrorSourceRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_ReadMirrorSourceResponse` messages.
+        func readMirrorSource(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_ReadMirrorSourceRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ReadMirrorSourceResponse>
     }
 
     /// Service protocol for the "cordwood.v1.ClusterService" service.
@@ -1400,6 +1465,43 @@ extension Cordwood_V1_ClusterService {
             request: GRPCCore.ServerRequest<Cordwood_V1_ListMirrorRulesRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ListMirrorRulesResponse>
+
+        /// Handle the "DescribeMirrorSource" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Describes the source's side of a mirror's topic. Requires alter on the cluster, and read on the
+        /// > topic.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_DescribeMirrorSourceRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_DescribeMirrorSourceResponse` message.
+        func describeMirrorSource(
+            request: GRPCCore.ServerRequest<Cordwood_V1_DescribeMirrorSourceRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_DescribeMirrorSourceResponse>
+
+        /// Handle the "ReadMirrorSource" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Reads committed records from the source's side of a mirror's topic. Requires the same rights.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ReadMirrorSourceRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_ReadMirrorSourceResponse` message.
+        func readMirrorSource(
+            request: GRPCCore.ServerRequest<Cordwood_V1_ReadMirrorSourceRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ReadMirrorSourceResponse>
     }
 
     /// Simple service protocol for the "cordwood.v1.ClusterService" service.
@@ -1896,6 +1998,43 @@ extension Cordwood_V1_ClusterService {
             request: Cordwood_V1_ListMirrorRulesRequest,
             context: GRPCCore.ServerContext
         ) async throws -> Cordwood_V1_ListMirrorRulesResponse
+
+        /// Handle the "DescribeMirrorSource" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Describes the source's side of a mirror's topic. Requires alter on the cluster, and read on the
+        /// > topic.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_DescribeMirrorSourceRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_DescribeMirrorSourceResponse` to respond with.
+        func describeMirrorSource(
+            request: Cordwood_V1_DescribeMirrorSourceRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_DescribeMirrorSourceResponse
+
+        /// Handle the "ReadMirrorSource" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Reads committed records from the source's side of a mirror's topic. Requires the same rights.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_ReadMirrorSourceRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_ReadMirrorSourceResponse` to respond with.
+        func readMirrorSource(
+            request: Cordwood_V1_ReadMirrorSourceRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_ReadMirrorSourceResponse
     }
 }
 
@@ -2189,6 +2328,28 @@ extension Cordwood_V1_ClusterService.StreamingServiceProtocol {
                 )
             }
         )
+        router.registerHandler(
+            forMethod: Cordwood_V1_ClusterService.Method.DescribeMirrorSource.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_DescribeMirrorSourceRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_DescribeMirrorSourceResponse>(),
+            handler: { request, context in
+                try await self.describeMirrorSource(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
+            forMethod: Cordwood_V1_ClusterService.Method.ReadMirrorSource.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ReadMirrorSourceRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ReadMirrorSourceResponse>(),
+            handler: { request, context in
+                try await self.readMirrorSource(
+                    request: request,
+                    context: context
+                )
+            }
+        )
     }
 }
 
@@ -2475,6 +2636,28 @@ extension Cordwood_V1_ClusterService.ServiceProtocol {
         context: GRPCCore.ServerContext
     ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ListMirrorRulesResponse> {
         let response = try await self.listMirrorRules(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func describeMirrorSource(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_DescribeMirrorSourceRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_DescribeMirrorSourceResponse> {
+        let response = try await self.describeMirrorSource(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func readMirrorSource(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_ReadMirrorSourceRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ReadMirrorSourceResponse> {
+        let response = try await self.readMirrorSource(
             request: GRPCCore.ServerRequest(stream: request),
             context: context
         )
@@ -2816,6 +2999,32 @@ extension Cordwood_V1_ClusterService.SimpleServiceProtocol {
     ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ListMirrorRulesResponse> {
         return GRPCCore.ServerResponse<Cordwood_V1_ListMirrorRulesResponse>(
             message: try await self.listMirrorRules(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func describeMirrorSource(
+        request: GRPCCore.ServerRequest<Cordwood_V1_DescribeMirrorSourceRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_DescribeMirrorSourceResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_DescribeMirrorSourceResponse>(
+            message: try await self.describeMirrorSource(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func readMirrorSource(
+        request: GRPCCore.ServerRequest<Cordwood_V1_ReadMirrorSourceRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ReadMirrorSourceResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_ReadMirrorSourceResponse>(
+            message: try await self.readMirrorSource(
                 request: request.message,
                 context: context
             ),
@@ -3450,6 +3659,53 @@ extension Cordwood_V1_ClusterService {
             deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ListMirrorRulesResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListMirrorRulesResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "DescribeMirrorSource" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Describes the source's side of a mirror's topic. Requires alter on the cluster, and read on the
+        /// > topic.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_DescribeMirrorSourceRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_DescribeMirrorSourceRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_DescribeMirrorSourceResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func describeMirrorSource<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_DescribeMirrorSourceRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_DescribeMirrorSourceRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_DescribeMirrorSourceResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_DescribeMirrorSourceResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "ReadMirrorSource" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Reads committed records from the source's side of a mirror's topic. Requires the same rights.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ReadMirrorSourceRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ReadMirrorSourceRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ReadMirrorSourceResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func readMirrorSource<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ReadMirrorSourceRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ReadMirrorSourceRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ReadMirrorSourceResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ReadMirrorSourceResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
     }
 
@@ -4373,6 +4629,75 @@ extension Cordwood_V1_ClusterService {
                 onResponse: handleResponse
             )
         }
+
+        /// Call the "DescribeMirrorSource" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Describes the source's side of a mirror's topic. Requires alter on the cluster, and read on the
+        /// > topic.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_DescribeMirrorSourceRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_DescribeMirrorSourceRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_DescribeMirrorSourceResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func describeMirrorSource<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_DescribeMirrorSourceRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_DescribeMirrorSourceRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_DescribeMirrorSourceResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_DescribeMirrorSourceResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_ClusterService.Method.DescribeMirrorSource.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "ReadMirrorSource" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Reads committed records from the source's side of a mirror's topic. Requires the same rights.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ReadMirrorSourceRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ReadMirrorSourceRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ReadMirrorSourceResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func readMirrorSource<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ReadMirrorSourceRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ReadMirrorSourceRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ReadMirrorSourceResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ReadMirrorSourceResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_ClusterService.Method.ReadMirrorSource.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
     }
 }
 
@@ -5145,6 +5470,65 @@ extension Cordwood_V1_ClusterService.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ListMirrorRulesRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ListMirrorRulesResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "DescribeMirrorSource" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Describes the source's side of a mirror's topic. Requires alter on the cluster, and read on the
+    /// > topic.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_DescribeMirrorSourceRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func describeMirrorSource<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_DescribeMirrorSourceRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_DescribeMirrorSourceResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.describeMirrorSource(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_DescribeMirrorSourceRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_DescribeMirrorSourceResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ReadMirrorSource" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Reads committed records from the source's side of a mirror's topic. Requires the same rights.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_ReadMirrorSourceRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func readMirrorSource<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_ReadMirrorSourceRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ReadMirrorSourceResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.readMirrorSource(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ReadMirrorSourceRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ReadMirrorSourceResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -6028,6 +6412,73 @@ extension Cordwood_V1_ClusterService.ClientProtocol {
             onResponse: handleResponse
         )
     }
+
+    /// Call the "DescribeMirrorSource" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Describes the source's side of a mirror's topic. Requires alter on the cluster, and read on the
+    /// > topic.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func describeMirrorSource<Result>(
+        _ message: Cordwood_V1_DescribeMirrorSourceRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_DescribeMirrorSourceResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_DescribeMirrorSourceRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.describeMirrorSource(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ReadMirrorSource" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Reads committed records from the source's side of a mirror's topic. Requires the same rights.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func readMirrorSource<Result>(
+        _ message: Cordwood_V1_ReadMirrorSourceRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ReadMirrorSourceResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_ReadMirrorSourceRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.readMirrorSource(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
 }
 
 // MARK: - Added by scripts/generate-protos
@@ -6160,4 +6611,14 @@ extension Cordwood_V1_PromoteTopicsRequest: UnaryRequest {
 extension Cordwood_V1_ListMirrorRulesRequest: UnaryRequest {
     package typealias Response = Cordwood_V1_ListMirrorRulesResponse
     package static let method = Cordwood_V1_ClusterService.Method.ListMirrorRules.descriptor
+}
+
+extension Cordwood_V1_DescribeMirrorSourceRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_DescribeMirrorSourceResponse
+    package static let method = Cordwood_V1_ClusterService.Method.DescribeMirrorSource.descriptor
+}
+
+extension Cordwood_V1_ReadMirrorSourceRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ReadMirrorSourceResponse
+    package static let method = Cordwood_V1_ClusterService.Method.ReadMirrorSource.descriptor
 }

@@ -10,6 +10,11 @@
 
 /// SPDX-License-Identifier: Apache-2.0
 
+#if canImport(FoundationEssentials)
+public import FoundationEssentials
+#else
+public import Foundation
+#endif
 public import SwiftProtobuf
 
 // If the compiler emits an error on this type, it is because this file
@@ -757,8 +762,91 @@ public nonisolated struct Cordwood_V1_ListMirrorRulesResponse: Sendable {
   /// The rules, with principals in Kafka's form: "User:NAME" or "Group:NAME".
   public var rules: [Cordwood_V1_AccessRule] = []
 
-  /// The rules that this cluster cannot have, each with its reason, as text for people.
+  /// The rules that are left out, each with its reason, as text for people: those that this cluster
+  /// cannot have, and the ALLOW rules that such a DENY rule may restrict.
   public var refused: [String] = []
+
+  /// The number of DENY rules that are left out, although this cluster has their kind of request.
+  public var lostDenyRules: Int32 = 0
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// A request for the source's side of a topic.
+public nonisolated struct Cordwood_V1_DescribeMirrorSourceRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The name of a mirror's topic, which may be promoted.
+  public var topic: String = String()
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The source's side of a topic.
+public nonisolated struct Cordwood_V1_DescribeMirrorSourceResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The number of partitions at the source.
+  public var partitions: Int32 = 0
+
+  /// Whether the source compacts the topic.
+  public var compacted: Bool = false
+
+  /// For each partition, the offset from which this cluster may have records of its own. Empty before
+  /// the promotion.
+  public var promotionEnds: [Int64] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// A request for records of a source.
+public nonisolated struct Cordwood_V1_ReadMirrorSourceRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The name of a mirror's topic, which may be promoted.
+  public var topic: String = String()
+
+  /// The partition's number.
+  public var partition: Int32 = 0
+
+  /// The first offset to read. The source's log start applies if it is later.
+  public var offset: Int64 = 0
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// Records of a source.
+public nonisolated struct Cordwood_V1_ReadMirrorSourceResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The source's log start offset.
+  public var start: Int64 = 0
+
+  /// The source's last stable offset, or a lower offset if the requested one lies beyond the log.
+  public var end: Int64 = 0
+
+  /// The offset at which the next read continues.
+  public var next: Int64 = 0
+
+  /// Whole batches in Kafka's format, without markers and aborted batches. The first may begin before
+  /// the requested offset.
+  public var batches: Data = Data()
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1953,7 +2041,7 @@ nonisolated extension Cordwood_V1_ListMirrorRulesRequest: SwiftProtobuf.Message,
 
 nonisolated extension Cordwood_V1_ListMirrorRulesResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".ListMirrorRulesResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}rules\0\u{1}refused\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}rules\0\u{1}refused\0\u{4}:lost_deny_rules\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1963,6 +2051,7 @@ nonisolated extension Cordwood_V1_ListMirrorRulesResponse: SwiftProtobuf.Message
       switch fieldNumber {
       case 1: try { try decoder.decodeRepeatedMessageField(value: &self.rules) }()
       case 2: try { try decoder.decodeRepeatedStringField(value: &self.refused) }()
+      case 60: try { try decoder.decodeSingularInt32Field(value: &self.lostDenyRules) }()
       default: break
       }
     }
@@ -1975,12 +2064,171 @@ nonisolated extension Cordwood_V1_ListMirrorRulesResponse: SwiftProtobuf.Message
     if !self.refused.isEmpty {
       try visitor.visitRepeatedStringField(value: self.refused, fieldNumber: 2)
     }
+    if self.lostDenyRules != 0 {
+      try visitor.visitSingularInt32Field(value: self.lostDenyRules, fieldNumber: 60)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Cordwood_V1_ListMirrorRulesResponse, rhs: Cordwood_V1_ListMirrorRulesResponse) -> Bool {
     if lhs.rules != rhs.rules {return false}
     if lhs.refused != rhs.refused {return false}
+    if lhs.lostDenyRules != rhs.lostDenyRules {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_DescribeMirrorSourceRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".DescribeMirrorSourceRequest"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topic\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.topic) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.topic.isEmpty {
+      try visitor.visitSingularStringField(value: self.topic, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_DescribeMirrorSourceRequest, rhs: Cordwood_V1_DescribeMirrorSourceRequest) -> Bool {
+    if lhs.topic != rhs.topic {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_DescribeMirrorSourceResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".DescribeMirrorSourceResponse"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}partitions\0\u{1}compacted\0\u{3}promotion_ends\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularInt32Field(value: &self.partitions) }()
+      case 2: try { try decoder.decodeSingularBoolField(value: &self.compacted) }()
+      case 3: try { try decoder.decodeRepeatedInt64Field(value: &self.promotionEnds) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.partitions != 0 {
+      try visitor.visitSingularInt32Field(value: self.partitions, fieldNumber: 1)
+    }
+    if self.compacted != false {
+      try visitor.visitSingularBoolField(value: self.compacted, fieldNumber: 2)
+    }
+    if !self.promotionEnds.isEmpty {
+      try visitor.visitPackedInt64Field(value: self.promotionEnds, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_DescribeMirrorSourceResponse, rhs: Cordwood_V1_DescribeMirrorSourceResponse) -> Bool {
+    if lhs.partitions != rhs.partitions {return false}
+    if lhs.compacted != rhs.compacted {return false}
+    if lhs.promotionEnds != rhs.promotionEnds {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_ReadMirrorSourceRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".ReadMirrorSourceRequest"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topic\0\u{1}partition\0\u{1}offset\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.topic) }()
+      case 2: try { try decoder.decodeSingularInt32Field(value: &self.partition) }()
+      case 3: try { try decoder.decodeSingularInt64Field(value: &self.offset) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.topic.isEmpty {
+      try visitor.visitSingularStringField(value: self.topic, fieldNumber: 1)
+    }
+    if self.partition != 0 {
+      try visitor.visitSingularInt32Field(value: self.partition, fieldNumber: 2)
+    }
+    if self.offset != 0 {
+      try visitor.visitSingularInt64Field(value: self.offset, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_ReadMirrorSourceRequest, rhs: Cordwood_V1_ReadMirrorSourceRequest) -> Bool {
+    if lhs.topic != rhs.topic {return false}
+    if lhs.partition != rhs.partition {return false}
+    if lhs.offset != rhs.offset {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_ReadMirrorSourceResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".ReadMirrorSourceResponse"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}start\0\u{1}end\0\u{1}next\0\u{1}batches\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularInt64Field(value: &self.start) }()
+      case 2: try { try decoder.decodeSingularInt64Field(value: &self.end) }()
+      case 3: try { try decoder.decodeSingularInt64Field(value: &self.next) }()
+      case 4: try { try decoder.decodeSingularBytesField(value: &self.batches) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.start != 0 {
+      try visitor.visitSingularInt64Field(value: self.start, fieldNumber: 1)
+    }
+    if self.end != 0 {
+      try visitor.visitSingularInt64Field(value: self.end, fieldNumber: 2)
+    }
+    if self.next != 0 {
+      try visitor.visitSingularInt64Field(value: self.next, fieldNumber: 3)
+    }
+    if !self.batches.isEmpty {
+      try visitor.visitSingularBytesField(value: self.batches, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_ReadMirrorSourceResponse, rhs: Cordwood_V1_ReadMirrorSourceResponse) -> Bool {
+    if lhs.start != rhs.start {return false}
+    if lhs.end != rhs.end {return false}
+    if lhs.next != rhs.next {return false}
+    if lhs.batches != rhs.batches {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -7,6 +7,7 @@ internal import GRPCCore
 internal import LogAPI
 internal import MirrorCore
 internal import MirrorRuntime
+internal import Records
 internal import SwiftProtobuf
 
 extension ClusterServiceProvider {
@@ -139,9 +140,44 @@ extension ClusterServiceProvider {
     ) async throws -> ServerResponse<Cordwood_V1_ListMirrorRulesResponse> {
         try await answer {
             let name = request.message.name
-            let rules = try await broker(for: .alter, request.metadata, context)
-                .operateMirrors { $0.readAccessRules(of: name, then: $1) }
+            let broker = try broker(for: .alter, request.metadata, context)
+            let review = broker.ruleReview()
+            let rules = try await broker.operateMirrors {
+                $0.readAccessRules(of: name, review: review, then: $1)
+            }
             return Cordwood_V1_ListMirrorRulesResponse(rules)
+        }
+    }
+
+    func describeMirrorSource(
+        request: ServerRequest<Cordwood_V1_DescribeMirrorSourceRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_DescribeMirrorSourceResponse> {
+        try await answer {
+            let found = try await serviceContext.scope(of: request.metadata, context)
+                .readSource(of: request.message.topic) { $0.describe(then: $1) }
+            return .with {
+                $0.partitions = Int32(clamping: found.partitionCount)
+                $0.compacted = found.isCompacted
+                $0.promotionEnds = found.promotionEnds ?? []
+            }
+        }
+    }
+
+    func readMirrorSource(
+        request: ServerRequest<Cordwood_V1_ReadMirrorSourceRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_ReadMirrorSourceResponse> {
+        try await answer {
+            let message = request.message
+            let found = try await serviceContext.scope(of: request.metadata, context)
+                .readSource(of: message.topic) {
+                    $0.read(partition: message.partition, from: Offset(message.offset), then: $1)
+                }
+            return .with {
+                $0.start = found.start.rawValue
+                $0.end = found.end.rawValue
+                $0.next = found.next.rawValue
+                $0.batchBytes = found.bytes
+            }
         }
     }
 

@@ -161,9 +161,10 @@ extension Cordwood_V1_SyncMirrorResponse {
 }
 
 extension Cordwood_V1_ListMirrorRulesResponse {
-    init(_ found: MirrorCommands.SourceAccessRules) {
+    init(_ found: SourceAccessRules) {
         self.init()
         refused = found.refused
+        lostDenyRules = Int32(clamping: found.lostDenialCount)
         rules = found.rules.map { rule in
             var message = Cordwood_V1_AccessRule(rule)
             if !rule.isForGroup { message.principal = Principal.typePrefix + rule.principal }

@@ -136,6 +136,7 @@ extension FuzzedSource {
                     row.errorCode = code
                     row.logStartOffset = odd(Self.start)
                     row.highWatermark = odd(end)
+                    row.lastStableOffset = request.isolationLevel == 0 ? end : odd(end)
                     let bases = stride(from: asked.fetchOffset, to: end, by: 2).prefix(3)
                         .prefix { !silentOffsets.contains($0) }
                     row.records = .bytes((nextBatches.take() ?? bases.map(batch)).flatMap(\.bytes))

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import AccessCore
+import ClusterCore
 import Completions
 import Faults
 import KafkaProtocol
@@ -30,7 +32,9 @@ struct SourceFuzzTests {
         }
         commands.status(of: nil) { faults.append($0.failure) }
         commands.importOffsets("m", groups: []) { faults.append($0.failure) }
-        commands.readAccessRules(of: "m") { faults.append($0.failure) }
+        let review = RuleReview(
+            usesDistinguishedNames: false, administrators: .none, users: [], topics: [])
+        commands.readAccessRules(of: "m", review: review) { faults.append($0.failure) }
         commands.promote(["t1"], isForced: false, gap: 0, isDryRun: false) {
             faults.append($0.failure)
         }
@@ -55,6 +59,25 @@ struct SourceFuzzTests {
     func mutated(number: UInt64) {
         let percent = [1, 2, 4, 10][Int(number % 4)]
         _ = run(FakeServer(FuzzedSource(random: TestSeed.generator(number), oddPercent: percent)))
+    }
+
+    @Test(
+        "every read of a source's topic is answered, and fails only for a corrupt response",
+        arguments: 0..<40 as Range<UInt64>)
+    func reading(number: UInt64) {
+        let percent = [0, 2, 4, 10][Int(number % 4)]
+        let source = FuzzedSource(random: TestSeed.generator(number), oddPercent: percent)
+        let server = FakeServer(source)
+        defer { server.stop() }
+        source.end += 20
+        var faults: [Fault?] = []
+        let commands = server.node.commands
+        commands.readSource(of: "t2", then: { faults.append($0.failure) }) { $0.describe(then: $1) }
+        commands.readSource(of: "t3", then: { faults.append($0.failure) }) {
+            $0.read(partition: 1, from: Offset(5), then: $1)
+        }
+        for _ in 0..<1000 where faults.count < 2 { server.turn(after: 250) }
+        #expect(faults.count == 2 && (percent > 0 || faults == [nil, nil]))
     }
 
     @Test("a fetched batch below the source's log start offset is never appended out of order")
