@@ -95,9 +95,9 @@ final class ProduceCall: AppendReceiver {
                 return false
             }
             guard let checked = known ?? partition.checkInline(entry.batch, as: entry.part) else {
-                partition.checkInTurn(entry.batch, as: entry.part, if: { self.isWanted }) {
-                    resume(Position(index: index, checked: $0))
-                }
+                partition.checkInTurn(
+                    entry.batch, as: entry.part, if: { self.isWanted },
+                    then: { resume(Position(index: index, checked: $0)) })
                 return false
             }
             group.append(checked, to: partition, trace: trace, for: self, index: index)

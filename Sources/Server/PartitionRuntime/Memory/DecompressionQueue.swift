@@ -15,7 +15,9 @@ internal import Threading
 package final class DecompressionQueue: Sendable {
     /// The decompressed size that any thread may open, in bytes: a few milliseconds of work.
     package static let inlineSizeMax = 2 << 20
-    /// The most jobs that wait or run. Connections and calls have one each, but may end before it.
+    /// The most jobs that wait or run.
+    ///
+    /// Connections and calls have one each, but may end before it.
     static let jobCountMax = 4096
 
     /// The decompressed size that a producer's batch may have, in bytes: half of the memory limit.
@@ -63,9 +65,11 @@ package final class DecompressionQueue: Sendable {
         _ job: @escaping @Sendable () -> Value
     ) async throws(Fault) -> Value {
         let (waiter, slot) = (Waiter(), Slot<Value>())
-        submit(job, if: { !waiter.isDone }) { result in
-            waiter.wake(result.map { value in slot.value.withLock { $0 = value } })
-        }
+        submit(
+            job, if: { !waiter.isDone },
+            then: { result in
+                waiter.wake(result.map { value in slot.value.withLock { $0 = value } })
+            })
         try await waiter.wait()
         guard let value = slot.value.withLock({ $0.take() }) else {
             preconditionFailure("a job has succeeded without a result")

@@ -55,7 +55,8 @@ extension Partition {
         if isWanted: @escaping @Sendable () -> Bool,
         then complete: @escaping @Sendable (CheckedBatch) -> Void
     ) {
-        disk.decompression.submit({ self.checkLarge(batch, as: part) }, if: isWanted) { result in
+        let job: @Sendable () -> CheckedBatch = { self.checkLarge(batch, as: part) }
+        disk.decompression.submit(job, if: isWanted) { result in
             switch result {
             case .success(let checked): complete(checked)
             case .failure(let fault): complete(CheckedBatch(batch, as: part, .failure(fault)))

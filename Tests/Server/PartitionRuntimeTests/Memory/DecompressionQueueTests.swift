@@ -29,12 +29,14 @@ struct DecompressionQueueTests {
         defer { queue.close() }
         let (latch, count) = (block(queue), DecompressionQueue.jobCountMax)
         for number in 0...count {
-            queue.submit({ number }, if: { number != 0 }) { result in
-                switch result {
-                case .success(let value): outcomes.add("\(value)")
-                case .failure(let fault): outcomes.add(fault.code.text)
-                }
-            }
+            queue.submit(
+                { number }, if: { number != 0 },
+                then: { result in
+                    switch result {
+                    case .success(let value): outcomes.add("\(value)")
+                    case .failure(let fault): outcomes.add(fault.code.text)
+                    }
+                })
         }
         latch.close()
         try queue.pool.wait {}
