@@ -139,9 +139,12 @@ void cordwood_map_allocations(size_t size_min) {
     mallopt(M_MMAP_THRESHOLD, (int)size_min);
     mallopt(M_TRIM_THRESHOLD, 2 * (int)size_min);
 }
+
+void cordwood_share_heap(void) { mallopt(M_ARENA_MAX, 1); }
 #else
 size_t cordwood_resident_memory(void) { return 0; }
 
 void cordwood_trim_heap(size_t unused_max) { (void)unused_max; }
 void cordwood_map_allocations(size_t size_min) { (void)size_min; }
+void cordwood_share_heap(void) {}
 #endif

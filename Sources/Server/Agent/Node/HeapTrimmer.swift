@@ -19,7 +19,11 @@ struct HeapTrimmer {
     init(memoryLimit: Int) {
         let isTight = (1..<Self.tightLimit).contains(memoryLimit)
         let (seconds, unusedMax) = isTight ? (1.0, memoryLimit / 32) : (10, Self.unusedMax)
-        if isTight { cordwood_map_allocations(memoryLimit / 128) }
+        if isTight {
+            cordwood_map_allocations(memoryLimit / 128)
+            // Other threads open the segments at the start than create their successors.
+            cordwood_share_heap()
+        }
         timer = DispatchSource.makeTimerSource(queue: DispatchQueue(label: "cordwood.heap"))
         timer.schedule(deadline: .now() + seconds, repeating: seconds, leeway: .milliseconds(100))
         timer.setEventHandler { cordwood_trim_heap(unusedMax) }

@@ -40,4 +40,7 @@ void cordwood_trim_heap(size_t unused_max);
 // Maps allocations from this size on by themselves, so that freeing returns them to the system.
 void cordwood_map_allocations(size_t size_min);
 
+// Gives further threads no arena of their own, so that each can reuse what the others have freed.
+void cordwood_share_heap(void);
+
 #endif
