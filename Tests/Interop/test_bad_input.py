@@ -230,5 +230,5 @@ def test_an_unknown_method_is_unimplemented(shared):
 
 def test_more_positions_than_anyone_needs_are_refused(client, topic):
     position = logs.StartPosition(partition=place(topic), earliest=logs.Earliest())
-    request = logs.ListOffsetsRequest(positions=[position] * 5_000)
+    request = logs.ListOffsetsRequest(positions=[position] * 10_001)
     assert status_of(lambda: client.log.ListOffsets(request, timeout=20))[0] == INVALID

@@ -124,7 +124,7 @@ struct EndToEndTests {
             let refusals: [(CordwoodError.Code, () async throws -> Void)] = [
                 (.topicExists, { try await client.createTopic("orders") }),
                 (.invalidTopicName, { try await client.createTopic("../etc") }),
-                (.invalidPartitionCount, { try await client.createTopic("x", partitions: 2000) }),
+                (.invalidPartitionCount, { try await client.createTopic("x", partitions: 20000) }),
                 (.unknownSetting, { try await client.createTopic("x", settings: ["a": "b"]) }),
                 (.topicNotFound, { try await client.produce("none", value: "a") }),
                 (

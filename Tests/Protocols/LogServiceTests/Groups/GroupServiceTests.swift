@@ -220,7 +220,7 @@ struct GroupServiceTests {
             #expect(await code([.of("many", -1)]) == "CW-1006")
             #expect(await code([.of("many", 1)], .shift(1)) == "CW-1001")
             #expect(await code([.of("default")], .shift(1)) == "CW-1001")
-            #expect(await code((0..<2000).map { .of("t\($0)") }) == "CW-1001")
+            #expect(await code((0...10_000).map { .of("t\($0)") }) == "CW-1001")
             let committed = try await describe(fixture, "g").offsets.filter(\.hasCommittedOffset)
             #expect(committed.map(\.partition.partition) == [0])
         }
