@@ -13,7 +13,7 @@ package struct SaslExtension: Sendable, Equatable, CustomStringConvertible {
         value = parts[1]
         // The name `auth` is that of the token.
         guard name != "auth", name.allSatisfy({ $0.isASCII && $0.isLetter }),
-            value.utf8.allSatisfy((0x21...0x7e).contains)
+            value.utf8.allSatisfy({ (0x21...0x7e).contains($0) })
         else { return nil }
     }
 
