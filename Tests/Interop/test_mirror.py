@@ -130,8 +130,8 @@ def test_offsets_above_32_bits(source, target, make_side, is_trimmed):
     last.add(topic)
     last.catch_up(target, topic)
     last.restart()
-    last.check(target, topic)
     eventually(lambda: last.offset(topic, EARLIEST) == target.offset(topic, EARLIEST))
+    last.check(target, topic)
     assert list(last.read(topic)) == (offsets[3:] if is_trimmed else [0, *offsets])
 
 
