@@ -118,8 +118,11 @@ class Site(Cluster):
         return {problem["kind"]: problem["message"] for problem in status["problems"]}
 
     def wait_for_problem(self, kind, text=""):
-        eventually(lambda: text in self.problems().get(kind, "") and kind in self.problems(),
-                   2 * SECONDS, f"the problem {kind} {text}")
+        try:
+            eventually(lambda: text in self.problems().get(kind, "") and kind in self.problems(),
+                       2 * SECONDS, f"the problem {kind} {text}")
+        except AssertionError as error:
+            raise AssertionError(f"{error}\n{self.problems()}") from None
 
     def wait_until_untroubled(self, *kinds):
         eventually(lambda: not self.problems().keys() & kinds, 2 * SECONDS, f"the end of {kinds}")

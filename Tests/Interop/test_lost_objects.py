@@ -224,12 +224,16 @@ def test_a_follower_is_reset_only_after_unreadable_records_are_given_up(make_sit
     assert not verify(site, "orders")["ok"]
 
     follower.start()
-    site.wait_for_problem(LOST, "offsets from 20 and before 22")
+    # The last segment is lost too if it was closed and evicted meanwhile.
+    site.wait_for_problem(LOST, "offsets from 20 and before 2")
+    end = verify(site, "orders")["lost"][0]["unreadable_end"]
+    assert end in (22, 23)
+    values += site.write("orders", ["last"])
     site.save()
     wait_for_first_stores(site, [False, False, True])
-    site.run("topic", "trim", "orders", "-p", 0, "--before", 22, "--yes")
+    site.run("topic", "trim", "orders", "-p", 0, "--before", end, "--yes")
     site.run("cluster", "status", "--wait")
-    assert site.read("orders") == values[22:]
+    assert site.read("orders") == values[end:]
 
 
 def test_a_move_waits_for_the_upload_of_the_last_copy(make_site):
