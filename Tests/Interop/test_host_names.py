@@ -22,7 +22,9 @@ CASES = pytest.mark.parametrize(("host", "name", "is_accepted"), [
 
 class Refusal(http.server.BaseHTTPRequestHandler):
     def refuse(self):
-        self.server.paths.append(self.path)
+        # Like a firewall, it takes no notice of a request without a User-Agent.
+        if self.headers.get("User-Agent", "").startswith("Cordwood"):
+            self.server.paths.append(self.path)
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
         self.send_error(403)
 

@@ -139,6 +139,7 @@ def test_a_collector_gets_the_spans(make_server, rotel_agent, tmp_path, protocol
         assert not collector.faults
         if by_way_of == "nothing":
             assert all(headers["authorization"] == "Bearer t0k3n" for headers in collector.headers)
+            assert collector.headers[0]["user-agent"].startswith("Cordwood/")
         assert collector.resources[0]["service.name"] == "cordwood"
         assert collector.resources[0]["service.instance.id"] == "one"
         [call] = collector.named(PRODUCE)
@@ -173,7 +174,7 @@ def test_a_bad_collector_costs_only_spans(make_server, flaw):
 def test_opentelemetrys_own_variables_are_enough(binary, make_server, monkeypatch):
     with Collector() as collector:
         monkeypatch.setenv("OTEL_EXPORTER_OTLP_ENDPOINT", collector.endpoint("http"))
-        monkeypatch.setenv("OTEL_EXPORTER_OTLP_HEADERS", "x-key=a%20b")
+        monkeypatch.setenv("OTEL_EXPORTER_OTLP_HEADERS", "x-key=a%20b,User-Agent=own")
         monkeypatch.setenv("OTEL_TRACES_SAMPLER", "always_on")
         monkeypatch.setenv("OTEL_SERVICE_NAME", "orders-log")
         server = make_server()
@@ -182,6 +183,7 @@ def test_opentelemetrys_own_variables_are_enough(binary, make_server, monkeypatc
         assert collector.spans and not collector.faults
         assert collector.resources[0]["service.name"] == "orders-log"
         assert collector.headers[0]["x-key"] == "a b"
+        assert collector.headers[0]["user-agent"] == "own"
 
 
 def test_the_requests_of_a_user_are_listed_from_all_servers(binary, tmp_path):

@@ -6,6 +6,8 @@ internal import ClusterCore
 public enum Release {
     /// The release's number.
     public static let number = "0.1.0"
+    /// The User-Agent of requests to buckets, trace collectors and other registries.
+    package static let userAgent = "Cordwood/\(number)"
     /// The highest feature level of clusters that this release knows.
     package static let featureLevel = ClusterState.knownLevel
 }

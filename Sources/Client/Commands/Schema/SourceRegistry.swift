@@ -2,6 +2,7 @@
 
 internal import AsyncHTTPClient
 internal import Bytes
+internal import Conventions
 internal import Encryption
 internal import Faults
 internal import Foundation
@@ -60,6 +61,7 @@ struct SourceRegistry: Sendable {
         var request = HTTPClientRequest(url: url + (deleted ? "?deleted=true" : ""))
         request.headers.add(
             name: "Accept", value: "application/vnd.schemaregistry.v1+json, application/json")
+        request.headers.add(name: "User-Agent", value: Release.userAgent)
         // Without it, Confluent's registry leaves out the GUID.
         request.headers.add(name: "Confluent-Accept-Unknown-Properties", value: "true")
         if let credentials {

@@ -8,7 +8,7 @@ package import ObjectStore
 extension S3Client {
     /// A client that reads `remote.credentials_file` from this machine's disk.
     package convenience init(settings: BucketSettings, logger: Logger) throws(BucketError) {
-        try self.init(settings: settings, userAgent: "Cordwood/\(Release.number)", logger: logger) {
+        try self.init(settings: settings, userAgent: Release.userAgent, logger: logger) {
             path, mayBePublic throws(BucketError) in
             let file = SecretFile(
                 path: path, key: "remote.credentials_file", hint: "", mayBePublic: mayBePublic)

@@ -6,6 +6,13 @@ internal import Faults
 struct CollectorHeaders: Sendable {
     private(set) var values: [OpenTelemetryVariables.Pair]
 
+    /// The headers of a request: these, and a User-Agent unless they have one.
+    var ofRequest: [(name: String, value: String)] {
+        let headers = values.map { (name: $0.name.lowercased(), value: $0.value) }
+        return headers.contains { $0.name == "user-agent" }
+            ? headers : headers + [(name: "user-agent", value: Release.userAgent)]
+    }
+
     /// Reads the headers from the file of the settings, or from the environment; blocks.
     init(_ settings: TelemetrySettings) throws(Fault) {
         values = settings.variables.headers

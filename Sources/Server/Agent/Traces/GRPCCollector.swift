@@ -41,9 +41,7 @@ struct GRPCCollector: ConnectedCollector {
                 target: Self.target(endpoint), transportSecurity: security, config: config)
         )
         var metadata = Metadata()
-        for header in headers.values {
-            metadata.addString(header.value, forKey: header.name.lowercased())
-        }
+        for header in headers.ofRequest { metadata.addString(header.value, forKey: header.name) }
         self.metadata = metadata
         timeout = settings.variables.timeout
     }

@@ -31,7 +31,9 @@ struct HTTPCollector: ConnectedCollector {
         if endpoint.path.isEmpty { endpoint.path = "/v1/traces" }
         var request = HTTPClientRequest(url: endpoint.text)
         request.method = .POST
-        for header in headers.values { request.headers.add(name: header.name, value: header.value) }
+        for header in headers.ofRequest {
+            request.headers.add(name: header.name, value: header.value)
+        }
         request.headers.replaceOrAdd(name: "content-type", value: "application/x-protobuf")
         self.request = request
         timeout = TimeAmount(settings.variables.timeout)

@@ -16,7 +16,9 @@ struct IssuerClient: Sendable {
     private static let responseMax = 1 << 20
     private static let timeoutSeconds = 5
     /// The fields of a form that are no secrets.
-    private static let publicFields = ["grant_type", "client_id", "scope", "redirect_uri"]
+    private static let publicFields = [
+        "grant_type", "client_id", "scope", "audience", "redirect_uri",
+    ]
 
     /// The file with the CA certificates; empty for those of the system.
     let authorities: String
@@ -110,6 +112,9 @@ struct IssuerClient: Sendable {
     }
 
     private func execute(_ request: HTTPClientRequest) async throws -> (UInt, JSON?) {
+        var request = request
+        // Common firewalls refuse requests without it.
+        request.headers.add(name: "User-Agent", value: "Cordwood")
         var configuration = HTTPClient.Configuration(
             host: try HTTPClient.Request(url: request.url).host,
             trusting: authorities.isEmpty ? nil : .file(authorities))
