@@ -9,7 +9,7 @@ from confluent_kafka.admin import AclBinding, AclBindingFilter, AdminClient
 
 from clients import SECONDS, access
 from logins import PASSWORD, Proof, log_in
-from token_site import DENIED, OK, describe, token_site
+from token_site import DENIED, OK, REFUSED, describe, token_site
 
 
 @pytest.fixture(scope="module")
@@ -117,3 +117,39 @@ def test_a_rule_that_would_not_act_is_refused(binary, tmp_path):
         ):
             with pytest.raises(AssertionError, match=reason):
                 site.run("acl", "deny", f"Group:{group}", "read", "--topic", "orders")
+
+
+def test_gaps_in_the_rules_get_warnings_until_they_are_closed(binary, tmp_path):
+    def restart(settings):
+        site.first.stop()
+        site.first.settings |= settings
+        site.first.start()
+
+    with token_site(binary, tmp_path, {"auth.admins": "password:alice"}) as site:
+        token = site.issuer.token
+        site.set_mode("enforce")
+        site.add_user("staff/bob")
+        site.run("acl", "allow", "*", "read", "--topic", "orders")
+        site.run("acl", "allow", "staff/bob", "write", "--topic", "orders")
+        local = ("--server", f"unix:{site.first.data}/admin/socket")
+        rule = ("Group:corp/interns", "all", "--topic", "orders")
+        assert "require_groups" in site.command(tmp_path, "acl", "deny", *rule, *local)
+        assert "require_groups" in site.command(tmp_path, "acl", "list", *local)
+        assert "require_groups" in site.first.log()
+        assert site.outcomes(token()) == [OK] * 4
+
+        restart({"auth.issuers.corp.require_groups": "true"})
+        assert "warning" not in site.command(tmp_path, "acl", "list", *local)
+        assert site.outcomes(token()) == [REFUSED] * 4
+        assert site.outcomes(token(groups=[])) == [OK] * 4
+        assert site.outcomes(token(groups=["interns"])) == [DENIED] * 4
+        assert "staff/bob" not in site.run("cluster", "status")
+
+        for name in ("a", "b"):
+            keys = {"url": name, "keys_url": site.issuer.url + "keys", "prefix": "staff/"}
+            site.first.settings |= site.issuer.settings(name, **keys)
+        restart({})
+        assert "auth.issuers.a.prefix and auth.issuers.b.prefix overlap" in site.first.log()
+        assert "a password user has this name" in site.command(tmp_path, "acl", "list", *local)
+        status = site.run("cluster", "status", "-o", "json")
+        assert "shared-prefix" in status and "staff/bob" in status

@@ -63,6 +63,9 @@ def test_each_port_refuses_wrong_tokens_and_only_the_operator_learns_why(site):
         "exp is missing": token(exp=None),
         "257 groups": token(groups=[str(number) for number in range(257)]),
         "not a signed JWT": "opaque",
+        'type "logout+jwt"': token(header={"typ": "logout+jwt"}),
+        "has the event": token(events={"http://schemas.openid.net/event/backchannel-logout": {}}),
+        "has no audience": token(aud=None, client_id="cordwood"),
     }
     for reason, text in wrong.items():
         assert site.outcomes(text) == [REFUSED] * 4, reason

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import AccessCore
 internal import Bytes
 
 /// The settings `auth.issuers.NAME.*`: an issuer whose tokens a server accepts.
@@ -12,9 +13,15 @@ package struct IssuerSettings: Sendable, Equatable {
     /// The `iss` of its tokens, and the base of its discovery document.
     package var url = ""
     package var audiences: [String] = []
+    /// The clients whose tokens need no `aud`.
+    package var clientIDs: [String] = []
+    /// The accepted values of the header's `typ`; `none` stands for a header without it.
+    package var tokenTypes = ["at+jwt", "JWT", "JOSE", "JWS", "none"]
     package var userClaim = "sub"
     /// Empty for none.
     package var groupsClaim = ""
+    /// Whether a token without the claim of the groups is refused.
+    package var requiresGroups = false
     /// The text before the names of its users and groups.
     package var prefix: String
     /// The file with the CA certificates of its endpoints; empty for those of the system.
@@ -32,6 +39,22 @@ package struct IssuerSettings: Sendable, Equatable {
 
     /// The beginning of all groups that its tokens can have.
     package var groupPrefix: String { groupsClaim.isEmpty ? prefix + Self.namespaceGroup : prefix }
+
+    /// Whether a token can lose its groups by lacking their claim.
+    package var hasOptionalGroups: Bool { !groupsClaim.isEmpty && !requiresGroups }
+
+    /// Whether both issuers can name the same user or group.
+    package func sharesNames(with other: Self) -> Bool {
+        prefix.utf8.starts(with: other.prefix.utf8) || other.prefix.utf8.starts(with: prefix.utf8)
+    }
+
+    /// Whether a token is meant for this cluster: by its `aud`, or without one by its `client_id`.
+    package func isAudience(of token: WebToken) -> Bool {
+        guard token.claims["aud"] == nil else {
+            return token.audiences.contains { audiences.contains(where: $0.isIdentical) }
+        }
+        return token.clientID.map { clientIDs.contains(where: $0.isIdentical) } ?? false
+    }
 
     /// The full key of one of the settings, such as `url`.
     package func key(_ setting: String) -> String { "\(Self.keyPrefix)\(name).\(setting)" }

@@ -22,12 +22,8 @@ package struct TokenIdentity: Sendable {
 
     /// Reads the claims of a token whose signature is that of the issuer.
     package init(_ token: WebToken, of issuer: IssuerSettings) throws(TokenRefusal) {
-        let audiences = token.audiences
-        guard audiences.contains(where: { issuer.audiences.contains(where: $0.isIdentical) }) else {
-            throw TokenRefusal(
-                "the audience \(audiences.joined(separator: ", ").excerpt) is not in "
-                    + issuer.key("audiences"))
-        }
+        try token.checkPurpose(at: issuer)
+        try Self.checkAudience(of: token, at: issuer)
         guard let end = token.time("exp"),
             let start = token.claims["nbf"] == nil ? 0 : token.time("nbf")
         else { throw TokenRefusal("exp is missing, or exp or nbf is not a number") }
@@ -46,6 +42,20 @@ package struct TokenIdentity: Sendable {
             throw TokenRefusal("the token of \(principal.name) is not valid yet; check the clocks")
         }
         return max(end, now + Self.sessionMin)
+    }
+
+    private static func checkAudience(
+        of token: WebToken, at issuer: IssuerSettings
+    ) throws(TokenRefusal) {
+        guard !issuer.isAudience(of: token) else { return }
+        if token.claims["aud"] == nil, let client = token.clientID {
+            throw TokenRefusal(
+                "the token has no audience, and its client \(client.excerpt) is not in "
+                    + issuer.key("client_ids"))
+        }
+        throw TokenRefusal(
+            "the audience \(token.audiences.joined(separator: ", ").excerpt) is not in "
+                + issuer.key("audiences"))
     }
 
     private static func user(
@@ -83,6 +93,9 @@ package struct TokenIdentity: Sendable {
             || name == "groups" && token.claims["hasgroups"] == .bool(true)
         {
             throw TokenRefusal("the issuer has left the claim \(name) out: it is too large")
+        } else if issuer.requiresGroups {
+            throw TokenRefusal(
+                "the claim \(name) is missing, and \(issuer.key("require_groups")) is set")
         }
         if let namespace = token.claims["kubernetes.io"]?["namespace"]?.asString {
             groups.append(IssuerSettings.namespaceGroup + namespace)

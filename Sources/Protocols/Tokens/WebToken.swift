@@ -13,6 +13,8 @@ package struct WebToken: Sendable {
 
     package let algorithm: SignatureAlgorithm
     package let keyID: String?
+    /// The header's `typ`; `nil` without one.
+    let type: String?
     package let claims: JSON
     /// The bytes that the signature covers.
     package let signed: ArraySlice<UInt8>
@@ -38,6 +40,7 @@ package struct WebToken: Sendable {
             throw TokenRefusal("the token has critical extensions (crit)")
         }
         (self.algorithm, self.claims, self.signature) = (algorithm, claims, signature)
+        type = header["typ"].flatMap { $0 == .null ? nil : $0.asString ?? $0.text }
         keyID = header["kid"]?.asString
         signed = bytes[..<parts[1].endIndex]
     }
@@ -50,6 +53,9 @@ package struct WebToken: Sendable {
     package var issuer: String { claims["iss"]?.asString ?? "" }
 
     package var audiences: [String] { claims["aud"]?.asStringOrStrings ?? [] }
+
+    /// The client to which the token was issued (RFC 9068, section 2.2).
+    var clientID: String? { claims["client_id"]?.asString }
 
     /// A claim with a time, in milliseconds since the Unix epoch; `nil` unless it is a number.
     package func time(_ claim: String) -> Int64? {

@@ -58,6 +58,7 @@ struct LoginRoutes: Sendable {
         Self.response([
             "url": .string(try await login.authorizationURL(for: context.caller.host)),
             "client_id": .string(login.clientID), "scope": .string(login.scope),
+            "audience": login.audience.isEmpty ? nil : JSON.string(login.audience),
         ])
     }
 

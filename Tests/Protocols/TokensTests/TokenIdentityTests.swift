@@ -23,6 +23,23 @@ func identity(
     return try TokenIdentity(WebToken(text), of: issuer)
 }
 
+/// The reason why an issuer with the audience `log` refuses a token; `nil` if it does not.
+private func refusal(
+    _ claims: String, header: String = #"{"alg":"RS256"}"#,
+    configure: (inout IssuerSettings) -> Void = { _ in }
+) -> String? {
+    var issuer = IssuerSettings(name: "corp")
+    issuer.audiences = ["log"]
+    configure(&issuer)
+    let text = token(#"{"sub":"ann","exp":1000,\#(claims)}"#, header: header)
+    do throws(TokenRefusal) {
+        _ = try TokenIdentity(WebToken(text), of: issuer)
+        return nil
+    } catch {
+        return error.reason
+    }
+}
+
 @Suite("The claims of a token")
 struct TokenIdentityTests {
     @Test(
@@ -52,6 +69,75 @@ struct TokenIdentityTests {
     func refusals(claims: String, reason: String) {
         let refusal = #expect(throws: TokenRefusal.self) { try identity(claims) }
         #expect(refusal?.reason.contains(reason) == true && refusal?.message == "invalid token")
+    }
+
+    @Test(
+        "require_groups refuses a token without the claim, but not one without groups",
+        arguments: [
+            #""iat":0"#: false, #""realm":{}"#: false, #""realm":{"roles":null}"#: false,
+            #""kubernetes.io":{"namespace":"n"}"#: false, #""realm":{"roles":[]}"#: true,
+            #""realm":{"roles":"a"}"#: true,
+        ])
+    func requiredGroups(claims: String, isAccepted: Bool) {
+        let reason = refusal(#""aud":"log",\#(claims)"#) {
+            ($0.groupsClaim, $0.requiresGroups) = ("realm.roles", true)
+        }
+        #expect(reason?.contains("require_groups") == (isAccepted ? nil : true))
+    }
+
+    @Test(
+        "client_ids stands in only for a missing audience",
+        arguments: [
+            #""client_id":"shop""#: true, #""client_id":"other","aud":"log""#: true,
+            #""client_id":"other""#: false, #""client_id":"log""#: false, #""aud":"shop""#: false,
+            #""client_id":"shop","aud":"other""#: false, #""client_id":"shop","aud":[]"#: false,
+            #""client_id":"shop","aud":7"#: false, #""azp":"shop""#: false,
+        ])
+    func clients(claims: String, isAccepted: Bool) {
+        #expect((refusal(claims) { $0.clientIDs = ["shop"] } == nil) == isAccepted)
+    }
+
+    @Test("a token needs an audience by default")
+    func missingAudience() {
+        #expect(refusal(#""client_id":"log""#)?.contains("auth.issuers.corp.client_ids") == true)
+    }
+
+    @Test(
+        "only the types of access tokens and ID tokens are accepted",
+        arguments: [
+            #""JWT""#: true, #""jwt""#: true, #""at+JWT""#: true, #""application/at+jwt""#: true,
+            #""JOSE""#: true, "null": true, #""logout+jwt""#: false, #""secevent+jwt""#: false,
+            #""application/Logout+JWT""#: false, #""dpop+jwt""#: false, #""rt+jwt""#: false,
+            #""token-introspection+jwt""#: false, #""oauth-id-jag+jwt""#: false, #""""#: false,
+            #"["JWT"]"#: false,
+        ])
+    func types(type: String, isAccepted: Bool) {
+        let reason = refusal(#""aud":"log""#, header: #"{"alg":"RS256","typ":\#(type)}"#)
+        #expect(reason?.contains("token_types") == (isAccepted ? nil : true))
+    }
+
+    @Test(
+        "token_types replaces the accepted types",
+        arguments: [#","typ":"x+jwt""#: true, #","typ":"JWT""#: false, "": false])
+    func ownTypes(type: String, isAccepted: Bool) {
+        let reason = refusal(#""aud":"log""#, header: #"{"alg":"RS256"\#(type)}"#) {
+            $0.tokenTypes = ["application/X+jwt"]
+        }
+        #expect((reason == nil) == isAccepted)
+    }
+
+    @Test(
+        "claims reveal other tokens that have no type",
+        arguments: [
+            #""events":{"http://schemas.openid.net/event/backchannel-logout":{}}"#: false,
+            #""typ":"Logout""#: false, #""typ":"Refresh""#: false, #""typ":"Offline""#: false,
+            #""token_use":"refresh""#: false, #""token_type":"refresh""#: false,
+            #""tokenName":"refresh_token""#: false, #""typ":"Bearer""#: true, #""typ":"ID""#: true,
+            #""token_use":"access""#: true, #""events":{"read":true}"#: true,
+        ])
+    func kinds(claims: String, isAccepted: Bool) {
+        let reason = refusal(#""aud":"log",\#(claims)"#)
+        #expect(reason?.contains("no access token") == (isAccepted ? nil : true))
     }
 
     @Test("a token has up to 256 groups")

@@ -17,7 +17,7 @@ package struct ClientFile {
     private static let names = [
         "server", "tls.ca", "tls.cert", "tls.key", "auth.user", "auth.password_file",
         "auth.token_file", "auth.issuer", "auth.issuer_ca", "auth.client_id",
-        "auth.client_secret_file", "auth.scope",
+        "auth.client_secret_file", "auth.scope", "auth.audience", "auth.flow",
     ]
 
     /// The addresses of servers; `nil` if the file names none.
@@ -101,7 +101,8 @@ package struct ClientFile {
             authorities: try fullPath("auth.issuer_ca", home),
             clientID: try text("auth.client_id", "id"),
             secretFile: try fullPath("auth.client_secret_file", home),
-            scope: key("auth.scope")?.texts.joined(separator: " "))
+            scope: key("auth.scope")?.texts.joined(separator: " "),
+            audience: try text("auth.audience", "audience"), flow: try flow())
         guard (tls.certificate == nil) == (tls.key == nil) else {
             let (present, missing) =
                 tls.key == nil ? ("tls.cert", "tls.key") : ("tls.key", "tls.cert")
@@ -158,6 +159,16 @@ package struct ClientFile {
         }
         // A number alone is a port whose host was forgotten.
         return HostPort(String(host)) != nil || HostPort("\(host):1") != nil && Int(host) == nil
+    }
+
+    private func flow() throws(Fault) -> ClientRegistration.Flow? {
+        guard let name = try text("auth.flow", "flow") else { return nil }
+        guard let flow = ClientRegistration.Flow(rawValue: name) else {
+            throw Fault(
+                .invalidValue, "\(location(of: "auth.flow")): auth.flow cannot be '\(name)'",
+                hint: "Specify device or client-credentials.")
+        }
+        return flow
     }
 
     private func text(_ name: String, _ what: String) throws(Fault) -> String? {

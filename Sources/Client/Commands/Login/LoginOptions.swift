@@ -30,9 +30,16 @@ package struct LoginOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Scopes, separated by spaces. (default: openid offline_access; none with a secret)",
+            "Scopes, separated by spaces. (default: openid offline_access in the device flow)",
             valueName: "scopes"))
     var scope: String?
+
+    @Option(
+        help: ArgumentHelp("API that the token is for, as Auth0 requires.", valueName: "audience"))
+    var audience: String?
+
+    @Option(help: "Way to log in. (default: client-credentials with a secret, else device)")
+    var flow: ClientRegistration.Flow?
 
     @Flag(
         name: .customLong("check"),
@@ -65,7 +72,8 @@ package struct LoginOptions: ParsableArguments {
     {
         let (_, login, store) = try connection.sources(in: session)
         if isCheck {
-            let isNew = [issuer, issuerCa, clientId, clientSecretFile, scope].contains { $0 != nil }
+            let texts = [issuer, issuerCa, clientId, clientSecretFile, scope, audience]
+            let isNew = flow != nil || texts.contains { $0 != nil }
             let current =
                 isNew ? nil : try await (login.tokenProvider() ?? store?.provider)?.token()
             let token = if let current { current } else { try await logIn(store, session).token }
@@ -90,7 +98,7 @@ package struct LoginOptions: ParsableArguments {
         func absolute(_ path: String?) -> String? { path.map { URL(fileURLWithPath: $0).path } }
         var registration = ClientRegistration(
             issuer: issuer, authorities: absolute(issuerCa), clientID: clientId,
-            secretFile: absolute(clientSecretFile), scope: scope)
+            secretFile: absolute(clientSecretFile), scope: scope, audience: audience, flow: flow)
         let context = connection.context ?? CurrentContext.name(in: session)
         if let file = try ClientFile.find(in: session, context: context) {
             registration.complete(with: file.registration)
@@ -105,6 +113,11 @@ package struct LoginOptions: ParsableArguments {
                     "Use --issuer and --client-id, or auth.issuer and auth.client_id in client.yaml."
             )
         }
+        guard registration.flow != .clientCredentials || registration.secretFile != nil else {
+            throw Fault(
+                .invalidUsage, "the flow client-credentials requires a secret",
+                hint: "Use --client-secret-file, or auth.client_secret_file in client.yaml.")
+        }
         do {
             let grant = try await registration.logIn(session.console)
             return LoginStore.Login(grant, registration, at: session.now())
@@ -113,8 +126,8 @@ package struct LoginOptions: ParsableArguments {
             let refusal: ErrorCode = error.code == nil ? .invalidValue : .notAuthenticated
             throw Fault(
                 error.isTemporary ? .unreachable : refusal, error.reason,
-                hint:
-                    "Check the issuer's URL and the client's registration: see docs/guides/tokens.md."
+                hint: "Check the issuer's URL, the client's registration, --audience and --flow: "
+                    + "see docs/guides/tokens.md."
             )
         }
     }

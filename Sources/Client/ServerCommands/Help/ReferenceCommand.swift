@@ -141,7 +141,7 @@ enum CommandReference {
         | `auth.user` | `--auth-user` | `CORDWOOD_CLIENT_USER` |
         | `auth.password_file` | `--auth-password-file` | `CORDWOOD_CLIENT_PASSWORD_FILE` |
         | `auth.token_file` | `--auth-token-file` | `CORDWOOD_CLIENT_TOKEN_FILE` |
-        | `auth.issuer`, `auth.issuer_ca`, `auth.client_id`, `auth.client_secret_file`, `auth.scope` | those of `cordwood login` | |
+        | `auth.issuer`, `auth.issuer_ca`, `auth.client_id`, `auth.client_secret_file`, `auth.scope`, `auth.audience`, `auth.flow` | those of `cordwood login` | |
 
         Options override variables, which override the file. A certificate and its key are
         always taken from the same source. The file's user or token is ignored if an option or a variable

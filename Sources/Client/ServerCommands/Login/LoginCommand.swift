@@ -14,11 +14,10 @@ struct LoginCommand: Verb {
             "cordwood login --issuer https://id.example.org --client-id cordwood-cli",
             "cordwood login --check --config cordwood.yaml",
             """
-            Uses the device flow, or client credentials if there is a secret. Later commands for \
-            the same context and servers use the token and renew it. It is stored in tokens.json \
-            beside client.yaml, with mode 0600. The first five options default to auth.issuer, \
-            auth.issuer_ca, auth.client_id, auth.client_secret_file and auth.scope in client.yaml, \
-            else to the previous login.
+            Later commands for the same context and servers use the token and renew it. It is \
+            stored in tokens.json beside client.yaml, with mode 0600. The options from --issuer to \
+            --flow default to the keys of the same names below auth in client.yaml, such as \
+            auth.client_id, else to the previous login.
             """))
 
     @OptionGroup var options: LoginOptions

@@ -43,6 +43,7 @@ public struct ServerSettingsReview: Sendable {
             return sharedAddresses(groups, name, key) + unreachableAddresses(groups, name, key)
         }
         return addresses + namedListeners + missingRacks + differingSettings + lowRecordLimits
+            + usersWithTokenPrefixes
     }
 
     /// The problems of the named Kafka listeners that any server has in its settings.
@@ -161,6 +162,28 @@ public struct ServerSettingsReview: Sendable {
                 "\(name) differs between servers: \(values.joined(separator: "; "))",
                 remedy: "Give \(name) the same value on all servers.",
                 servers: groups.flatMap(\.servers).sorted())
+        }
+    }
+
+    /// The password users from before their issuer was configured; new ones cannot have its prefix.
+    private var usersWithTokenPrefixes: [ClusterProblem] {
+        let names = Set(servers.flatMap { $0.settings.map(\.name) }).sorted()
+        let keys = names.filter { $0.hasPrefix("auth.issuers.") && $0.hasSuffix(".prefix") }
+        return keys.flatMap { key in
+            grouped { $0.value(of: key) }.compactMap { prefix, servers -> ClusterProblem? in
+                let users = survey.cluster.access.users.map(\.name)
+                    .filter { $0.utf8.starts(with: prefix.utf8) }
+                // Without a prefix, sharing names is the purpose.
+                guard prefix != "none", !users.isEmpty else { return nil }
+                var problem = ClusterProblem(
+                    .settingsDiffer, isWarning: true,
+                    "password users begin with \(prefix), which is \(key), and share their rules "
+                        + "and quotas with the users of tokens: \(ClusterSurvey.list(users))",
+                    remedy: "Replace these users by ones with other names, or change \(key).",
+                    servers: servers)
+                problem.name = "shared-prefix"
+                return problem
+            }
         }
     }
 

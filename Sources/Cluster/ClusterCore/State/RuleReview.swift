@@ -51,6 +51,8 @@ public struct RuleReview: Sendable {
     /// The prefixes of the users that tokens can name, and those of their groups.
     package var tokenPrefixes: [String] = []
     package var groupPrefixes: [String] = []
+    /// The prefixes of the issuers whose tokens may lack the claim of their groups.
+    package var optionalGroupPrefixes: [String] = []
 
     /// A review for a server.
     ///
@@ -90,7 +92,8 @@ public struct RuleReview: Sendable {
     ///
     /// - Parameter host: The client's address; empty if none was given.
     public func warnings(forCheckOf principal: String, from host: String) -> [String] {
-        warnings([spelling(of: principal), exemption(of: principal)], from: host)
+        warnings(
+            [spelling(of: principal), sharing(of: principal), exemption(of: principal)], from: host)
     }
 
     /// The same for a check of a group's rules.
@@ -110,16 +113,17 @@ public struct RuleReview: Sendable {
 
     private func findings(_ rule: AccessRule) -> [Finding] {
         if let group = rule.group {
-            let operation = rule.effect == .deny ? operation(of: rule) : nil
-            return [spelling(ofGroup: group), resource(of: rule), operation].compactMap { $0 }
+            let ofDenial = rule.effect == .deny ? [operation(of: rule), evasion(of: group)] : []
+            return ([spelling(ofGroup: group), resource(of: rule)] + ofDenial).compactMap { $0 }
         }
         guard rule.effect == .deny else {
-            return [spelling(of: rule.principal), resource(of: rule)].compactMap { $0 }
+            return [spelling(of: rule.principal), sharing(of: rule.principal), resource(of: rule)]
+                .compactMap { $0 }
         }
         let principal = (rule.withoutPrincipalType ?? rule).principal
         return [
-            spelling(of: principal), exemption(of: principal), resource(of: rule),
-            operation(of: rule),
+            spelling(of: principal), sharing(of: principal), exemption(of: principal),
+            resource(of: rule), operation(of: rule),
         ].compactMap { $0 }
     }
 
@@ -132,9 +136,7 @@ public struct RuleReview: Sendable {
         if name.hasOuterWhitespace { return .error("the principal begins or ends with whitespace") }
         if name.isInQuotes { return .error("the quotes are part of the principal") }
         // An issuer may give its users any name.
-        if tokenPrefixes.contains(where: { !$0.isEmpty && name.utf8.starts(with: $0.utf8) }) {
-            return wildcard(in: name)
-        }
+        if hasTokenPrefix(name) { return wildcard(in: name) }
         if let type = Self.foreignTypes.first(where: {
             name.lowercased().utf8.starts(with: $0.utf8)
         }) {
@@ -175,6 +177,25 @@ public struct RuleReview: Sendable {
         return .error(
             "a group begins with the prefix of its issuer, as in "
                 + Principal.groupPrefix + prefix + name)
+    }
+
+    private func hasTokenPrefix(_ name: String) -> Bool {
+        tokenPrefixes.contains { !$0.isEmpty && name.utf8.starts(with: $0.utf8) }
+    }
+
+    /// A user from before its issuer was configured; new ones cannot have such a name.
+    private func sharing(of name: String) -> Finding? {
+        guard hasTokenPrefix(name), users.contains(name) else { return nil }
+        return .warning("a password user has this name, and shares its rules with a token's user")
+    }
+
+    private func evasion(of group: String) -> Finding? {
+        guard optionalGroupPrefixes.contains(where: { group.utf8.starts(with: $0.utf8) }) else {
+            return nil
+        }
+        return .warning(
+            "the rule does not apply to a token without the groups claim; set require_groups for "
+                + "the issuer to refuse such tokens")
     }
 
     private func wildcard(in name: String) -> Finding? {

@@ -21,6 +21,9 @@ extension Node {
         of settings: Settings, at broker: Broker, logger: Logger
     ) -> TrustedIssuers? {
         guard !settings.tokens.issuers.isEmpty else { return nil }
+        for warning in settings.tokens.prefixWarnings {
+            logger.warning("two issuers share names", metadata: ["problem": "\(warning)"])
+        }
         let issuers = TrustedIssuers(settings.tokens.issuers, logger: logger)
         GuardedBroker(broker).acceptTokens(of: issuers)
         return issuers

@@ -8,18 +8,25 @@ extension TokenSettings {
     /// A new login for the console; `nil` if it has no issuer.
     func makeConsoleLogin() -> ConsoleLogin? {
         guard !consoleIssuer.isEmpty else { return nil }
-        return ConsoleLogin(at: self[consoleIssuer], clientID: consoleClientID, scope: consoleScope)
+        return ConsoleLogin(
+            at: self[consoleIssuer], clientID: consoleClientID, secretFile: consoleSecretFile,
+            scope: consoleScope, audience: consoleAudience)
     }
 
     /// Reads the files that the issuers' settings name; blocks.
     func checkFiles() throws(Fault) {
         for issuer in issuers {
             try CertificateFile.check(issuer.authorities, setting: issuer.key("ca"))
-            do throws(IssuerError) {
-                if !issuer.tokenFile.isEmpty { _ = try TokenFile.read(issuer.tokenFile) }
-            } catch {
-                throw Fault(.invalidValue, "\(issuer.key("token_file")): \(error.reason)")
-            }
+            try Self.check(issuer.tokenFile, setting: issuer.key("token_file"))
+        }
+        try Self.check(consoleSecretFile, setting: "auth.console.client_secret_file")
+    }
+
+    private static func check(_ tokenFile: String, setting: String) throws(Fault) {
+        do throws(IssuerError) {
+            if !tokenFile.isEmpty { _ = try TokenFile.read(tokenFile) }
+        } catch {
+            throw Fault(.invalidValue, "\(setting): \(error.reason)")
         }
     }
 

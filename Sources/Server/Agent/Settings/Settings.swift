@@ -296,6 +296,7 @@ extension Settings {
         broker.administrators = administrators
         broker.tokenPrefixes = tokens.issuers.map(\.prefix)
         broker.groupPrefixes = tokens.issuers.map(\.groupPrefix)
+        broker.optionalGroupPrefixes = tokens.issuers.filter(\.hasOptionalGroups).map(\.prefix)
         broker.usesDistinguishedNames = tls.principal == .dn
         broker.topicDefaults = topicDefaults
         broker.partitionCountDefault = partitionCountDefault

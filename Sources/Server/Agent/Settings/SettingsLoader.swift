@@ -71,12 +71,13 @@ public struct SettingsLoader: Sendable {
     /// Returns a message for each value that is probably a mistake, but does not stop a start.
     ///
     /// These are invalid or unsupported variables of OpenTelemetry, placeholders, administrators
-    /// that cannot exist, and budgets that exceed the memory limit.
+    /// that cannot exist, issuers that share names, and budgets that exceed the memory limit.
     public func warnings() -> [String] {
         let loaded = read().loaded
         let settings = loaded.settings
         return settings.telemetry.variables.warnings
             + settings.tokens.warnings(for: settings.administrators)
+            + settings.tokens.prefixWarnings
             + (loaded.memoryWarning.map { [$0] } ?? [])
             + loaded.entries.filter { Self.hasPlaceholder($0.value) }.map {
                 "\($0.source): \($0.key) is '\($0.value)'. \(Self.placeholderNote)"

@@ -20,6 +20,14 @@ extension SettingsRules {
                 keys: ["auth.console.issuer", "auth.console.client_id"],
                 demand: "auth.console.issuer and auth.console.client_id must be set together",
                 holds: { _ in tokens.consoleIssuer.isEmpty == tokens.consoleClientID.isEmpty }),
+            Rule(
+                keys: ["auth.console.audience", "auth.console.issuer"],
+                demand: "auth.console.audience has no effect without auth.console.issuer",
+                holds: { _ in tokens.consoleAudience.isEmpty || !tokens.consoleIssuer.isEmpty }),
+            Rule(
+                keys: ["auth.console.client_secret_file", "auth.console.issuer"],
+                demand: "auth.console.client_secret_file has no effect without auth.console.issuer",
+                holds: { _ in tokens.consoleSecretFile.isEmpty || !tokens.consoleIssuer.isEmpty }),
         ]
     }
 
@@ -29,8 +37,14 @@ extension SettingsRules {
         return [
             Rule(
                 keys: [issuer.key("url"), issuer.key("audiences")],
-                demand: "an issuer requires a URL and at least one audience",
-                holds: { _ in !issuer.url.isEmpty && !issuer.audiences.isEmpty }),
+                demand: "an issuer requires a URL and at least one audience or client id",
+                holds: { _ in
+                    !issuer.url.isEmpty && !(issuer.audiences.isEmpty && issuer.clientIDs.isEmpty)
+                }),
+            Rule(
+                keys: [issuer.key("require_groups"), issuer.key("groups_claim")],
+                demand: "an issuer's require_groups needs its groups_claim",
+                holds: { _ in !issuer.requiresGroups || !issuer.groupsClaim.isEmpty }),
             Rule(
                 keys: [issuer.key("url")],
                 demand: "the URL of an issuer must begin with https://, or be on loopback",

@@ -35,9 +35,19 @@ extension SettingsTable {
         .text(
             "auth.console.client_id", \.tokens.consoleClientID, range: "a client id, or empty",
             about: """
-                Id of the console at that issuer: a public client with PKCE, whose redirect URI is \
-                the console's address with a trailing slash.
+                Id of the console at that issuer: a client with PKCE, whose redirect URI is the \
+                console's address with a trailing slash.
                 """, isValid: { _ in true }),
+        .path(
+            "auth.console.client_secret_file", \.tokens.consoleSecretFile, isOptional: true,
+            about: """
+                File with the secret of that client, for issuers such as Google that require one. \
+                Browsers never get it. If empty, the console is a public client.
+                """),
+        .text(
+            "auth.console.audience", \.tokens.consoleAudience, range: "an audience, or empty",
+            about: "The audience parameter of the console's login, which Auth0 requires.",
+            isValid: { !$0.hasControlCharacters }),
         SettingDefinition(
             "auth.console.scope", \.tokens.consoleScope, range: "a list of scopes",
             about: """

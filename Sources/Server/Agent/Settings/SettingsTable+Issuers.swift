@@ -7,11 +7,11 @@ internal import Tokens
 extension SettingsTable {
     static let issuerSection = NamedSection(
         title: "Token issuers", subject: "An issuer", prefix: IssuerSettings.keyPrefix,
-        definitions: { claims(of: $0).map(\.shared) + keySource(of: $0) })
+        definitions: { (acceptance(of: $0) + names(of: $0)).map(\.shared) + keySource(of: $0) })
 
     private static let prefixSizeMax = 64
 
-    private static func claims(of name: String) -> [SettingDefinition] {
+    private static func acceptance(of name: String) -> [SettingDefinition] {
         let defaults = IssuerSettings(name: name)
         return [
             .text(
@@ -24,8 +24,35 @@ extension SettingsTable {
             SettingDefinition(
                 defaults.key("audiences"), \.tokens[name].audiences,
                 range: "a comma-separated list",
-                about: "Accepted audiences; required. The aud claim must contain one of them.",
+                about: """
+                    Accepted audiences; required without client_ids. The aud claim must contain one \
+                    of them.
+                    """,
                 takesList: true, render: { $0.joined(separator: ", ") }, parse: { words(in: $0) }),
+            SettingDefinition(
+                defaults.key("client_ids"), \.tokens[name].clientIDs,
+                range: "a comma-separated list",
+                about: """
+                    Clients whose tokens are accepted without an aud claim, as Amazon Cognito \
+                    issues them. The client_id claim must be one of them. A token with an aud claim \
+                    is checked against audiences alone.
+                    """,
+                takesList: true, render: { $0.joined(separator: ", ") }, parse: { words(in: $0) }),
+            SettingDefinition(
+                defaults.key("token_types"), \.tokens[name].tokenTypes,
+                range: "a comma-separated list, not empty",
+                about: """
+                    Accepted values of a token's typ header, in any case and with or without \
+                    application/; none stands for a token without it. If the issuer's access tokens \
+                    have the type at+jwt, that value alone also excludes ID tokens.
+                    """, takesList: true, render: { $0.joined(separator: ", ") },
+                parse: { words(in: $0).isEmpty ? nil : words(in: $0) }),
+        ]
+    }
+
+    private static func names(of name: String) -> [SettingDefinition] {
+        let defaults = IssuerSettings(name: name)
+        return [
             .text(
                 defaults.key("user_claim"), \.tokens[name].userClaim, range: "a claim",
                 about: """
@@ -39,6 +66,12 @@ extension SettingsTable {
                     Claim with the user's groups, such as groups or realm_access.roles: one string \
                     or a list of up to \(Principal.groupsMax).
                     """, isValid: { _ in true }),
+            .toggle(
+                defaults.key("require_groups"), \.tokens[name].requiresGroups,
+                about: """
+                    Refuse tokens without groups_claim, to which no DENY rule of a group would \
+                    apply. An empty list is accepted.
+                    """),
             SettingDefinition(
                 defaults.key("prefix"), \.tokens[name].prefix,
                 range: "1 to \(prefixSizeMax) bytes, or none",

@@ -11,6 +11,21 @@ package struct TokenSettings: Sendable, Equatable {
     var consoleIssuer = ""
     var consoleClientID = ""
     var consoleScope = "openid profile email"
+    /// Empty for none.
+    var consoleAudience = ""
+    /// Empty for a public client.
+    var consoleSecretFile = ""
+
+    /// A warning for each pair of issuers that can name the same user or group.
+    var prefixWarnings: [String] {
+        issuers.indices.flatMap { index in
+            let first = issuers[index]
+            return issuers[(index + 1)...].filter(first.sharesNames).map {
+                "\(first.key("prefix")) and \($0.key("prefix")) overlap: tokens of one issuer can "
+                    + "get the rights of the other's users and groups"
+            }
+        }
+    }
 
     /// A warning for each administrator that no token can name.
     func warnings(for administrators: Administrators) -> [String] {

@@ -69,6 +69,7 @@ final class AccessDirectory: Sendable {
             administrators: settings.administrators, users: state.users.map(\.name), topics: topics)
         review.tokenPrefixes = settings.tokenPrefixes
         review.groupPrefixes = settings.groupPrefixes
+        review.optionalGroupPrefixes = settings.optionalGroupPrefixes
         return review
     }
 

@@ -59,6 +59,8 @@ public struct BrokerSettings: Sendable, Equatable {
     /// The prefixes of the users that tokens can name, and those of their groups.
     package var tokenPrefixes: [String] = []
     package var groupPrefixes: [String] = []
+    /// The prefixes of the issuers whose tokens may lack the claim of their groups.
+    package var optionalGroupPrefixes: [String] = []
     /// How clients may connect without TLS, for reports.
     public var plaintext: ServerReport.Plaintext = .refused
     /// The settings that must agree across a cluster, for reports.

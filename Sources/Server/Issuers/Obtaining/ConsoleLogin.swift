@@ -14,15 +14,24 @@ package final class ConsoleLogin: Sendable {
     package let issuer: IssuerSettings
     package let clientID: String
     package let scope: String
+    /// Empty for none.
+    package let audience: String
+    /// Empty for a public client.
+    private let secretFile: String
     private let cached = Mutex<(client: OAuthClient, end: ContinuousClock.Instant)?>(nil)
     /// Anonymous clients cause these requests: one limit for each address, and one for all.
     private let ofAddress = AddressLimiter(runningMax: 1, waitingMax: 32)
     private let ofAll = AddressLimiter(runningMax: 4, waitingMax: 64)
 
-    package init(at issuer: IssuerSettings, clientID: String, scope: String) {
+    package init(
+        at issuer: IssuerSettings, clientID: String, secretFile: String, scope: String,
+        audience: String
+    ) {
         self.issuer = issuer
         self.clientID = clientID
+        self.secretFile = secretFile
         self.scope = scope
+        self.audience = audience
     }
 
     /// The page of the issuer at which users log in.
@@ -60,7 +69,8 @@ package final class ConsoleLogin: Sendable {
 
     private func client() async throws(IssuerError) -> OAuthClient {
         if let (client, end) = cached.withLock({ $0 }), .now < end { return client }
-        let client = try await OAuthClient(of: issuer, id: clientID)
+        let secret = secretFile.isEmpty ? nil : try await TokenFile.load(secretFile)
+        let client = try await OAuthClient(of: issuer, id: clientID, secret: secret)
         cached.withLock { $0 = (client, .now + Self.discoveryAgeMax) }
         return client
     }

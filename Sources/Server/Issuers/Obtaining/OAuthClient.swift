@@ -12,6 +12,8 @@ package struct OAuthClient: Sendable {
         package var refreshToken: String?
     }
 
+    private static let clientGrant = "client_credentials"
+
     private let issuer: IssuerSettings
     private let http: IssuerClient
     private let id: String
@@ -29,8 +31,10 @@ package struct OAuthClient: Sendable {
     }
 
     /// Logs in as the client itself (section 4.4).
-    package func logIn(scope: String) async throws(IssuerError) -> Grant {
-        try await grant("client_credentials", ["scope": scope])
+    ///
+    /// - Parameter audience: The API that the token is for, as Auth0 requires; empty for none.
+    package func logIn(scope: String, audience: String = "") async throws(IssuerError) -> Grant {
+        try await grant(Self.clientGrant, ["scope": scope, "audience": audience])
     }
 
     /// Exchanges an authorization code with its PKCE verifier (section 4.1.3; RFC 7636).
@@ -53,11 +57,13 @@ package struct OAuthClient: Sendable {
     ///
     /// - Throws: ``IssuerError``, `CancellationError`.
     package func logInByDevice(
-        scope: String, prompt: (_ url: String, _ code: String) -> Void
+        scope: String, audience: String, prompt: (_ url: String, _ code: String) -> Void
     ) async throws -> Grant {
-        let offer = try await post(["scope": scope], to: "device_authorization_endpoint")
-        let url =
-            offer["verification_uri_complete"]?.asString ?? offer["verification_uri"]?.asString
+        let offer = try await post(
+            ["scope": scope, "audience": audience], to: "device_authorization_endpoint")
+        // The last name is Google's.
+        let url = ["verification_uri_complete", "verification_uri", "verification_url"]
+            .compactMap { offer[$0]?.asString }.first
         guard let url, let device = offer["device_code"]?.asString,
             let code = offer["user_code"]?.asString
         else { throw IssuerError(reason: "the issuer's response has no device code") }
@@ -96,11 +102,10 @@ package struct OAuthClient: Sendable {
         return Grant(token: token, refreshToken: response["refresh_token"]?.asString)
     }
 
-    /// Whether a token has the issuer's name, and one of its audiences if those are known.
+    /// Whether a token has the issuer's name, and its audience if that is known.
     private func fits(_ token: WebToken) -> Bool {
-        token.issuer == issuer.url
-            && (issuer.audiences.isEmpty
-                || token.audiences.contains(where: issuer.audiences.contains))
+        let isKnown = !issuer.audiences.isEmpty || !issuer.clientIDs.isEmpty
+        return token.issuer == issuer.url && (!isKnown || issuer.isAudience(of: token))
     }
 
     private func post(
@@ -108,7 +113,9 @@ package struct OAuthClient: Sendable {
     ) async throws(IssuerError) -> JSON {
         let url = try discovery.endpoint(endpoint)
         var form = form.filter { !$0.value.isEmpty }
-        if let secret, discovery.takesBasic {
+        // Google announces both methods, but documents only the form for the logins of people.
+        let prefersForm = discovery.takesSecretInForm && form["grant_type"] != Self.clientGrant
+        if let secret, discovery.takesBasic, !prefersForm {
             return try await http.post(form, to: url, as: (id, secret))
         }
         form["client_id"] = id

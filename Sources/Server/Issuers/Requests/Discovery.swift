@@ -22,9 +22,13 @@ struct Discovery: Sendable {
     }
 
     /// Whether the token endpoint takes a client's secret by HTTP Basic, which is the default.
-    var takesBasic: Bool {
-        document["token_endpoint_auth_methods_supported"]?.asStrings?
-            .contains("client_secret_basic") ?? true
+    var takesBasic: Bool { authenticationMethods?.contains("client_secret_basic") ?? true }
+
+    /// Whether the token endpoint takes a client's secret in the form.
+    var takesSecretInForm: Bool { authenticationMethods?.contains("client_secret_post") ?? false }
+
+    private var authenticationMethods: [String]? {
+        document["token_endpoint_auth_methods_supported"]?.asStrings
     }
 
     /// The URL of an endpoint; a remote issuer cannot name a plaintext port of this machine.

@@ -55,6 +55,31 @@ struct RuleReviewTests {
         #expect(review.warnings(for: [denial("intern"), denial("bob")]).count == 1)
     }
 
+    @Test("warns of a group's DENY rule that a token without the claim evades")
+    func optionalGroups() throws {
+        var review = review()
+        (review.groupPrefixes, review.optionalGroupPrefixes) = (["a/", "b/"], ["a/"])
+        var rules = [
+            denial("a/x"), denial("b/x"), AccessRule(.allow, "a/x", .read, on: .topic, .all),
+        ]
+        for index in rules.indices {
+            rules[index].principal = Principal.groupPrefix + rules[index].principal
+            rules[index].isForGroup = true
+        }
+        try review.check(rules[0])
+        #expect(rules.map { review.warnings(for: [$0]).count } == [1, 0, 0])
+    }
+
+    @Test("warns of a password user that has the prefix of an issuer", arguments: ["bo", "b/", ""])
+    func sharedName(prefix: String) {
+        var review = review()
+        review.tokenPrefixes = [prefix]
+        let rules = [
+            denial("bob"), AccessRule(.allow, "bob", .read, on: .topic, .all), denial("bo"),
+        ]
+        #expect(review.warnings(for: rules).count == (prefix == "bo" ? 2 : 0))
+    }
+
     @Test("only warns of ALLOW rules, after DENY rules and at most 100 times")
     func allowing() throws {
         let rule = AccessRule(.allow, "CN=a", .read, on: .topic, .all)

@@ -38,6 +38,9 @@ struct TokenSettingsTests {
             ("auth.issuers.b.url", "https://id.example", "same URL"),
             ("auth.issuers.Corp.url", "https://b.example", "unknown key"),
             ("auth.console.issuer", "other", "NAME"), ("auth.console.issuer", "corp", "together"),
+            (".require_groups", "true", "groups_claim"), (".token_types", "", "token_types"),
+            ("auth.console.audience", "a", "no effect"),
+            ("auth.console.client_secret_file", "/secret", "no effect"),
         ])
     func faults(key: String, value: String, message: String) {
         #expect(loader([key: value]).check().contains { $0.message.contains(message) })
@@ -47,6 +50,22 @@ struct TokenSettingsTests {
     func administrators() {
         let warnings = loader(["auth.admins": "token:ann, token:corp/ann, password:ann"]).warnings()
         #expect(warnings.map { $0.hasPrefix("auth.admins: token:ann ") } == [true])
+    }
+
+    @Test("client ids can take the place of audiences")
+    func clients() {
+        #expect(loader([".audiences": "", ".client_ids": "shop"]).check().isEmpty)
+    }
+
+    @Test(
+        "issuers that can name the same user get a warning",
+        arguments: ["corp/": 1, "corp/eu/": 1, "co": 1, "none": 1, "corp-eu/": 0, "Corp/": 0])
+    func prefixes(prefix: String, count: Int) {
+        let warnings = loader([
+            "auth.issuers.b.url": "https://b.example", "auth.issuers.b.audiences": "a",
+            "auth.issuers.b.prefix": prefix,
+        ]).warnings()
+        #expect(warnings.count { $0.contains("auth.issuers.corp.prefix overlap") } == count)
     }
 
     @Test("OAUTHBEARER needs an issuer, which a reload cannot add")
