@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CordwoodClient
+internal import Faults
 internal import LogAPI
 internal import Records
 internal import Schemas
@@ -42,7 +43,8 @@ struct RecordDecoder: Sendable {
             } catch let error as CordwoodError where error.isRetryable {
                 failure = error.message
             } catch {
-                schemas[tag] = .failed((error as? CordwoodError)?.message ?? "\(error)")
+                schemas[tag] = .failed(
+                    (error as? CordwoodError)?.message ?? (error as? Fault)?.message ?? "\(error)")
             }
         }
     }
@@ -93,6 +95,15 @@ extension CordwoodClient {
             Schema.Dependency(name: $0.name, text: $0.text)
         }
         let type = SchemaType(name: found.schema.type) ?? .avro
-        return (found.schema.id, try Schema(type, found.schema.text, dependencies: dependencies))
+        do {
+            return (
+                found.schema.id, try Schema(type, found.schema.text, dependencies: dependencies)
+            )
+        } catch {
+            throw Fault(
+                .invalidArgument,
+                "the schema is stored only as text: Invalid schema (\(type.name)): \(error)",
+                hint: "Use another version, or the application's own serializer.")
+        }
     }
 }

@@ -94,10 +94,14 @@ struct SchemaShowCommand: Verb {
     func perform(in session: Session) async throws {
         var request = subject?.request ?? Cordwood_V1_GetSchemaRequest()
         request.id = id ?? 0
+        request.check = true
         let found = try await connection.withClient(in: session) { [request] in
             try await $0.read(request)
         }
         let schema = found.schema
+        if !found.problem.isEmpty {
+            session.console.say(Listing.printable("note: \(found.problem)"))
+        }
         guard output.format != .table else {
             let text =
                 session.output.isTerminal ? Listing.printable(lines: schema.text) : schema.text

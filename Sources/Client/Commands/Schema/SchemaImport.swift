@@ -6,26 +6,53 @@ internal import Faults
 internal import LogAPI
 
 /// Copies what another registry has and this one lacks.
+///
+/// Each version of the source is copied, or named in the report with its id reserved.
 struct SchemaImport {
-    struct Result {
+    /// The outcome of one pass over the source.
+    struct Report {
         var subjectCount = 0
         var copiedCount = 0
-        /// One line for each subject that was refused.
+        /// One line for each thing whose absence keeps the import from finishing.
         var failures: [String] = []
+        /// One line for each other difference from the source.
+        var notes: [String] = []
+        /// Whether no new schema can get an id that the source has given.
+        var areIDsReserved = true
     }
 
-    /// The depth of references, which the server limits too.
-    private static let depthMax = 500
+    private struct Version: Hashable {
+        var subject: String
+        var number: Int32
+    }
+
+    /// The state of one pass.
+    private struct Pass {
+        var report = Report()
+        /// Each version is tried once, which also ends a cycle of references.
+        var tried: Set<Version> = []
+        var hasAskedForLastID = false
+        /// Whether the highest id of the source is known, even if some versions cannot be read.
+        var knowsLastID = false
+        var hasUnreadVersions = false
+    }
 
     private let source: SourceRegistry
     private let client: CordwoodClient
+    /// The highest id of the source, as the user states it.
+    private let statedLastID: Int32?
+    private var reservation: IDReservation
     /// The versions that were copied or compared, by subject.
     private var known: [String: Set<Int32>] = [:]
-    private var result = Result()
+    /// The ids of the schemas that were checked, with the reason if one does not parse.
+    private var problems: [Int32: String] = [:]
+    private var pass = Pass()
 
-    init(from source: SourceRegistry, to client: CordwoodClient) {
+    init(from source: SourceRegistry, lastID: Int32?, to client: CordwoodClient) {
         self.source = source
         self.client = client
+        statedLastID = lastID
+        reservation = IDReservation(at: client)
     }
 
     /// Sets IMPORT mode, once the source has answered.
@@ -45,7 +72,7 @@ struct SchemaImport {
         for subject in try await client.allSubjects(includingDeleted: false) {
             guard let latest = subject.versions.last else { continue }
             let found = try await source.get(
-                ["subjects", subject.name, "versions", "\(latest.version)"], deleted: true)
+                ["subjects", subject.name, "versions", "\(latest.version)"], with: "deleted")
             guard found?["id"]?.asInteger == Int(latest.id) else { return false }
         }
         return true
@@ -53,21 +80,27 @@ struct SchemaImport {
 
     func finish() async throws { try await setMode("READWRITE", isForced: false) }
 
-    mutating func run() async throws -> Result {
-        let subjects =
-            try await source.get(["subjects"], deleted: true, required: true)?.asStrings ?? []
-        result = Result(subjectCount: subjects.count)
+    mutating func run() async throws -> Report {
+        let listed = try await source.get(["subjects"], with: "deleted", required: true)
+        let subjects = listed?.asStrings ?? []
+        pass = Pass(report: Report(subjectCount: subjects.count), knowsLastID: statedLastID != nil)
+        if let statedLastID { try await reservation.reserve(upTo: statedLastID) }
         for subject in subjects {
             do {
                 try await copy(subject)
-            } catch let error as CordwoodError where error.code == .invalidArgument {
-                result.failures.append("\(subject): \(error.message)")
-            } catch let fault as Fault where fault.code == .invalidArgument {
-                result.failures.append("\(subject): \(fault.message)")
+            } catch {
+                try noteFailure(of: subject, error)
             }
         }
-        try await copySettings(of: try await client.describeSubject(""))
-        return result
+        do {
+            try await copySettings(of: try await client.describeSubject(""))
+        } catch {
+            try noteFailure(of: "the registry", error)
+        }
+        if let failure = reservation.failure { pass.report.failures.append(failure) }
+        pass.report.areIDsReserved =
+            reservation.failure == nil && (pass.knowsLastID || !pass.hasUnreadVersions)
+        return pass.report
     }
 
     private mutating func copy(_ subject: String) async throws {
@@ -76,7 +109,7 @@ struct SchemaImport {
         let live = Set(try await versions(of: subject, deleted: false))
         // After a permanent deletion, the source gives its highest numbers again.
         if let highest = known[subject]?.intersection(all).max() { known[subject]?.remove(highest) }
-        for version in all { try await copy(subject, version, depth: 0) }
+        for number in all { try await attempt(Version(subject: subject, number: number)) }
         let own = try await client.describeSubject(subject)
         for version in own.versions
         where !version.deleted && all.contains(version.version) && !live.contains(version.version) {
@@ -88,46 +121,110 @@ struct SchemaImport {
         try await copySettings(of: own)
     }
 
-    /// Copies a version after its references.
-    private mutating func copy(_ subject: String, _ version: Int32, depth: Int) async throws {
-        guard known[subject]?.contains(version) != true,
-            let found = try await source.get(
-                ["subjects", subject, "versions", "\(version)"], deleted: true)
+    /// Copies a version after its references, or reports it.
+    private mutating func attempt(_ version: Version) async throws {
+        guard known[version.subject]?.contains(version.number) != true,
+            pass.tried.insert(version).inserted
         else { return }
-        guard depth < Self.depthMax else {
-            throw Fault(.invalidArgument, "the references form a cycle")
+        var label = "\(version.subject), version \(version.number)"
+        var id: Int32?
+        do {
+            let found = try await read(version)
+            let schema = Self.schema(in: found)
+            id = schema.id
+            label += ", id \(schema.id)"
+            try await reserveAllIDs(askingAt: schema.id)
+            try await copy(schema, as: version, hasRules: found["ruleSet"]?.isBlank == false)
+            if let problem = problems[schema.id], !problem.isEmpty {
+                pass.report.notes.append("\(label): copied, but not used to decode; \(problem)")
+            }
+        } catch {
+            try noteFailure(of: label, error)
+            if let id { try await reservation.reserve(upTo: id) }
         }
-        try Self.refuseRules(in: found, "ruleSet")
+    }
+
+    private mutating func copy(_ schema: Cordwood_V1_Schema, as version: Version, hasRules: Bool)
+        async throws
+    {
+        guard !hasRules else {
+            throw Fault(
+                .invalidArgument, "rule sets are not supported, and dropping one could expose data")
+        }
+        for reference in schema.references where reference.version > 0 {
+            try await attempt(Version(subject: reference.subject, number: reference.version))
+        }
         var request = Cordwood_V1_RegisterSchemaRequest()
-        (request.subject, request.version, request.schema) = (
-            subject, version, Self.schema(in: found)
-        )
-        for reference in request.schema.references {
-            try await copy(reference.subject, reference.version, depth: depth + 1)
+        request.subject = version.subject
+        request.version = version.number
+        request.schema = schema
+        if try await client.call(request).isNew { pass.report.copiedCount += 1 }
+        reservation.noteImport(of: schema.id)
+        if problems[schema.id] == nil {
+            var check = Cordwood_V1_GetSchemaRequest()
+            check.id = schema.id
+            check.check = true
+            problems[schema.id] = try await client.read(check).problem
         }
-        if try await client.call(request).isNew { result.copiedCount += 1 }
-        known[subject, default: []].insert(version)
+        known[version.subject, default: []].insert(version.number)
     }
 
-    private func copySettings(of own: Cordwood_V1_Subject) async throws {
-        let config =
-            try await source.get(own.name.isEmpty ? ["config"] : ["config", own.name]) ?? .null
-        try Self.refuseRules(in: config, "defaultRuleSet", "overrideRuleSet")
-        var request = Cordwood_V1_ConfigureSubjectRequest()
-        request.subject = own.name
-        let level = config["compatibilityLevel"]?.asString ?? ""
-        if level != (own.isLevelSet ? own.level : "") { request.level = level }
-        if let normalizes = config["normalize"]?.asBool, normalizes != own.normalize {
-            request.normalize = normalizes
+    private mutating func copySettings(of own: Cordwood_V1_Subject) async throws {
+        try await SettingsImport(source: source, client: client, own: own)
+            .run(reportingTo: &pass.report)
+    }
+
+    /// Reserves up to the highest id that the source has ever given, if it tells that.
+    ///
+    /// This comes before the first copy, so that it also covers an import that is interrupted.
+    private mutating func reserveAllIDs(askingAt id: Int32) async throws {
+        // After a failure, the id of the next version is tried.
+        guard !pass.hasAskedForLastID,
+            let answer = try? await source.get(["schemas", "ids", "\(id)"], with: "fetchMaxId")
+        else { return }
+        pass.hasAskedForLastID = true
+        guard let lastID = answer["maxId"]?.asInteger else { return }
+        pass.knowsLastID = true
+        try await reservation.reserve(upTo: Int32(clamping: lastID))
+    }
+
+    /// Reports an error that concerns one item, and throws one that would stop all others too.
+    private mutating func noteFailure(of item: String, _ error: any Error) throws {
+        let message: String
+        switch error {
+        case let error as CordwoodError where !error.isRetryable: message = error.message
+        case let fault as Fault where fault.code != .unreachable: message = fault.message
+        default: throw error
         }
-        if request.hasLevel || request.hasNormalize {
-            try await client.call(request)
+        try Task.checkCancellation()
+        pass.report.failures.append("\(item): not imported: \(message)")
+    }
+
+    // MARK: Reading the source
+
+    private mutating func read(_ version: Version) async throws -> JSON {
+        do {
+            let found = try await source.get(
+                ["subjects", version.subject, "versions", "\(version.number)"], with: "deleted")
+            guard let found, found["id"]?.asInteger ?? 0 > 0 else {
+                throw Fault(.unexpectedAnswer, "the source does not serve this version")
+            }
+            return found
+        } catch {
+            pass.hasUnreadVersions = true
+            throw error
         }
     }
 
-    private func versions(of subject: String, deleted: Bool) async throws -> [Int32] {
-        let list = try await source.get(["subjects", subject, "versions"], deleted: deleted)
-        return list?.asArray?.compactMap { $0.asInteger.flatMap(Int32.init(exactly:)) } ?? []
+    private mutating func versions(of subject: String, deleted: Bool) async throws -> [Int32] {
+        do {
+            let list = try await source.get(
+                ["subjects", subject, "versions"], with: deleted ? "deleted" : nil)
+            return list?.asArray?.compactMap { $0.asInteger.flatMap(Int32.init(exactly:)) } ?? []
+        } catch {
+            pass.hasUnreadVersions = true
+            throw error
+        }
     }
 
     private func setMode(_ mode: String, isForced: Bool) async throws {
@@ -153,11 +250,5 @@ struct SchemaImport {
             return reference
         }
         return schema
-    }
-
-    private static func refuseRules(in json: JSON, _ names: String...) throws(Fault) {
-        guard names.contains(where: { json[$0]?.isBlank == false }) else { return }
-        throw Fault(
-            .invalidArgument, "rule sets are not supported, and dropping one could expose data")
     }
 }

@@ -54,11 +54,14 @@ struct SourceRegistry: Sendable {
     }
 
     /// Returns the JSON at a path; `nil` if the registry does not have it, unless it is required.
-    func get(_ path: [String], deleted: Bool = false, required: Bool = false) async throws(Fault)
+    ///
+    /// - Parameter flag: A parameter to set to `true`.
+    /// - Throws: ``Faults/ErrorCode/unreachable`` only for failures that are not specific to the path.
+    func get(_ path: [String], with flag: String? = nil, required: Bool = false) async throws(Fault)
         -> JSON?
     {
         let url = ([base] + path.map { PercentEncoding.encode($0) }).joined(separator: "/")
-        var request = HTTPClientRequest(url: url + (deleted ? "?deleted=true" : ""))
+        var request = HTTPClientRequest(url: url + (flag.map { "?\($0)=true" } ?? ""))
         request.headers.add(
             name: "Accept", value: "application/vnd.schemaregistry.v1+json, application/json")
         request.headers.add(name: "User-Agent", value: Release.userAgent)
@@ -90,6 +93,7 @@ struct SourceRegistry: Sendable {
         throw switch status {
         case 401, 403:
             Fault(.accessDenied, message, hint: "Set \(Self.credentialsVariable) to USER:PASSWORD.")
+        case 500 where !required: Fault(.unexpectedAnswer, message, hint: "Repeat the command.")
         case 429, 500...: Fault(.unreachable, message, hint: "Repeat the command.")
         default: Fault(.unexpectedAnswer, message, hint: "Check the URL.")
         }

@@ -3,6 +3,7 @@
 internal import Admin
 internal import BrokerRuntime
 internal import ClusterCore
+internal import Conventions
 internal import Encryption
 internal import Faults
 internal import LogService
@@ -76,6 +77,7 @@ struct NodeAdmin: Sendable {
                 await broker.add(to: &page)
             })
         served.consoleLogin = parts.settings.tokens.makeConsoleLogin()
+        served.about = (parts.clusterID, Release.number)
         return served
     }
 

@@ -340,6 +340,8 @@ struct RightsTests {
                 })
         case "cordwood.v1.SchemaService/DeleteSchema":
             .topic(.delete, Cordwood_V1_DeleteSchemaRequest.with { $0.subject = "t-value" })
+        case "cordwood.v1.SchemaService/ReserveSchemaIds":
+            .cluster(.alter, Cordwood_V1_ReserveSchemaIdsRequest())
         case "cordwood.v1.SchemaService/ConfigureSubject":
             .topic(
                 .alterConfigs,
