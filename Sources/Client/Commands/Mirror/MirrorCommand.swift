@@ -59,10 +59,11 @@ struct MirrorAddCommand: Verb {
         usage: "cordwood mirror add NAME --topics PATTERNS [--groups PATTERNS] [options]",
         discussion: examples(
             "cordwood mirror add old --topics 'orders*' --groups '*' --dry-run",
-            "cordwood mirror add old --topics orders,payments --groups billing",
+            "cordwood mirror add old --topics '*,!tmp-*' --groups billing --from @-7d",
             """
-            In a pattern, * stands for any characters. Topics and groups that appear later are \
-            copied too. Adding a mirror again replaces its patterns.
+            In a pattern, * stands for any characters, and a leading ! excludes. Topics and groups \
+            that appear later are copied too. Adding a mirror again replaces its patterns and its \
+            --from. Compacted topics are always copied whole.
             """))
 
     @Argument(help: "The source, as in the servers' settings mirror.sources.NAME.")
@@ -78,6 +79,14 @@ struct MirrorAddCommand: Verb {
             "The groups whose offsets are imported, separated by commas; may be repeated.",
             valueName: "patterns"))
     var groups: [String] = []
+
+    @Option(
+        name: .customLong("from"), parsing: .unconditional,
+        help: ArgumentHelp(
+            "Leave out the records before a time: @2026-01-31T10:00Z or @-7d. (default: start)",
+            valueName: "time"),
+        transform: StartText.option)
+    var start: StartText?
 
     @Flag(help: "Show what would be copied, and change nothing.")
     var dryRun = false
@@ -97,15 +106,28 @@ struct MirrorAddCommand: Verb {
         request.topics = topics
         request.groups = groups
         request.dryRun = dryRun
+        let startTime = try startTime(now: session.now())
+        if let startTime { request.startTimeMs = startTime }
         let plan = try await connection.withClient(in: session) { client in
             try await client.call(request, timeout: .mirrorOperation)
         }
-        let text = MirrorPlanText(name: name, plan: plan)
+        let text = MirrorPlanText(name: name, plan: plan, startTime: startTime)
         guard output.format == .table else {
             return try await session.output.write(text.json(isDryRun: dryRun).text + "\n")
         }
         try await session.output.write(
             dryRun ? text.report(topics: topics, groups: groups) : text.summary)
+    }
+
+    /// The time of `--from` in milliseconds since 1970; `nil` to copy all records.
+    private func startTime(now: Timestamp) throws(Fault) -> Int64? {
+        switch start?.position(now: now) ?? .start {
+        case .start: return nil
+        case .timestamp(let time): return time.rawValue
+        default:
+            throw Fault(
+                .invalidUsage, "--from takes a time", hint: "Write @2026-01-31T10:00Z or @-7d.")
+        }
     }
 
     private static func patterns(_ values: [String]) -> [String] {

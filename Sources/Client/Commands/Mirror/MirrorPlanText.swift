@@ -7,6 +7,8 @@ internal import LogAPI
 struct MirrorPlanText {
     var name: String
     var plan: Cordwood_V1_AddMirrorResponse
+    /// The mirror's start time, in milliseconds since 1970.
+    var startTime: Int64?
 
     /// The report of a dry run, which ends with the command for the same patterns.
     func report(topics patterns: [String], groups groupPatterns: [String]) -> String {
@@ -14,6 +16,7 @@ struct MirrorPlanText {
             "cordwood", "mirror", "add", name, "--topics", patterns.joined(separator: ","),
         ]
         if !groupPatterns.isEmpty { words += ["--groups", groupPatterns.joined(separator: ",")] }
+        if let startTime { words += ["--from", "@\(HumanText.time(startTime))"] }
         let note = "note: no offsets of consumer groups are imported without --groups"
         return MirrorText.sections([
             HumanText.lines(["source \(name): cluster \(plan.clusterID)"]), topics.table(),

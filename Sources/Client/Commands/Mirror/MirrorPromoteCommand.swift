@@ -19,7 +19,9 @@ struct MirrorPromoteCommand: Verb {
             at the source: withdraw the right to write there.
             """))
 
-    @Argument(help: ArgumentHelp("The topics, or patterns with *.", valueName: "topic"))
+    @Argument(
+        help: ArgumentHelp(
+            "The topics, or patterns with * and a leading ! to exclude.", valueName: "topic"))
     var topics: [String]
 
     @Flag(help: "Do not ask the source. Records that are not copied yet are lost.")

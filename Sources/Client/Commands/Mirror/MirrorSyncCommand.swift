@@ -49,6 +49,7 @@ struct MirrorSyncCommand: Verb {
         let json = JSON.object([
             .init("offsets", .array(offsets.objects)),
             .init("active_groups", .texts(synced.activeGroups)),
+            .init("warnings", .texts(synced.warnings)),
         ])
         try await session.output.write(output.format == .table ? offsets.table() : json.text + "\n")
         for warning in Self.warnings(about: synced) {
@@ -71,15 +72,13 @@ struct MirrorSyncCommand: Verb {
         return (keptCount > 0 ? [kept] : [])
             + synced.activeGroups.map {
                 "group \($0) still has members at the source; stop them and sync again"
-            }
+            } + synced.warnings
     }
 
     /// The first pattern that has yielded no offset.
     static func firstUnmatched(
         of patterns: [String], in synced: Cordwood_V1_SyncMirrorResponse
     ) -> String? {
-        patterns.first { pattern in
-            !synced.offsets.contains { Mirror.matches($0.group, anyOf: [pattern]) }
-        }
+        Mirror.unmatched(patterns, among: synced.offsets.map(\.group)).first
     }
 }

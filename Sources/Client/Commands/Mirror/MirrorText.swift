@@ -17,7 +17,8 @@ enum MirrorText {
                 + "\(HumanText.span(mirror.importAgeMs)) ago" : "no import yet"
         let facts = HumanText.lines([
             "mirror \(mirror.name) of cluster \(mirror.clusterID)\(mirror.paused ? ": paused" : "")",
-            "topics: \(HumanText.list(mirror.topicPatterns))",
+            "topics: \(HumanText.list(mirror.topicPatterns))"
+                + (mirror.hasStartTimeMs ? " (from \(HumanText.time(mirror.startTimeMs)))" : ""),
             mirror.groupPatterns.isEmpty
                 ? "groups: none" : "groups: \(HumanText.list(mirror.groupPatterns)) (\(imports))",
         ])
@@ -47,12 +48,15 @@ enum MirrorText {
                 let copied = partitions.reduce(0) { $0 + max(0, Double($1.end) - Double($1.start)) }
                 let percent = lag > 0 ? min(99, Int(100 * copied / (copied + lag))) : 100
                 let time = partitions.filter(\.hasLeader).map(\.lagMs).max()
-                let stop = partitions.map(\.state).first(
-                    where: ["diverged", "stale", "overtaken"].contains)
+                let states = Set(partitions.map(\.state))
+                let trouble = ["diverged", "stale", "overtaken", "retrying", "unknown", "paused"]
+                    .first(where: states.contains)
+                // The lag is that of the last contact, after which the source may have grown.
+                let isCurrent = isKnown && (lag > 0 || trouble == nil)
                 let blank = partitions.isEmpty ? "-" : "unknown"
                 return [
-                    .text("topic", topic.name), .text("phase", stop ?? topic.phase),
-                    figure("progress", isKnown ? "\(percent)%" : blank),
+                    .text("topic", topic.name), .text("phase", trouble ?? topic.phase),
+                    figure("progress", isCurrent ? "\(percent)%" : blank),
                     figure("lag", isKnown ? "\(Int64(exactly: lag) ?? .max)" : blank),
                     figure("lag_time", time.map(HumanText.span) ?? blank),
                 ]
@@ -78,6 +82,7 @@ enum MirrorText {
                 + "\($0.missed.end - 1): the source deleted them before they were copied"
         }
         return (topic.sourceSurplus > 0 ? [surplus] : []) + missed
+            + topic.warnings.map { "warning: \($0)" }
             + notes(on: topic.refusedSettings, of: topic.name)
     }
 
@@ -111,6 +116,7 @@ enum MirrorText {
             .init("paused", .bool(mirror.paused)),
             .init("topic_patterns", .texts(mirror.topicPatterns)),
             .init("group_patterns", .texts(mirror.groupPatterns)),
+            .init("start_time_ms", .number(mirror.startTimeMs, if: mirror.hasStartTimeMs)),
             .init("failures", .texts(mirror.failures)),
             .init("import_age_ms", .number(mirror.importAgeMs, if: mirror.hasImportAgeMs)),
             .init("groups", .number(Int(mirror.groups))), .init("skipped", .array(skipped)),
@@ -122,6 +128,7 @@ enum MirrorText {
         .object([
             .init("name", .string(topic.name)), .init("phase", .string(topic.phase)),
             .init("refused_settings", .texts(topic.refusedSettings)),
+            .init("warnings", .texts(topic.warnings)),
             .init("source_surplus", .number(topic.sourceSurplus)),
             .init("partitions", .array(topic.partitions.map(json))),
         ])

@@ -28,7 +28,7 @@ struct TransactionListCommand: Verb {
             """
             STATES: Ongoing (open), PrepareCommit and PrepareAbort (decided, completing), \
             CompleteCommit and CompleteAbort (completed), Empty (no transaction since the producer \
-            started).
+            started), Mirrored (open at a mirror's source, which alone can end it).
             """))
 
     @Flag(help: "Include transactional ids with no transaction in progress.")
@@ -44,7 +44,8 @@ struct TransactionListCommand: Verb {
         let listing = Listing(list.transactions.map { TransactionRows.fields(of: $0) })
         try await session.output.write(listing.text(as: output.format))
         if list.hasMore {
-            session.console.say("the list is incomplete: there are too many transactional ids")
+            session.console.say(
+                "the list is incomplete: there are too many transactional ids, or a server is down")
         } else if list.transactions.isEmpty, output.format == .table {
             session.console.say(
                 all

@@ -12,15 +12,20 @@ enum TransactionRows {
                 .init("topic", .string(entry.topic)), .init("partition", .number(entry.partition)),
             ])
         }
+        let origin = transaction.mirror.map { "(producer \(transaction.producerID) of \($0))" }
         return [
-            .text("id", transaction.id), .text("state", transaction.state.rawValue),
+            Listing.Field(
+                name: "id", json: .string(transaction.id), text: origin ?? transaction.id,
+                isNumber: false),
+            .text("state", transaction.state.rawValue),
             GroupRows.seconds("age_seconds", transaction.age),
-            GroupRows.seconds("timeout_seconds", transaction.timeout),
+            GroupRows.seconds("timeout_seconds", origin == nil ? transaction.timeout : nil),
             counted("partitions", partitions),
             counted("groups", transaction.groups.map { .string($0) }),
             .hidden("producer_id", .number(transaction.producerID)),
             .hidden("producer_epoch", .number(transaction.producerEpoch)),
             .hidden("start_time", .text(transaction.startTime?.text)),
+            .hidden("mirror", .text(transaction.mirror)),
         ]
     }
 

@@ -112,7 +112,9 @@ extension SettingsTable {
                 about: "Time between two searches for new topics, partitions and topic settings."),
             .duration(
                 source.key("offset_interval"), \.[source: name].offsetInterval, in: intervals,
-                about: "Time between two imports of the offsets that groups have committed."),
+                about:
+                    "Time between two imports of committed offsets, and two records of the source's ends."
+            ),
         ]
     }
 }

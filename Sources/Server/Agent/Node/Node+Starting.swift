@@ -11,6 +11,7 @@ internal import KafkaClient
 internal import LogService
 internal import Logging
 internal import Meters
+internal import MirrorCore
 internal import MirrorRuntime
 internal import NIOCore
 internal import NIOPosix
@@ -70,7 +71,9 @@ extension Node {
             var brokerSettings = settings.broker
             brokerSettings.plaintext = addresses.plaintext(settings.tls)
             remote = try RemoteStorage.Access(settings, logger: logger)
-            let mirrors = MirrorService(settings.mirrors, links: sources, logger: logger)
+            var mirrorSettings = settings.mirrors
+            mirrorSettings.ownClusterID = Node.clusterID(of: id)
+            let mirrors = MirrorService(mirrorSettings, links: sources, logger: logger)
             let broker = try await BlockingWork.run { [brokerSettings, remote] () throws(Fault) in
                 try Broker.open(
                     store, settings: brokerSettings, logger: logger, link: links, gossip: gossip,

@@ -43,6 +43,14 @@ struct MirrorTextTests {
         #expect(!text.unicodeScalars.contains("\u{1b}"))
     }
 
+    @Test("a topic with a retrying partition is neither copying nor complete")
+    func retrying() {
+        var failing = partition(end: 5, lag: 0)
+        failing.state = "retrying"
+        let table = MirrorText.table(of: mirror(partition(end: 5, lag: 0), failing).topics)
+        #expect(table.contains("retrying") && !table.contains("copying") && !table.contains("%"))
+    }
+
     @Test("the lag of a partition without a leader is unknown, not 0")
     func unknown() {
         let status = mirror(.with { $0.state = "unknown" })
