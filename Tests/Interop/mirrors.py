@@ -288,6 +288,9 @@ class Kafka(Side):
                 "offsets.topic.num.partitions": 3, "offsets.topic.replication.factor": count,
                 "transaction.state.log.num.partitions": 1, "transaction.state.log.min.isr": 1,
                 "transaction.state.log.replication.factor": count,
+                "share.coordinator.state.topic.num.partitions": 1,
+                "share.coordinator.state.topic.replication.factor": count,
+                "share.coordinator.state.topic.min.isr": 1,
                 "group.initial.rebalance.delay.ms": 0, "log.cleaner.backoff.ms": 100,
                 "log.cleaner.dedupe.buffer.size": 8 << 20, "log.initial.task.delay.ms": 0}
 

@@ -139,9 +139,10 @@ struct MirrorAddCommand: Verb {
 struct MirrorStatusCommand: Verb {
     static let configuration = CommandConfiguration(
         commandName: "status", abstract: "Show the progress, lag and problems of mirrors.",
-        usage: "cordwood mirror status [NAME] [--partitions] [options]",
+        usage: "cordwood mirror status [NAME] [--partitions] [--groups] [options]",
         discussion: examples(
             "cordwood mirror status", "cordwood mirror status old --partitions",
+            "cordwood mirror status old --groups",
             """
             LAG counts offsets, as of the last contact with the source. LAG-TIME also grows while \
             the source is unreachable.
@@ -153,12 +154,24 @@ struct MirrorStatusCommand: Verb {
     @Flag(help: "List all partitions, not only those that are not copying.")
     var partitions = false
 
+    @Flag(
+        help: "Compare the groups' offsets with the source, and list whatever is not carried over.")
+    var groups = false
+
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ClientOptions
 
     func perform(in session: Session) async throws {
         let mirrors = try await connection.withClient(in: session) { client in
-            try await client.mirrors(named: name)
+            guard groups else { return try await client.mirrors(named: name) }
+            var request = Cordwood_V1_ListMirrorsRequest()
+            request.name = name ?? ""
+            request.inventory = true
+            return try await client.call(request, timeout: .mirrorOperation).mirrors
+        }
+        if groups, !mirrors.allSatisfy(\.hasInventory) {
+            throw Fault(
+                .unsupportedFormat, "the server does not support --groups", hint: "Upgrade it.")
         }
         guard output.format == .table else {
             let json = JSON.object([.init("mirrors", .array(mirrors.map(MirrorText.json)))])

@@ -20,7 +20,7 @@ struct MirrorPlanText {
         let note = "note: no offsets of consumer groups are imported without --groups"
         return MirrorText.sections([
             HumanText.lines(["source \(name): cluster \(plan.clusterID)"]), topics.table(),
-            groups(titled: "group").table(),
+            inventory.groups, inventory.notes,
             HumanText.lines(problems + [groupPatterns.isEmpty ? note : nil]),
             HumanText.lines([
                 "total: \(total)", "Nothing was changed. To start the mirror:",
@@ -35,7 +35,11 @@ struct MirrorPlanText {
             "warning: topic \($0.name) is left out: \($0.obstacle)"
         }
         let next = "To follow it: cordwood mirror status \(ShellWord.quoted(name))"
-        let lines = ["added mirror \(name): \(total)"] + omissions + problems + [next]
+        let rest =
+            "warning: not everything of the source is carried over; see cordwood mirror status "
+            + "\(ShellWord.quoted(name)) --groups"
+        let notes = omissions + problems + (inventory.warningCount > 0 ? [rest] : [])
+        let lines = ["added mirror \(name): \(total)"] + notes + [next]
         return HumanText.lines(lines)
     }
 
@@ -43,7 +47,7 @@ struct MirrorPlanText {
         .object([
             .init("name", .string(name)), .init("cluster_id", .string(plan.clusterID)),
             .init("dry_run", .bool(isDryRun)), .init("topics", .array(topics.objects)),
-            .init("groups", .array(groups(titled: "id").objects)),
+            .init("groups", .array(groups.objects)), .init("inventory", inventory.json),
             .init("missing_rights", .texts(plan.missingRights)),
             .init("warnings", .texts(plan.warnings)),
             .init("bytes_per_second", .number(plan.bytesPerSecond)),
@@ -67,9 +71,11 @@ struct MirrorPlanText {
             })
     }
 
-    private func groups(titled title: String) -> Listing {
+    private var inventory: MirrorInventoryText { MirrorInventoryText(inventory: plan.inventory) }
+
+    private var groups: Listing {
         Listing(
-            plan.groups.map { [.text(title, $0.id), .count("partitions", Int($0.partitions))] })
+            plan.groups.map { [.text("id", $0.id), .count("partitions", Int($0.partitions))] })
     }
 
     private var problems: [String] {

@@ -15,7 +15,8 @@ struct MirrorPromoteCommand: Verb {
             "cordwood mirror promote orders", "cordwood mirror promote 'orders*' --force --yes",
             """
             First stop the producers and move the consumers. The promotion is refused unless every \
-            partition has all records of the source. It cannot be undone, and does not stop writes \
+            partition has all records of the source, and no group would skip or repeat records. It \
+            names whatever else is not carried over. It cannot be undone, and does not stop writes \
             at the source: withdraw the right to write there.
             """))
 
@@ -45,30 +46,36 @@ struct MirrorPromoteCommand: Verb {
     }
 
     func perform(in session: Session) async throws {
-        let last = try await connection.withClient(in: session) { client in
+        let response = try await connection.withClient(in: session) { client in
             if force { try await confirm(with: client, in: session) }
             return try await promote(with: client, isDryRun: false)
         }
-        let json = JSON.object([.init("topics", .array(last.map(MirrorText.json)))])
+        let last = response.topics
+        for warning in response.warnings {
+            session.console.say("warning: " + Listing.printable(warning))
+        }
+        let json = JSON.object([
+            .init("topics", .array(last.map(MirrorText.json))),
+            .init("warnings", .texts(response.warnings)),
+        ])
         try await session.output.write(
             output.format == .table
                 ? HumanText.lines(last.map { "promoted \($0.name)" }) : json.text + "\n")
     }
 
-    /// Returns the last status of the topics as mirrors.
     private func promote(with client: CordwoodClient, isDryRun: Bool) async throws
-        -> [Cordwood_V1_MirrorTopic]
+        -> Cordwood_V1_PromoteTopicsResponse
     {
         var request = Cordwood_V1_PromoteTopicsRequest()
         request.topics = topics
         request.force = force
         request.gap = gap
         request.dryRun = isDryRun
-        return try await client.call(request, timeout: .mirrorOperation).topics
+        return try await client.call(request, timeout: .mirrorOperation)
     }
 
     private func confirm(with client: CordwoodClient, in session: Session) async throws {
-        let known = try await promote(with: client, isDryRun: true)
+        let known = try await promote(with: client, isDryRun: true).topics
         session.console.say(
             "Last known lag:\n\(MirrorText.table(of: known))"
                 + "Records that are not copied are lost, and open transactions are aborted.")

@@ -31,9 +31,11 @@ enum MirrorText {
             mirror.failures.map { "failure: \($0)" }
             + mirror.skipped.map { "skipped topic \($0.topic): \($0.reason)" }
             + mirror.topics.flatMap(notes(on:))
+        let inventory = MirrorInventoryText(inventory: mirror.inventory)
         return sections([
             facts, mirror.topics.isEmpty ? "no topics yet\n" : table(of: mirror.topics),
             Listing(rows).table(), HumanText.lines(notes),
+            mirror.hasInventory ? inventory.positions : "", inventory.notes,
         ])
     }
 
@@ -121,6 +123,9 @@ enum MirrorText {
             .init("import_age_ms", .number(mirror.importAgeMs, if: mirror.hasImportAgeMs)),
             .init("groups", .number(Int(mirror.groups))), .init("skipped", .array(skipped)),
             .init("topics", .array(mirror.topics.map(json))),
+            .init(
+                "inventory",
+                mirror.hasInventory ? MirrorInventoryText(inventory: mirror.inventory).json : .null),
         ])
     }
 
