@@ -10,7 +10,7 @@ internal import Tokens
 extension SettingsTable {
     static let sourceSection = NamedSection(
         title: "Sources of mirrors", subject: "A source", prefix: SourceSettings.keyPrefix,
-        definitions: { sourceConnection($0) + sourceLogin($0) + sourcePace($0) })
+        definitions: { sourceConnection($0) + sourceLogin($0) + sourceTokens($0) + sourcePace($0) })
 
     private static let bootstrapMax = 32
 
@@ -63,8 +63,10 @@ extension SettingsTable {
             SettingDefinition(
                 source.key("sasl.mechanism"), \.[source: name].mechanism,
                 range: "one of none, \(mechanisms)",
-                about:
-                    "SASL mechanism for logins at the source. PLAIN and OAUTHBEARER require TLS.",
+                about: """
+                    SASL mechanism for logins at the source. PLAIN and OAUTHBEARER require TLS \
+                    or insecure_allow_plaintext.
+                    """,
                 render: { $0?.rawValue ?? "none" },
                 parse: { text in
                     text.lowercased() == "none"
@@ -80,6 +82,26 @@ extension SettingsTable {
                     File with the user's password; with OAUTHBEARER, the client secret. It must \
                     not be world-readable, and a trailing newline is ignored. It is read at each \
                     login, so the password can change without a restart.
+                    """),
+            SettingDefinition(
+                source.key("sasl.extensions"), \.[source: name].extensions,
+                range: "a comma-separated list of name=value, with only letters in a name",
+                about: """
+                    SASL extensions that OAUTHBEARER sends with the token, such as \
+                    logicalCluster and identityPoolId for Confluent Cloud.
+                    """, takesList: true, render: { $0.map(\.description).joined(separator: ", ") },
+                parse: { SaslExtension.list(words(in: $0)) }),
+        ]
+    }
+
+    private static func sourceTokens(_ name: String) -> [SettingDefinition] {
+        let source = SourceSettings(name: name)
+        return [
+            .path(
+                source.key("oauth.token_file"), \.[source: name].tokenFile, isOptional: true,
+                about: """
+                    File with the token for OAUTHBEARER, in place of an issuer. It is read at \
+                    each login; another program must replace it before the token expires.
                     """),
             .text(
                 source.key("oauth.issuer"), \.[source: name].issuerURL,

@@ -22,9 +22,9 @@ extension SourceSettings {
             throw Fault(error.code, "\(key("tls")): \(error.message)", hint: error.hint)
         }
         try CertificateFile.check(issuerAuthorities, setting: key("oauth.ca"))
-        if mechanism != nil { _ = try readPassword() }
+        if mechanism != nil { _ = try readSecretFile() }
         let login = mechanism.map {
-            SourceAccess.Login($0, user: user) {
+            SourceAccess.Login($0, user: user, extensions: extensions) {
                 do throws(Fault) {
                     return .success(try await secret())
                 } catch {
@@ -47,14 +47,24 @@ extension SourceSettings {
         return password
     }
 
-    /// The current password, or with OAUTHBEARER a new token.
+    /// The token of `oauth.token_file` if that is set, and otherwise the password; blocks.
+    private func readSecretFile() throws(Fault) -> String {
+        guard !tokenFile.isEmpty else { return try readPassword() }
+        do throws(IssuerError) {
+            return try TokenFile.read(tokenFile)
+        } catch {
+            throw Fault(.invalidValue, "\(key("oauth.token_file")): \(error.reason)")
+        }
+    }
+
+    /// The current password, or with OAUTHBEARER a current token.
     private func secret() async throws(Fault) -> String {
-        let password = try await BlockingWork.run { () throws(Fault) in try readPassword() }
-        guard mechanism == .oauthBearer else { return password }
+        let stored = try await BlockingWork.run { () throws(Fault) in try readSecretFile() }
+        guard !issuerURL.isEmpty else { return stored }
         var issuer = IssuerSettings(name: name)
         (issuer.url, issuer.authorities) = (issuerURL, issuerAuthorities)
         do throws(IssuerError) {
-            let client = try await OAuthClient(of: issuer, id: user, secret: password)
+            let client = try await OAuthClient(of: issuer, id: user, secret: stored)
             return try await client.logIn(scope: scope).token
         } catch {
             throw Fault(.notAuthenticated, "\(key("oauth.issuer")) gave no token: \(error.reason)")

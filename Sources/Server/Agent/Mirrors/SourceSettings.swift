@@ -18,6 +18,9 @@ struct SourceSettings: Sendable, Equatable {
     var mechanism: SaslMechanism?
     var user = ""
     var passwordFile = ""
+    /// The SASL extensions of OAUTHBEARER.
+    var extensions: [SaslExtension] = []
+    var tokenFile = ""
     var issuerURL = ""
     var scope = ""
     var issuerAuthorities = ""

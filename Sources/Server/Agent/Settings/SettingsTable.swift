@@ -160,7 +160,8 @@ enum SettingsTable {
             "insecure_allow_plaintext", \.listen.insecureAllowPlaintext,
             about: """
                 Allow connections without TLS, and unencrypted gossip, on non-loopback addresses. \
-                Anyone who can reach the ports can then read, write and delete all data.
+                Anyone who can reach the ports can then read, write and delete all data. Also \
+                allows sending a password or token to the source of a mirror without TLS.
                 """),
     ]
 

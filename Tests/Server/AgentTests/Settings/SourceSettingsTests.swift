@@ -63,6 +63,22 @@ struct SourceSettingsTests {
             ([".oauth.issuer": "https://id.example"], "OAUTHBEARER"),
             ([".oauth.issuer": "http://id.example"], "HTTPS"),
             ([".oauth.scope": "s"], "oauth.scope has no"), ([".oauth.ca": "c"], "oauth.ca has no"),
+            ([".oauth.token_file": "t"], "OAUTHBEARER"),
+            (
+                [".sasl.mechanism": "OAUTHBEARER", ".oauth.token_file": "t"],
+                "--insecure-allow-plaintext"
+            ),
+            (
+                [
+                    ".tls.enabled": "true", ".sasl.mechanism": "OAUTHBEARER",
+                    ".oauth.token_file": "t", ".sasl.user": "ann",
+                ], "replaces"
+            ),
+            ([".sasl.extensions": "pool=1"], "without OAUTHBEARER"),
+            ([".sasl.extensions": "auth=1"], "name=value"),
+            ([".sasl.extensions": "pool=1, pool=2"], "name=value"),
+            ([".sasl.extensions": "pool_id=1"], "name=value"),
+            ([".sasl.extensions": "pool"], "name=value"),
             ([".offset_interval": "99ms"], "offset_interval"),
         ])
     func refusals(values: [String: String], words: String) {
@@ -70,6 +86,15 @@ struct SourceSettingsTests {
             loader(values).check().map { "\($0.message) \($0.hint ?? "")".contains(words) } == [
                 true
             ])
+    }
+
+    @Test("the insecure flag allows a password without TLS")
+    func plaintext() {
+        let login = [
+            ".sasl.mechanism": "PLAIN", ".sasl.user": "a", ".sasl.password_file": "p",
+            "insecure_allow_plaintext": "true",
+        ]
+        #expect(loader(login).check().isEmpty)
     }
 
     @Test("sources share a part of the memory limit, which the other budgets lose")
