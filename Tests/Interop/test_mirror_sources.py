@@ -7,6 +7,7 @@ import shlex
 import socket
 import socketserver
 import struct
+import subprocess
 import threading
 
 import pytest
@@ -28,7 +29,8 @@ from token_issuer import AUDIENCE, CLIENT, SECRET, TokenIssuer
 USER, PASSWORD = CLIENT, "pass=word, of.shop"
 SCRAM = "SCRAM-SHA-256,SCRAM-SHA-512"
 # The protocol and the mechanisms of each listener.
-LISTENERS = {"scram": ("SASL_PLAINTEXT", SCRAM), "tls": ("SASL_SSL", f"PLAIN,OAUTHBEARER,{SCRAM}"),
+LISTENERS = {"scram": ("SASL_PLAINTEXT", f"PLAIN,{SCRAM}"),
+             "tls": ("SASL_SSL", f"PLAIN,OAUTHBEARER,{SCRAM}"),
              "mutual": ("SSL", ""), "unnamed": ("SASL_SSL", SCRAM)}
 SESSION_SECONDS = 5
 
@@ -157,6 +159,27 @@ def test_a_login_with_the_least_rights(secured, make_side, tmp_path, listener, m
     assert not secured.issuer.leaks(target.log())
 
 
+def test_the_insecure_flag_allows_plain_without_tls(secured, make_side, tmp_path):
+    settings = login(secured, tmp_path, "scram", "PLAIN")
+    target = make_side(Cordwood, 1, settings | {"insecure_allow_plaintext": "true"})
+    topic = secured.topic()
+    target.add(topic)
+    check_copying(secured, target, topic)
+
+
+def test_a_token_file_is_read_at_each_login(secured, make_side, tmp_path):
+    file, topic = tmp_path / "token", secured.topic()
+    file.write_text(secured.issuer.token(USER, aud="another"))
+    target = make_side(Cordwood, 1, defining(secured.addresses["tls"], settings={
+        "tls.ca": secured.authority.certificate, "sasl.mechanism": "OAUTHBEARER",
+        "oauth.token_file": file, "sasl.extensions": "logicalCluster=lkc-1, identityPoolId=p-1"}))
+    assert "token" in target.refusal("mirror", "add", "old", "--topics", topic)
+    file.write_text(secured.issuer.token(USER) + "\n")
+    target.add(topic)
+    check_copying(secured, target, topic)
+    assert not secured.issuer.leaks(target.log())
+
+
 @pytest.mark.parametrize("mistake, words", [
     ("password", ["password"]), ("secret", ["invalid_client"]),
     ("host", ["localhost", "certificate"]), ("address", ["certificate"]),
@@ -226,6 +249,31 @@ def test_the_printed_commands_create_the_rules_of_the_source(secured, make_side)
         target.run(*words)
     target.run("acl", "mode", "enforce")
     assert rules_of(target) == rules_of(secured)
+
+
+def test_a_script_without_a_deny_rule_allows_no_more_than_the_source(make_side, tmp_path):
+    source, intern = make_side(Cordwood, 1, {"tls.principal": "dn"}), "CN=intern,O=Shop"
+    source.run("acl", "deny", intern, "read", "--topic", "salaries")
+    source.run("acl", "allow", "*", "read", "--topic", "*", "--group", "*")
+    source.run("acl", "mode", "watch")
+
+    def run(script):
+        program = f'cordwood() {{ {shlex.quote(str(target.first.binary))} "$@"; }}\n'
+        return subprocess.run(["sh", "-c", program + script], capture_output=True, timeout=SECONDS,
+                              env=target.first.client_environment()).returncode
+
+    def stored():
+        return {(each["effect"], each["resource"]) for each in target.json("acl", "list")["rules"]}
+
+    target = make_side(Cordwood, 1, defining(source.kafka) | {"tls.principal": "dn"})
+    whole = target.run("mirror", "rules", "old")
+    target.set({"tls.principal": "name"})
+    target.restart()
+    assert run(whole) != 0 and stored() == set()
+
+    partial = target.attempt("mirror", "rules", "old")
+    assert partial.returncode == 1 and "tls.principal" in partial.stdout
+    assert run(partial.stdout) == 1 and stored() == {("ALLOW", "GROUP")}
 
 
 class Relay(socketserver.ThreadingTCPServer):

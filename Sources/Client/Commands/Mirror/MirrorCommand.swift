@@ -22,7 +22,7 @@ package struct MirrorCommand: ParsableCommand {
         subcommands: [
             MirrorAddCommand.self, MirrorStatusCommand.self, MirrorPauseCommand.self,
             MirrorResumeCommand.self, MirrorSyncCommand.self, MirrorPromoteCommand.self,
-            MirrorRulesCommand.self, MirrorRemoveCommand.self,
+            MirrorVerifyCommand.self, MirrorRulesCommand.self, MirrorRemoveCommand.self,
         ])
 
     package init() {}
@@ -298,7 +298,7 @@ struct MirrorRemoveCommand: Verb {
 
 extension CordwoodClient {
     /// Returns the progress of one mirror, or of all mirrors for `nil`.
-    fileprivate func mirrors(named name: String?) async throws -> [Cordwood_V1_MirrorProgress] {
+    func mirrors(named name: String?) async throws -> [Cordwood_V1_MirrorProgress] {
         var request = Cordwood_V1_ListMirrorsRequest()
         request.name = name ?? ""
         return try await read(request).mirrors

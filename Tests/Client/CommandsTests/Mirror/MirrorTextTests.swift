@@ -83,14 +83,14 @@ struct MirrorTextTests {
     func rules() throws {
         var rule = AccessRule(.allow, "User:bob", .read, on: .topic, .prefixed("shop-"))
         #expect(
-            try MirrorRulesCommand.command(for: rule)
+            try RuleScript.command(for: rule)
                 == "cordwood acl allow bob read --topic 'shop-*'")
         rule = AccessRule(.deny, "User:-x", .all, on: .transactionalID, .literal("-y"), from: "::1")
         #expect(
-            try MirrorRulesCommand.command(for: rule)
+            try RuleScript.command(for: rule)
                 == "cordwood acl deny User:-x all --transactional-id=-y --from ::1")
         rule.pattern = .literal("y*")
-        #expect(throws: Fault.self) { try MirrorRulesCommand.command(for: rule) }
-        #expect(MirrorRulesCommand.comment("$(x)\ny") == #"# '$(x)\ny'"#)
+        #expect(throws: Fault.self) { try RuleScript.command(for: rule) }
+        #expect(RuleScript.comment("$(x)\ny") == #"# '$(x)\ny'"#)
     }
 }

@@ -266,6 +266,10 @@ struct RightsTests {
             .cluster(.alter, Cordwood_V1_PromoteTopicsRequest())
         case "cordwood.v1.ClusterService/ListMirrorRules":
             .cluster(.alter, Cordwood_V1_ListMirrorRulesRequest())
+        case "cordwood.v1.ClusterService/DescribeMirrorSource":
+            .cluster(.alter, Cordwood_V1_DescribeMirrorSourceRequest())
+        case "cordwood.v1.ClusterService/ReadMirrorSource":
+            .cluster(.alter, Cordwood_V1_ReadMirrorSourceRequest())
         default: nil
         }
     }
