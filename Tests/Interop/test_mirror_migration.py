@@ -1,53 +1,54 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A transactional pipeline with schemas moves from a source, by the steps of the guide."""
+"""A transactional pipeline with schemas and access rules moves by docs/guides/migrating.md."""
 
 import collections
 import contextlib
 import json
+import re
 
-from confluent_kafka import Producer
+import pytest
+from confluent_kafka import Producer, TopicPartition
+from confluent_kafka.admin import AclBinding
 from confluent_kafka.schema_registry import SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.serialization import SerializationContext
 
+from clients import ROOT
 from cluster import SECONDS
-from mirrors import (  # noqa: F401
-    COMPACTED, QUIET, Cordwood, defining, make_side, source, take)
+from guide import Reader, steps_of
+from mirrors import COMPACTED, KAFKA, QUIET, Cordwood, Source, defining, make_side, take  # noqa: F401
 from schemas import SCHEMAS, Registry, record
-from server import eventually
 
 ORDERS, INVOICES, TOTALS = TOPICS = ("shop.orders", "shop.invoices", "shop.totals")
-GROUPS = {"billing": ORDERS, "audit": INVOICES}
 PARTITIONS, CUSTOMERS = (0, 1), 4
 FORMS = {ORDERS: record("Order", id="int"), INVOICES: record("Invoice", order="int"),
          TOTALS: record("Total", sum="long")}
 
 
-class Shop:
-    """The applications, which keep all their state in one cluster.
-
-    `billing` turns orders into invoices and each customer's total; `audit` reads the invoices."""
+class Application:
+    """A run of one of the applications, which keep all their state in a cluster."""
 
     def __init__(self, side, registry):
         self.side, self.stack = side, contextlib.ExitStack()
+        self.settings = {"bootstrap.servers": side.kafka, **QUIET}
         schemas = self.stack.enter_context(SchemaRegistryClient({"url": registry.url}))
         self.decoder = AvroDeserializer(schemas)
         # Without registering, so the schemas must have been copied.
         self.encoders = {
             topic: AvroSerializer(schemas, json.dumps(form), conf={"auto.register.schemas": False})
             for topic, form in FORMS.items()}
-        settings = {"bootstrap.servers": side.kafka, **QUIET}
-        self.orders = Producer(settings | {"enable.idempotence": True})
-        self.producer = Producer(settings | {"transactional.id": "billing"})
-        self.producer.init_transactions(SECONDS)
-        self.totals, self.consumers = self.stored_totals(), {}
-        for group, topic in GROUPS.items():
-            self.consumers[group] = self.stack.enter_context(
-                side.consumer(group, **{"auto.offset.reset": "earliest"}))
-            self.consumers[group].subscribe([topic])
 
-    def close(self):
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
         self.stack.close()
+
+    def subscribe(self, group, topic):
+        consumer = self.stack.enter_context(
+            self.side.consumer(group, **{"auto.offset.reset": "earliest"}))
+        consumer.subscribe([topic])
+        return consumer
 
     def send(self, producer, topic, customer, value):
         encoded = self.encoders[topic](value, SerializationContext(topic, "value"))
@@ -65,93 +66,140 @@ class Shop:
         return collections.Counter(
             {int(each.key()): self.decode(each)["sum"] for each in self.stored(TOTALS)})
 
-    def order(self, numbers):
-        for number in numbers:
-            self.send(self.orders, ORDERS, number % CUSTOMERS, {"id": number})
-        assert self.orders.flush(SECONDS) == 0
 
-    def bill(self, count):
-        """Processes orders, after an attempt that is aborted."""
-        consumer = self.consumers["billing"]
-        numbers = [self.decode(message)["id"] for message in take(consumer, count)]
-        for end in (self.producer.abort_transaction, self.producer.commit_transaction):
-            totals = self.totals.copy()
-            self.producer.begin_transaction()
+def shop(side, registry, numbers):
+    with Application(side, registry) as run:
+        producer = Producer(run.settings | {"enable.idempotence": True})
+        for number in numbers:
+            run.send(producer, ORDERS, number % CUSTOMERS, {"id": number})
+        assert producer.flush(SECONDS) == 0
+
+
+def billing(side, registry, count):
+    """Turns orders into invoices and each customer's total, after an attempt that is aborted."""
+    with Application(side, registry) as run:
+        producer = Producer(run.settings | {"transactional.id": "billing"})
+        producer.init_transactions(SECONDS)
+        stored, consumer = run.stored_totals(), run.subscribe("billing", ORDERS)
+        numbers = [run.decode(message)["id"] for message in take(consumer, count)]
+        for end in (producer.abort_transaction, producer.commit_transaction):
+            totals = stored.copy()
+            producer.begin_transaction()
             for number in numbers:
                 customer = number % CUSTOMERS
                 totals[customer] += number
-                self.send(self.producer, INVOICES, customer, {"order": number})
-                self.send(self.producer, TOTALS, customer, {"sum": totals[customer]})
-            self.producer.send_offsets_to_transaction(consumer.position(consumer.assignment()),
-                                                      consumer.consumer_group_metadata(), SECONDS)
-            assert self.producer.flush(SECONDS) == 0
+                run.send(producer, INVOICES, customer, {"order": number})
+                run.send(producer, TOTALS, customer, {"sum": totals[customer]})
+            producer.send_offsets_to_transaction(consumer.position(consumer.assignment()),
+                                                 consumer.consumer_group_metadata(), SECONDS)
+            assert producer.flush(SECONDS) == 0
             end(SECONDS)
-        self.totals = totals
-
-    def audit(self, count):
-        messages = take(self.consumers["audit"], count)
-        self.consumers["audit"].commit(asynchronous=False)
-        return [self.decode(message)["order"] for message in messages]
+        for topic in (INVOICES, TOTALS):
+            run.stored(topic)
 
 
-def offsets(side):
-    return {(group, partition): side.committed(group, topic, partition).offset
-            for group, topic in GROUPS.items() for partition in PARTITIONS}
+def audit(side, registry, count):
+    with Application(side, registry) as run:
+        consumer = run.subscribe("audit", INVOICES)
+        messages = take(consumer, count)
+        consumer.commit(asynchronous=False)
+        return [run.decode(message)["order"] for message in messages]
 
 
-def test_a_pipeline_moves_without_losing_or_repeating_a_record(source, make_side):
-    registry = Registry(make_side(Cordwood, 1, SCHEMAS).first)
+@pytest.fixture
+def source(binary, tmp_path):
+    """A source whose rules allow everything to the applications, which do not log in."""
+    side = Source(binary, tmp_path / "source")
+    if KAFKA:
+        side.first.settings |= {
+            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super.users": "User:ANONYMOUS"}
+    with side:
+        if not KAFKA:
+            side.run("acl", "mode", "watch")
+        resources = {"TOPIC": "*", "GROUP": "*", "TRANSACTIONAL_ID": "*", "BROKER": "kafka-cluster"}
+        rules = [AclBinding(kind, name, "LITERAL", "User:*", "*", "ALL", "ALLOW")
+                 for kind, name in resources.items()]
+        rules.append(AclBinding("TOPIC", INVOICES, "LITERAL", "User:intern", "*", "READ", "DENY"))
+        side.wait(side.operator.create_acls(rules))
+        yield side
+
+
+def wait_until_copied(source, target, topics=TOPICS):
+    for topic in topics:
+        for partition in PARTITIONS:
+            target.catch_up(source, topic, partition)
+
+
+def return_to(source, positions):
+    """Stands in for kafka-consumer-groups.sh."""
+    rows = [line.split(",") for line in positions.read_text().split()]
+    with source.consumer("audit") as consumer:
+        consumer.commit(offsets=[TopicPartition(topic, int(partition), int(offset))
+                                 for topic, partition, offset in rows], asynchronous=False)
+
+
+def test_a_pipeline_moves_without_losing_or_repeating_a_record(source, make_side, tmp_path):
+    old = Registry(make_side(Cordwood, 1, SCHEMAS).first)
     # The ids differ from those that a new registry would give.
-    registry.register("unrelated", record("Unrelated", id="int"))
+    old.register("unrelated", record("Unrelated", id="int"))
     for topic in reversed(TOPICS):
-        registry.register(f"{topic}-value", FORMS[topic])
+        old.register(f"{topic}-value", FORMS[topic])
         source.topic(COMPACTED | {"segment.ms": 100} if topic == TOTALS else {}, 2, topic)
     target = make_side(Cordwood, 3, defining(source.kafka) | SCHEMAS)
+    new = Registry(target.servers[2])
+    shop(source, old, range(60))
+    billing(source, old, 50)
+    audited = audit(source, old, 10)
 
-    with contextlib.closing(Shop(source, registry)) as shop:
-        shop.order(range(60))
-        for _ in range(3):
-            shop.bill(10)
-        audited = shop.audit(20)
-        words = ("mirror", "add", "old", "--topics", "shop.*", "--groups", "*")
-        plan = target.json(*words, "--dry-run")
-        assert {topic["name"] for topic in plan["topics"]} == set(TOPICS)
-        assert {group["id"] for group in plan["groups"]} == set(GROUPS)
-        target.run(*words)
-        target.run("schema", "import", registry.url)
-        shop.order(range(60, 100))
+    page = (ROOT / "docs/guides/migrating.md").read_text()
+    page = page.replace("http://old-registry:8081", old.url)
+    page, way_back = page.split("## The way back")
+    (tmp_path / "billing.txt").write_text("a password of billing")
+    with Reader(page, target.first.binary, tmp_path) as reader:
+        reader.run("export CORDWOOD_SERVER="
+                   + ",".join(server.address for server in target.servers.values()))
+        preview = reader.follow("--dry-run")
+        assert all(name in preview for name in (*TOPICS, "billing", "audit"))
+        reader.follow("acl mode enforce")
+        assert "DENY" in reader.attempt(f"cordwood acl check intern read --topic {INVOICES}").stdout
+        reader.follow("mirror status")
+        wait_until_copied(source, target)
+        assert "no record differs" in reader.follow("mirror verify")
+
+        # `audit` moves, goes back, and moves again.
+        audited += audit(source, old, 10)
+        reader.follow("mirror sync old --group audit")
+        audited += audit(target, new, 10)
+        [export] = steps_of(way_back)
+        reader.run(export.text)
+        return_to(source, tmp_path / "audit.csv")
+        audited += audit(source, old, 10)
+        reader.run("cordwood mirror sync old --group audit --overwrite")
+        assert len(re.findall(r"(?m)^audit .*follows", reader.follow("status old --groups"))) == 2
         with target.without_leader(INVOICES):
-            for _ in range(4):
-                shop.bill(10)
-            audited += shop.audit(30)
-        totals = shop.stored_totals()
-        shop.stored(INVOICES)
+            shop(source, old, range(60, 80))
+            billing(source, old, 20)
+            audited += audit(target, new, 20)
 
-    # The applications have stopped, with 30 orders and 20 invoices left to read.
-    target.run("schema", "import", registry.url, "--finish")
-    eventually(lambda: all(row["lag_offsets"] == 0 for topic in target.status()["topics"]
-                           for row in topic["partitions"]), SECONDS, "that there is no lag")
-    target.run("mirror", "promote", "shop.*")
-    assert offsets(target) == offsets(source)
-    for partition in PARTITIONS:
-        for topic in TOPICS:
-            assert target.offset(topic, partition=partition) == source.offset(
-                topic, partition=partition)
-        for topic in (ORDERS, INVOICES):
-            assert target.batches(topic, partition) == source.batches(topic, partition)
-    target.run("mirror", "remove", "old")
+        # `billing` moves with ten orders left, while `shop` still writes to the source.
+        wait_until_copied(source, target)
+        reader.follow("promote shop.invoices")
+        shop(source, old, range(80, 100))
+        billing(target, new, 20)
+        wait_until_copied(source, target, [ORDERS])
+        reader.follow("promote shop.orders")
+        shop(target, new, range(100, 120))
+        reader.finish()
     source.kill()
-    registry.server.kill()
+    old.server.kill()
 
-    with contextlib.closing(Shop(target, Registry(target.servers[2]))) as shop:
-        assert shop.totals == totals
-        shop.order(range(100, 120))
-        for _ in range(5):
-            shop.bill(10)
-        audited += shop.audit(70)
-        assert sorted(audited) == list(range(120))
-        target.restart()
-        invoices = [shop.decode(each)["order"] for each in shop.stored(INVOICES)]
+    billing(target, new, 30)
+    audited += audit(target, new, 60)
+    assert sorted(audited) == list(range(120))
+    target.restart()
+    with Application(target, new) as run:
+        invoices = [run.decode(each)["order"] for each in run.stored(INVOICES)]
         assert sorted(invoices) == list(range(120))
-        assert shop.stored_totals() == {
+        assert run.stored_totals() == {
             customer: sum(range(customer, 120, CUSTOMERS)) for customer in range(CUSTOMERS)}
