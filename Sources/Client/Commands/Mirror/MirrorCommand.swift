@@ -141,7 +141,7 @@ struct MirrorStatusCommand: Verb {
         commandName: "status", abstract: "Show the progress, lag and problems of mirrors.",
         usage: "cordwood mirror status [NAME] [--partitions] [--groups] [options]",
         discussion: examples(
-            "cordwood mirror status", "cordwood mirror status old --partitions",
+            "cordwood mirror status old --partitions",
             "cordwood mirror status old --groups",
             """
             LAG counts offsets, as of the last contact with the source. LAG-TIME also grows while \

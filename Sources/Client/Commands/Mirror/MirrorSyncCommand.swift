@@ -14,7 +14,7 @@ struct MirrorSyncCommand: Verb {
         commandName: "sync", abstract: "Import the offsets of groups now.",
         usage: "cordwood mirror sync [NAME] [--group PATTERN]... [--overwrite | --keep] [options]",
         discussion: examples(
-            "cordwood mirror sync --group billing", "cordwood mirror sync old -o json",
+            "cordwood mirror sync --group billing",
             "cordwood mirror sync old --group billing --overwrite",
             """
             To move consumers, stop them at the source, sync, and start them here. An offset is not \
