@@ -218,7 +218,11 @@ def test_a_follower_is_reset_only_after_unreadable_records_are_given_up(make_sit
         values += site.write("orders", [f"later-{number}"])
         time.sleep(0.3)
     evict(site, "orders", 22)
-    wait_for_first_stores(site, [False, False, True])
+    # A replica that still has a segment would upload it again.
+    stores = f"partitions/{site.folder('orders')[5:]}-0*/*.store"
+    eventually(lambda: all(int(store.stem) >= 22 for number in (1, 2)
+                           for store in site.servers[number].data.glob(stores)),
+               2 * SECONDS, "the eviction on both running servers")
     for key in objects(site, "orders", ".segment"):
         site.bucket.delete(key)
     assert not verify(site, "orders")["ok"]
