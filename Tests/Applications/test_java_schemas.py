@@ -6,7 +6,7 @@ import json
 import subprocess
 
 from application import SECONDS
-from installation import PROGRAMS, protobuf_jars, schema_jars
+from installation import PROGRAMS, protobuf_classpath, schema_jars
 from schemas import Registry, body, framed, record
 from test_schema_formats import ACCOUNT, compile_protos, decoded
 
@@ -67,7 +67,7 @@ def test_a_deposit_is_read_as_a_deposit_however_it_was_registered(cluster, java,
         registry.register(f"t{number}-value", ACCOUNT, "PROTOBUF")
     registry.ok("PUT", "/config/set-value", {"normalize": True})
     cases = [f"t{number}{way}" for number, way in enumerate(ways)] + ["new,normalize", "set"]
-    java[java.index("-cp") + 1] += f":{schema_jars()}/*:{protobuf_jars()}/*"
+    java[java.index("-cp") + 1] += f":{schema_jars()}/*:{protobuf_classpath()}"
     command = [*java, PROGRAMS / "Messages.java", registry.url, directory, "t3,lookup"]
     result = subprocess.run(
         command + cases + records, capture_output=True, text=True, timeout=2 * SECONDS, check=False
