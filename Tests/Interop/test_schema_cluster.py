@@ -89,9 +89,10 @@ def json_case(client, _):
 
 def protobuf_case(client, folder):
     (folder / "options.proto").write_text(OPTIONS)
-    (folder / "order.proto").write_text(ORDER)
-    pool, _ = compile_protos(folder, "order.proto")
     # A nested message after a map.
+    text = ORDER.replace("message Line", "map<bool, bool> first = 8; message Line")
+    (folder / "order.proto").write_text(text)
+    pool, _ = compile_protos(folder, "order.proto")
     line = message_factory.GetMessageClass(pool.FindMessageTypeByName("shop.v1.Order.Line"))
     return (
         lambda conf: ProtobufSerializer(line, client, conf),
