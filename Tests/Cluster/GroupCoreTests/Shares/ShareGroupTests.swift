@@ -116,6 +116,7 @@ struct ShareGroupTests {
         var driver = Driver.consuming()
         #expect(driver.importStart(10, round: 2) == nil)
         driver.failOver()
+        driver.learn([Driver.topic])
         #expect(driver.importStart(5, round: 1) == nil)
         #expect(driver.startOffset()?.offset == Offset(10))
         #expect(driver.importStart(7, round: 3) == nil)
