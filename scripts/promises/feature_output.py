@@ -26,7 +26,7 @@ COMMANDS = [
     "remote points -o json", RESTORE, f"remote release {HEIR} --yes -o json",
     "remote adopt --yes -o json", "mirror add new --topics copied --dry-run -o json", ADD,
     "mirror status new --partitions -o json", "mirror sync new -o json", "mirror rules new -o json",
-    "mirror pause new -o json", "mirror resume new -o json", "mirror verify -o json",
+    "mirror pause new -o json", "mirror resume new -o json", "mirror verify copied -o json",
     "mirror promote copied --force --yes -o json", "mirror remove new -o json"]
 SOURCE_PREPARATION = [
     "topic create copied", "produce copied --file note.avsc",
