@@ -16,7 +16,9 @@ package struct IssuerSettings: Sendable, Equatable {
     /// The clients whose tokens need no `aud`.
     package var clientIDs: [String] = []
     /// The accepted values of the header's `typ`; `none` stands for a header without it.
-    package var tokenTypes = ["at+jwt", "JWT", "JOSE", "JWS", "none"]
+    ///
+    /// If empty, every type is accepted that is not known to have another purpose.
+    package var tokenTypes: [String] = []
     package var userClaim = "sub"
     /// Empty for none.
     package var groupsClaim = ""

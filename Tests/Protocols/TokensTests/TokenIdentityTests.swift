@@ -103,21 +103,22 @@ struct TokenIdentityTests {
     }
 
     @Test(
-        "only the types of access tokens and ID tokens are accepted",
+        "by default only the types with another known purpose are refused",
         arguments: [
             #""JWT""#: true, #""jwt""#: true, #""at+JWT""#: true, #""application/at+jwt""#: true,
             #""JOSE""#: true, "null": true, #""logout+jwt""#: false, #""secevent+jwt""#: false,
             #""application/Logout+JWT""#: false, #""dpop+jwt""#: false, #""rt+jwt""#: false,
-            #""token-introspection+jwt""#: false, #""oauth-id-jag+jwt""#: false, #""""#: false,
-            #"["JWT"]"#: false,
+            #""token-introspection+jwt""#: false, #""oauth-id-jag+jwt""#: false, #""""#: true,
+            #""Refresh""#: false, #""application/corp-at+jwt""#: true, #""Bearer""#: true,
+            #"["JWT"]"#: true,
         ])
     func types(type: String, isAccepted: Bool) {
         let reason = refusal(#""aud":"log""#, header: #"{"alg":"RS256","typ":\#(type)}"#)
-        #expect(reason?.contains("token_types") == (isAccepted ? nil : true))
+        #expect(reason?.contains("no access token") == (isAccepted ? nil : true))
     }
 
     @Test(
-        "token_types replaces the accepted types",
+        "token_types refuses all other types",
         arguments: [#","typ":"x+jwt""#: true, #","typ":"JWT""#: false, "": false])
     func ownTypes(type: String, isAccepted: Bool) {
         let reason = refusal(#""aud":"log""#, header: #"{"alg":"RS256"\#(type)}"#) {

@@ -40,13 +40,14 @@ extension SettingsTable {
                 takesList: true, render: { $0.joined(separator: ", ") }, parse: { words(in: $0) }),
             SettingDefinition(
                 defaults.key("token_types"), \.tokens[name].tokenTypes,
-                range: "a comma-separated list, not empty",
+                range: "a comma-separated list",
                 about: """
                     Accepted values of a token's typ header, in any case and with or without \
                     application/; none stands for a token without it. If the issuer's access tokens \
-                    have the type at+jwt, that value alone also excludes ID tokens.
-                    """, takesList: true, render: { $0.joined(separator: ", ") },
-                parse: { words(in: $0).isEmpty ? nil : words(in: $0) }),
+                    have the type at+jwt, that value alone also excludes ID tokens. If empty, only \
+                    types with another known purpose are refused, such as logout+jwt.
+                    """,
+                takesList: true, render: { $0.joined(separator: ", ") }, parse: { words(in: $0) }),
         ]
     }
 

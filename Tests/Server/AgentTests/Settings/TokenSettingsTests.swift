@@ -38,7 +38,7 @@ struct TokenSettingsTests {
             ("auth.issuers.b.url", "https://id.example", "same URL"),
             ("auth.issuers.Corp.url", "https://b.example", "unknown key"),
             ("auth.console.issuer", "other", "NAME"), ("auth.console.issuer", "corp", "together"),
-            (".require_groups", "true", "groups_claim"), (".token_types", "", "token_types"),
+            (".require_groups", "true", "groups_claim"),
             ("auth.console.audience", "a", "no effect"),
             ("auth.console.client_secret_file", "/secret", "no effect"),
         ])
