@@ -152,7 +152,9 @@ def test_levels_modes_and_normalization_act(registry):
 
 
 def test_an_empty_login_is_no_login(registry):
-    assert registry.call("GET", "/subjects", None, {"Authorization": "Basic Og=="})[0] == 200
+    for header in ("Basic Og==", "Basic ", "basic"):
+        assert registry.call("GET", "/subjects", None, {"Authorization": header})[0] == 200
+    assert registry.error("GET", "/subjects", None, {"Authorization": "Basic ?"}) == 40101
     assert Registry(registry.server, ":secret").error("GET", "/subjects") == 40101
 
 

@@ -44,9 +44,11 @@ public struct PasswordLogin: Sendable {
 
     /// Whether the value of an `Authorization` header has neither a user nor a password.
     ///
-    /// Some clients of schema registries send such a header when they have no credentials.
+    /// Some clients of schema registries send such a header when they have no credentials: Python's
+    /// with a colon, and Go's with the scheme alone.
     package static func isEmpty(_ header: String) -> Bool {
-        decode(header).map { $0.user.isEmpty && $0.password.isEmpty } ?? false
+        if header.split(separator: " ").map({ $0.lowercased() }) == ["basic"] { return true }
+        return decode(header).map { $0.user.isEmpty && $0.password.isEmpty } ?? false
     }
 
     /// Checks the value of an `Authorization` header, and records a failure.
