@@ -61,7 +61,7 @@ def test_a_mirror_starts_at_a_time(source, targets):
     write_at(source, recent, 1, [b"new"] * 2)
     producer = transactional(source)
     producer.produce(state, "value", "key", 0, timestamp=int(time.time() * 1000) - 3 * HOUR)
-    producer.commit_transaction(SECONDS)
+    assert producer.flush(SECONDS) == 0
     words = ("mirror", "add", "old", "--topics", f"{recent},{idle},{state}", "--from")
     assert "between 1970 and now" in targets.refusal(*words, "@2999-01-01")
     assert "takes a time" in targets.refusal(*words, "17")
@@ -71,6 +71,12 @@ def test_a_mirror_starts_at_a_time(source, targets):
     assert f"{state} is compacted, so it is copied whole" in plan["warnings"]
     eventually(lambda: [targets.offset(each, EARLIEST) for each in (recent, idle)] == [4, 4],
                SECONDS, "the starts")
+    targets.catch_up(source, state)
+    for server in targets.servers.values():
+        [listed] = targets.json("transaction", "list", at=server)
+        assert listed["partitions"] == [{"topic": state, "partition": 0}]
+    producer.commit_transaction(SECONDS)
+    source.settle(state)
     with targets.without_leader(recent):
         # Only the first record has to be recent.
         for topic in (recent, idle):
@@ -80,6 +86,7 @@ def test_a_mirror_starts_at_a_time(source, targets):
         assert targets.read(recent) == {4: "new", 5: "new", 6: "late"}
         assert targets.read(idle) == {4: "late"} and targets.read(state) == {0: "key=value"}
         assert targets.wait_for(recent, "copying")["missed"] is None
+    targets.run("mirror", "verify", recent, idle)
 
 
 def test_a_group_before_the_start_is_named_and_prevents_the_promotion(source, target):
