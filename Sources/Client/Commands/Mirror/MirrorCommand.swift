@@ -167,7 +167,7 @@ struct MirrorStatusCommand: Verb {
             var request = Cordwood_V1_ListMirrorsRequest()
             request.name = name ?? ""
             request.inventory = true
-            return try await client.call(request, timeout: .mirrorOperation).mirrors
+            return try await client.read(request, timeout: .mirrorOperation).mirrors
         }
         if groups, !mirrors.allSatisfy(\.hasInventory) {
             throw Fault(

@@ -181,8 +181,7 @@ package final class MirrorCommands {
     package func statusWithInventory(
         of name: String?, then completion: @escaping Completion<[MirrorStatus]>
     ) {
-        metadataCatchUp
-            .then { [self] _, next in status(of: name, then: next) }
+        Steps { [self] next in status(of: name, then: next) }
             .then { [self] (statuses, next: @escaping Completion<[MirrorStatus]>) in
                 gather(statuses, run: addInventory) { next(values(of: $0)) }
             }
