@@ -16,7 +16,7 @@ from kafka_wire import NONE, Wire
 from mirrors import (  # noqa: F401
     Cordwood, Source, defining, make_side, source, take, target, targets, texts, unused)
 from server import eventually
-from share_wire import ACCEPT, DELIVERIES, ISOLATION, Queue, first_deliveries
+from share_wire import ACCEPT, DELIVERIES, ISOLATION, Queue, acquired, first_deliveries
 
 
 def mirror(source, target, topic=None, count=20):
@@ -202,6 +202,22 @@ def test_a_share_group_keeps_its_start_offsets_and_settings(queue, make_side):
     copy_again(old, target, topic)
     wait_for_position(target, topic, 4, 8, "moved")
     assert moved(jobs, target).worker().take() == first_deliveries(8, 10)
+
+
+def test_a_worker_ahead_of_the_mirror_waits(queue, make_side):
+    old, jobs, worker = queue
+    target = make_side(Cordwood, 1, defining(old.kafka))
+    topic = mirror(old, target, jobs.name)
+    target.pause(topic)
+    jobs.produce(5)
+    assert worker.take() == first_deliveries(10, 15)
+    worker.acknowledge((4, 11, ACCEPT))
+    worker.leave()
+    target.run("mirror", "sync")
+    worker = moved(jobs, target).worker()
+    assert acquired(worker.fetch(wait=0.5)) == {}
+    target.run("mirror", "resume", "old")
+    assert worker.take() == first_deliveries(12, 15)
 
 
 def test_a_share_group_is_promoted_once_it_has_left_the_source(queue, make_side):

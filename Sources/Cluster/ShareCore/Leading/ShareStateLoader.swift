@@ -76,6 +76,10 @@ struct ShareStateLoader {
         _ answer: ShareStateRequest.Answer, then completion: @escaping Completion<LoadedState>
     ) throws(Fault) {
         guard let state = answer.state else { throw fault(for: answer.error) }
+        // An offset of a mirror always has the source's record, even if it is not copied yet.
+        guard try !context.host.logState(of: key.partition).isMirror else {
+            return completion(.success(LoadedState(state: state, truncationOffset: state.end)))
+        }
         context.host.findOffset(
             in: key.partition,
             { [term] log, _ throws(UnifiedLogError) in

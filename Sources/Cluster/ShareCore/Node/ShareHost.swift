@@ -64,12 +64,18 @@ package struct LeaderLogState: Sendable {
     /// The offsets from the log start offset to the high watermark.
     let bounds: Range<Offset>
     let lastStableOffset: Offset
+    /// Whether the log copies the records of another cluster at their offsets.
+    let isMirror: Bool
 
-    package init(topic: String, term: Term, bounds: Range<Offset>, lastStableOffset: Offset) {
+    package init(
+        topic: String, term: Term, bounds: Range<Offset>, lastStableOffset: Offset,
+        isMirror: Bool = false
+    ) {
         self.topic = topic
         self.term = term
         self.bounds = bounds
         self.lastStableOffset = lastStableOffset
+        self.isMirror = isMirror
     }
 }
 

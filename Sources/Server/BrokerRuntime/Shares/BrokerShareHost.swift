@@ -86,7 +86,7 @@ final class BrokerShareHost: ShareHost, NodeHost {
         }
         return LeaderLogState(
             topic: partition.topic, term: state.term, bounds: bounds,
-            lastStableOffset: state.lastStableOffset)
+            lastStableOffset: state.lastStableOffset, isMirror: partition.isMirror)
     }
 
     func setWatched(_ key: GroupPartition, _ isWatched: Bool) {

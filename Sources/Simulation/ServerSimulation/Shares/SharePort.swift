@@ -137,7 +137,7 @@ final class SharePort: ShareHost, SimulatedNodeHost {
         else { throw ReplicaCallers.notLeader }
         return LeaderLogState(
             topic: topic.name, term: term, bounds: log.logStartOffset..<log.highWatermark,
-            lastStableOffset: log.snapshot.lastStableOffset)
+            lastStableOffset: log.snapshot.lastStableOffset, isMirror: topic.isMirror)
     }
 
     func setWatched(_ partition: GroupPartition, _ isWatched: Bool) {
