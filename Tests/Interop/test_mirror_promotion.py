@@ -56,7 +56,7 @@ def test_a_group_continues_exactly(source, target, consume, epoch, protocol):
     source.commit(topic, topic, 4, epoch)
     row = {"group": topic, "topic": topic, "partition": 0, "offset": 4, "imported": True}
     assert target.json("mirror", "sync", "old", "--group", topic) == {
-        "offsets": [row], "active_groups": []}
+        "offsets": [row], "active_groups": [], "warnings": []}
     target.restart()
     place = target.committed(topic, topic)
     assert (place.offset, place.leader_epoch, place.metadata) == (4, None, "note")
