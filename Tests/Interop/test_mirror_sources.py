@@ -24,6 +24,7 @@ from server import eventually
 from stores import free_ports
 from tiers import metric, wait_for_problem, wait_until_solved
 from token_issuer import AUDIENCE, CLIENT, SECRET, TokenIssuer
+from token_providers import Auth0
 
 # The user, the certificate and the token have one name, and so the same rules.
 USER, PASSWORD = CLIENT, "pass=word, of.shop"
@@ -178,6 +179,23 @@ def test_a_token_file_is_read_at_each_login(secured, make_side, tmp_path):
     target.add(topic)
     check_copying(secured, target, topic)
     assert not secured.issuer.leaks(target.log())
+
+
+def test_auth0_gets_the_audience(make_side, tmp_path):
+    secret, address = tmp_path / "secret", f"127.0.0.1:{free_ports(1)[0]}"
+    secret.touch(0o600)
+    secret.write_text(SECRET)
+    with Auth0() as issuer:
+        source = make_side(Cordwood, 1, issuer.settings(audiences=Auth0.API) | {
+            "listen.kafka.named.tokens.address": address,
+            "listen.kafka.named.tokens.sasl.mechanisms": "OAUTHBEARER"})
+        target = make_side(Cordwood, 1, {"insecure_allow_plaintext": "true"} | defining(
+            address, settings={
+                "sasl.mechanism": "OAUTHBEARER", "sasl.user": CLIENT, "sasl.password_file": secret,
+                "oauth.issuer": issuer.url, "oauth.audience": Auth0.API}))
+        topic = source.topic()
+        target.add(topic)
+        check_copying(source, target, topic)
 
 
 @pytest.mark.parametrize("mistake, words", [

@@ -76,6 +76,10 @@ extension SettingsRules {
                 "a source's oauth.scope has no effect without oauth.issuer",
                 source.scope.isEmpty || hasIssuer),
             rule(
+                of: source, ["oauth.audience", "oauth.issuer"],
+                "a source's oauth.audience has no effect without oauth.issuer",
+                source.audience.isEmpty || hasIssuer),
+            rule(
                 of: source, ["oauth.ca", "oauth.issuer"],
                 "a source's oauth.ca has no effect without an HTTPS issuer",
                 source.issuerAuthorities.isEmpty || source.issuerURL.hasPrefix("https:")),

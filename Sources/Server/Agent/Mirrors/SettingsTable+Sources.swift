@@ -115,6 +115,11 @@ extension SettingsTable {
                 range: "a space-separated list, or empty",
                 about: "Scopes to request from the issuer.",
                 isValid: { !$0.hasControlCharacters }),
+            .text(
+                source.key("oauth.audience"), \.[source: name].audience,
+                range: "an audience, or empty",
+                about: "The audience parameter of requests for a token, which Auth0 requires.",
+                isValid: { !$0.hasControlCharacters }),
             .path(
                 source.key("oauth.ca"), \.[source: name].issuerAuthorities, isOptional: true,
                 about:

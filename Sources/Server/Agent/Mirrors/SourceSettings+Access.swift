@@ -65,7 +65,7 @@ extension SourceSettings {
         (issuer.url, issuer.authorities) = (issuerURL, issuerAuthorities)
         do throws(IssuerError) {
             let client = try await OAuthClient(of: issuer, id: user, secret: stored)
-            return try await client.logIn(scope: scope).token
+            return try await client.logIn(scope: scope, audience: audience).token
         } catch {
             throw Fault(.notAuthenticated, "\(key("oauth.issuer")) gave no token: \(error.reason)")
         }

@@ -23,6 +23,7 @@ struct SourceSettings: Sendable, Equatable {
     var tokenFile = ""
     var issuerURL = ""
     var scope = ""
+    var audience = ""
     var issuerAuthorities = ""
     var bytesPerSecond = MirrorSettings.Source().bytesPerSecond
     var topicInterval = Duration.milliseconds(MirrorSettings.Source().topicInterval)

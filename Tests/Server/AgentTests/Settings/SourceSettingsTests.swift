@@ -63,6 +63,7 @@ struct SourceSettingsTests {
             ([".oauth.issuer": "https://id.example"], "OAUTHBEARER"),
             ([".oauth.issuer": "http://id.example"], "HTTPS"),
             ([".oauth.scope": "s"], "oauth.scope has no"), ([".oauth.ca": "c"], "oauth.ca has no"),
+            ([".oauth.audience": "a"], "oauth.audience has no"),
             ([".oauth.token_file": "t"], "OAUTHBEARER"),
             (
                 [".sasl.mechanism": "OAUTHBEARER", ".oauth.token_file": "t"],
