@@ -69,6 +69,12 @@ def test_a_trial_run_is_refused_until_it_is_overwritten(source, targets):
     targets.run("mirror", "promote", topic)
     assert targets.committed(topic, topic).offset == 7
 
+    # A consumer that was forgotten at the source needs other advice after the promotion.
+    targets.commit(topic, topic, 12)
+    source.commit(topic, topic, 9)
+    [group] = inventory(targets)["groups"]
+    assert group["state"] == "conflict" and "group reset" in group["remedy"]
+
 
 def test_the_status_compares_each_group(source, target):
     topic = mirror(source, target)
@@ -284,4 +290,8 @@ def test_the_dry_run_names_users_quotas_rules_and_schemas(make_side):
     report = target.run("mirror", "add", "old", "--topics", topic, "--dry-run")
     assert 'user "ann" is missing' in report and "producer_byte_rate=1048576" in report
     prepare(target)
+    assert "not enforced here" in target.run("mirror", "add", "old", "--topics", topic, "--dry-run")
+    target.run("acl", "allow", "ANONYMOUS", "all", "--cluster", "--topic", "*")
+    target.run("acl", "mode", "enforce")
+    assert "not enforced" not in target.run("mirror", "add", "old", "--topics", topic, "--dry-run")
     assert items() == {"schema": False, "rule": True, "user": True, "quota": True}

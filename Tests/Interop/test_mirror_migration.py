@@ -190,6 +190,9 @@ def test_a_pipeline_moves_without_losing_or_repeating_a_record(source, make_side
         wait_until_copied(source, target, [ORDERS])
         reader.follow("promote shop.orders")
         shop(target, new, range(100, 120))
+        assert "no record differs" in reader.follow("mirror verify")
+        states = re.findall(r"(?m)^\w+ +consumer .*\d +(\w+)", reader.follow("status old --groups"))
+        assert states == ["moved"] * 4
         reader.finish()
     source.kill()
     old.server.kill()

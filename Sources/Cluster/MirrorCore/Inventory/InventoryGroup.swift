@@ -72,6 +72,11 @@ package struct InventoryGroup: Sendable {
                 + "leave it out."
         }
         guard state == .conflict else { return nil }
+        // An overwrite would miss these conflicts, and rewind the group in its other topics.
+        guard positions.contains(where: { $0.state == .conflict && !$0.isBeyondImports }) else {
+            return "Stop the group's consumers at the source. In a promoted or diverged "
+                + "partition, only cordwood group reset changes the offset here."
+        }
         let isPlain = id.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f && $0 != UInt8(ascii: "'") }
         let pattern =
             isPlain && !id.isEmpty && !id.contains("*") && !id.hasPrefix("!")
@@ -151,6 +156,7 @@ package struct InventoryGroup: Sendable {
                 $0.state == .moved && $0.offset != $0.sourceOffset
             })
         else { return nil }
-        return "\(position.comparison): it counts as moved, and continues from its offsets here"
+        return "\(position.comparison): it counts as moved, and continues from its offsets here; "
+            + "if these are from a trial run, its consumers \(position.harm)"
     }
 }

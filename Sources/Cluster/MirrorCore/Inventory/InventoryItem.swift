@@ -60,12 +60,23 @@ package struct InventoryItem: Sendable, Equatable {
             let text = "rule \(rule.text) is missing here, \(effect): see cordwood mirror rules"
             return InventoryItem(kind: .rule, name: rule.text, consequence: isPresent ? nil : text)
         }
-        return supported
+        return enforcement(of: found, here: access) + supported
             + found.refused.map {
                 InventoryItem(
                     kind: .rule, name: $0,
                     consequence: "a rule is not carried over: \($0)")
             }
+    }
+
+    /// The entry for a cluster in which the source's rules would have no effect.
+    private static func enforcement(of found: SourceAccessRules, here access: AccessState)
+        -> [InventoryItem]
+    {
+        guard access.mode != .enforce, !found.rules.isEmpty else { return [] }
+        let text =
+            "access rules are not enforced here, so every client has every right: "
+            + "see cordwood acl mode"
+        return [InventoryItem(kind: .rule, name: "", consequence: text)]
     }
 
     static func users(_ response: DescribeUserScramCredentialsResponse, here access: AccessState)

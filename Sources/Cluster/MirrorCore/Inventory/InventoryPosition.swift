@@ -37,6 +37,8 @@ package struct InventoryPosition: Sendable, Equatable {
     /// The offset in this cluster; `nil` if the group has none, or it is unknown.
     package var offset: Int64?
     package var state: State
+    /// Whether the partition is promoted or diverged, so that no import changes the offset here.
+    var isBeyondImports = false
     /// In the state `cutOff`, the offsets that the group has yet to consume, and that the copy lacks.
     private(set) var missing: Range<Int64> = 0..<0
 

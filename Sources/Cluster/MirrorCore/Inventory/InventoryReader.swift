@@ -264,6 +264,7 @@ final class InventoryReader {
                     key, source: offset,
                     here: local.map { .stored($0) } ?? (isUnknown ? .unknown : .missing),
                     isImported: entry.isSelected && imports(key, isShare: isShare))
+                position.isBeyondImports = !imports(key, isShare: isShare)
                 if let range = omitted[key] { position.note(omitted: range) }
                 entry.positions.append(position)
                 guard let lag = fetched.lag, position.state != .moved else { continue }

@@ -50,7 +50,9 @@ package struct MirrorInventory: Sendable {
 
     /// The consequences of everything that a promotion does not carry over as it is.
     package var warnings: [String] {
-        var warnings = Self.limited(groups.flatMap(\.consequences), of: "groups")
+        // Every planned move leaves groups that have moved, which must not crowd out the others.
+        let ordered = groups.filter { $0.state != .moved } + groups.filter { $0.state == .moved }
+        var warnings = Self.limited(ordered.flatMap(\.consequences), of: "groups")
         for kind in InventoryItem.Kind.allCases {
             let consequences = items.filter { $0.kind == kind }.compactMap(\.consequence)
             warnings += Self.limited(consequences, of: "\(kind.rawValue)s")

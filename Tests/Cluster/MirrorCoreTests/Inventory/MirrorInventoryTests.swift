@@ -82,6 +82,14 @@ struct MirrorInventoryTests {
         #expect(inventory(position(source: 100, here: 100, isHeld: false)).warnings == [])
     }
 
+    @Test("groups that have moved state the harm of a trial run, and hide no other warning")
+    func movedGroups() {
+        var found = inventory(position(source: 100, here: 800, origin: origin), count: 30)
+        #expect(found.warnings[0].hasSuffix("trial run, its consumers skip 700 records"))
+        found.groups[29].positions = [position(source: 100, here: nil, isImported: false)]
+        #expect(found.warnings[0].hasPrefix("group \"g29\""))
+    }
+
     @Test("a group that needs records from before the mirror's start time prevents a promotion")
     func cutOff() {
         var early = position(source: 10, here: 10, isHeld: false)
