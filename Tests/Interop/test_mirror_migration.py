@@ -21,6 +21,7 @@ from schemas import SCHEMAS, Registry, record
 
 ORDERS, INVOICES, TOTALS = TOPICS = ("shop.orders", "shop.invoices", "shop.totals")
 PARTITIONS, CUSTOMERS = (0, 1), 4
+PASSWORD = "a password of billing"
 FORMS = {ORDERS: record("Order", id="int"), INVOICES: record("Invoice", order="int"),
          TOTALS: record("Total", sum="long")}
 
@@ -31,7 +32,8 @@ class Application:
     def __init__(self, side, registry):
         self.side, self.stack = side, contextlib.ExitStack()
         self.settings = {"bootstrap.servers": side.kafka, **QUIET}
-        schemas = self.stack.enter_context(SchemaRegistryClient({"url": registry.url}))
+        login = {"basic.auth.user.info": registry.login} if registry.login else {}
+        schemas = self.stack.enter_context(SchemaRegistryClient({"url": registry.url} | login))
         self.decoder = AvroDeserializer(schemas)
         # Without registering, so the schemas must have been copied.
         self.encoders = {
@@ -108,7 +110,7 @@ def audit(side, registry, count):
 
 @pytest.fixture
 def source(binary, tmp_path):
-    """A source whose rules allow everything to the applications, which do not log in."""
+    """A source whose rules allow everything to the applications, which do not log in at brokers."""
     side = Source(binary, tmp_path / "source")
     if KAFKA:
         side.first.settings |= {
@@ -147,7 +149,7 @@ def test_a_pipeline_moves_without_losing_or_repeating_a_record(source, make_side
         old.register(f"{topic}-value", FORMS[topic])
         source.topic(COMPACTED | {"segment.ms": 100} if topic == TOTALS else {}, 2, topic)
     target = make_side(Cordwood, 3, defining(source.kafka) | SCHEMAS)
-    new = Registry(target.servers[2])
+    new = Registry(target.servers[2], f"billing:{PASSWORD}")
     shop(source, old, range(60))
     billing(source, old, 50)
     audited = audit(source, old, 10)
@@ -155,13 +157,15 @@ def test_a_pipeline_moves_without_losing_or_repeating_a_record(source, make_side
     page = (ROOT / "docs/guides/migrating.md").read_text()
     page = page.replace("http://old-registry:8081", old.url)
     page, way_back = page.split("## The way back")
-    (tmp_path / "billing.txt").write_text("a password of billing")
+    (tmp_path / "billing.txt").touch(0o600)
+    (tmp_path / "billing.txt").write_text(PASSWORD)
     with Reader(page, target.first.binary, tmp_path) as reader:
         reader.run("export CORDWOOD_SERVER="
                    + ",".join(server.address for server in target.servers.values()))
         preview = reader.follow("--dry-run")
         assert all(name in preview for name in (*TOPICS, "billing", "audit"))
         reader.follow("acl mode enforce")
+        reader.run("export CORDWOOD_CLIENT_USER=billing CORDWOOD_CLIENT_PASSWORD_FILE=billing.txt")
         assert "DENY" in reader.attempt(f"cordwood acl check intern read --topic {INVOICES}").stdout
         reader.follow("mirror status")
         wait_until_copied(source, target)

@@ -281,7 +281,7 @@ def test_a_script_without_a_deny_rule_allows_no_more_than_the_source(make_side, 
                               env=target.first.client_environment()).returncode
 
     def stored():
-        return {(each["effect"], each["resource"]) for each in target.json("acl", "list")["rules"]}
+        return {(each["effect"], each["resource"]) for each in target.json("acl", "list")}
 
     target = make_side(Cordwood, 1, defining(source.kafka) | {"tls.principal": "dn"})
     whole = target.run("mirror", "rules", "old")
