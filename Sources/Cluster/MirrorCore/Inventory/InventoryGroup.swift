@@ -127,6 +127,18 @@ package struct InventoryGroup: Sendable {
         activity = .commits(changed, from: before[changed.key])
     }
 
+    /// Names the jobs that a share group has finished after its start offsets.
+    ///
+    /// - Parameter counts: Their number in each partition; `nil` if the source states no lag.
+    mutating func noteFinished(_ counts: [Int64?]) {
+        let sum = counts.reduce(Int64(0)) { $0 + min(max(0, $1 ?? 0), Int64(Int32.max)) }
+        let isKnown = !counts.contains(nil)
+        guard sum > 0 || !isKnown else { return }
+        let finished = isKnown ? "has finished \(sum) offsets" : "may have finished offsets"
+        remarks.append(
+            "\(finished) after its start offsets, whose records are delivered again here")
+    }
+
     private var name: String { "\(kind == .share ? "share " : "")group \(TopicName.quoted(id))" }
 
     private func first(_ state: InventoryPosition.State) -> InventoryPosition? {

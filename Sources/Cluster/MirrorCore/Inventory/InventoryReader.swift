@@ -253,7 +253,7 @@ final class InventoryReader {
         entry.hasOtherKindHere = stored?.value?.isShare == !isShare
         var here = entry.hasOtherKindHere ? [:] : positions(of: stored?.value)
         let isUnknown = lowLevel != nil || stored?.failure != nil
-        var finishedCount: Int64 = 0
+        var finishedCounts: [Int64?] = []
         for fetched in group.offsets {
             let key = fetched.partition
             let local = here.removeValue(forKey: key)
@@ -267,8 +267,8 @@ final class InventoryReader {
                 position.isBeyondImports = !imports(key, isShare: isShare)
                 if let range = omitted[key] { position.note(omitted: range) }
                 entry.positions.append(position)
-                guard let lag = fetched.lag, position.state != .moved else { continue }
-                finishedCount += min(max(0, end.rawValue - offset - lag), Int64(Int32.max))
+                guard isShare, position.state != .moved, offset < end.rawValue else { continue }
+                finishedCounts.append(fetched.lag.map { end.rawValue - offset - $0 })
             } catch {
                 entry.failure = entry.failure ?? error
             }
@@ -278,11 +278,7 @@ final class InventoryReader {
                 InventoryPosition(key, source: nil, here: .stored(position), isImported: false))
         }
         entry.positions.sort { $0.key < $1.key }
-        if finishedCount > 0 {
-            entry.remarks.append(
-                "has finished \(finishedCount) offsets after its start offsets, whose records are delivered again here"
-            )
-        }
+        entry.noteFinished(finishedCounts)
         if entry.kind == .streams {
             entry.remarks.append(
                 "needs group.protocol=classic here, where it continues from the same offsets")

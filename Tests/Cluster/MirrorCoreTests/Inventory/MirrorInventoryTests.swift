@@ -90,6 +90,18 @@ struct MirrorInventoryTests {
         #expect(found.warnings[0].hasPrefix("group \"g29\""))
     }
 
+    @Test("the finished jobs of a share group are named, also if the source cannot count them")
+    func finishedJobs() {
+        func remarks(_ counts: [Int64?]) -> [String] {
+            var group = InventoryGroup(id: "g", kind: .share, isSelected: true, mirror: "old")
+            group.noteFinished(counts)
+            return group.remarks
+        }
+        #expect(remarks([0, -3]) == [])
+        #expect(remarks([5, 7]).first?.hasPrefix("has finished 12 offsets") == true)
+        #expect(remarks([0, nil]).first?.hasPrefix("may have finished") == true)
+    }
+
     @Test("a group that needs records from before the mirror's start time prevents a promotion")
     func cutOff() {
         var early = position(source: 10, here: 10, isHeld: false)
