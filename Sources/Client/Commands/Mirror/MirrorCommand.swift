@@ -109,7 +109,8 @@ struct MirrorAddCommand: Verb {
         let startTime = try startTime(now: session.now())
         if let startTime { request.startTimeMs = startTime }
         let plan = try await connection.withClient(in: session) { client in
-            try await client.call(request, timeout: .mirrorOperation)
+            if startTime != nil { try await Self.checkSupportForStart(of: request, at: client) }
+            return try await client.call(request, timeout: .mirrorOperation)
         }
         let text = MirrorPlanText(name: name, plan: plan, startTime: startTime)
         guard output.format == .table else {
@@ -117,6 +118,18 @@ struct MirrorAddCommand: Verb {
         }
         try await session.output.write(
             dryRun ? text.report(topics: topics, groups: groups) : text.summary)
+    }
+
+    /// Refuses a server of an earlier release, which would ignore the time and copy all records.
+    private static func checkSupportForStart(
+        of request: Cordwood_V1_AddMirrorRequest, at client: CordwoodClient
+    ) async throws {
+        var preview = request
+        preview.dryRun = true
+        guard try await client.call(preview, timeout: .mirrorOperation).hasInventory else {
+            throw Fault(
+                .unsupportedFormat, "the server does not support --from", hint: "Upgrade it.")
+        }
     }
 
     /// The time of `--from` in milliseconds since 1970; `nil` to copy all records.
