@@ -72,8 +72,9 @@ struct SourceFuzzTests {
         source.end += 20
         var faults: [Fault?] = []
         let commands = server.node.commands
-        commands.readSource(of: "t2", then: { faults.append($0.failure) }) { $0.describe(then: $1) }
-        commands.readSource(of: "t3", then: { faults.append($0.failure) }) {
+        func note<Value>(_ result: Result<Value, Fault>) { faults.append(result.failure) }
+        commands.readSource(of: "t2", then: note) { $0.describe(then: $1) }
+        commands.readSource(of: "t3", then: note) {
             $0.read(partition: 1, from: Offset(5), then: $1)
         }
         for _ in 0..<1000 where faults.count < 2 { server.turn(after: 250) }

@@ -12,7 +12,9 @@ struct SourceCursor {
     typealias Read = (Offset) async throws -> SourceRecords
 
     /// The responses in a row without a batch, after which the source is taken to have none before its
-    /// end. A single one proves nothing: the source may be short of time or memory.
+    /// end.
+    ///
+    /// A single one proves nothing: the source may be short of time or memory.
     private static let emptyReadsMax = 3
 
     /// The source's log start offset at the first read.

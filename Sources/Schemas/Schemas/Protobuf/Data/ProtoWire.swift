@@ -2,7 +2,7 @@
 
 internal import Bytes
 
-/// The fields of a record's message. Unlike `ProtobufFields`, it reads groups: as their content.
+/// The fields of a record's message, with the content of groups, which `ProtobufFields` does not read.
 struct ProtoWire {
     typealias Field = (number: Int, value: ProtobufFields.Value, isGroup: Bool)
 

@@ -35,7 +35,7 @@ struct ProtoMessage: Sendable {
     var offset: Int?
     var fields: [ProtoField] = []
     var oneofs: [Oneof] = []
-    /// Records name these by position. Those that a text only implies come last, as in Confluent's registry.
+    /// The nested messages, which records name by position; implied ones come last, as at Confluent.
     var messages: [ProtoMessage] = []
     var enums: [ProtoEnum] = []
     var extensions: [ProtoField] = []
