@@ -371,13 +371,15 @@ package struct ClusterView: Sendable {
         return voters?.contains(localServer) == true ? nil : leader
     }
 
-    /// The leader of a Raft group as another server has reported it, unless this server knows a
-    /// later term.
+    /// The leader of a Raft group as another server has reported it, unless this server knows the
+    /// leader of a later term.
     private func relayedLeader(of group: RaftGroupID)
         -> (server: UInt32, announcement: LeaderAnnouncement)?
     {
         guard !relayedLeaders.isEmpty, let found = relayedLeaders[group] else { return nil }
-        return found.announcement.term >= leaders[group]?.term ?? .zero ? found : nil
+        // The local replica may have raised its term in an election that the others have ignored.
+        let latest = leaders[group]?.server == nil ? unconfirmedLeaders[group] : leaders[group]
+        return found.announcement.term >= latest?.term ?? .zero ? found : nil
     }
 
     /// The controller, which may be this server; `nil` if none is known.

@@ -150,6 +150,18 @@ struct ClusterViewTests {
         #expect(!view.isReachableIndirectly(3))
     }
 
+    @Test("an election that only the local replica has noticed does not hide a relayed leader")
+    func relayedAfterLoneElection() {
+        let third = ClusterView.RelayedServer(relay: 2, leaderships: [announcement(2)])
+        let lone = ViewChange.report(.leader(group, server: nil, term: Term(5)))
+        let cut = view(after: .disconnected(3), .relayedLeaders([3: third]), lone)
+        #expect(cut.leader(of: group)?.server == 3)
+        let replaced = view(
+            after: .disconnected(3), .relayedLeaders([3: third]),
+            .notification(.leader(announcement(3)), from: 2), lone)
+        #expect(replaced.leader(of: group)?.server == nil)
+    }
+
     @Test("a server has a detour only while it is disconnected and a third server reaches it")
     func detours() {
         let found = ViewChange.relayedLeaders([3: .init(relay: 2)])
