@@ -30,6 +30,9 @@ final class SimulatedSource {
     static let groups = ["s0", "s1"]
     static let brokers: [Int32] = [1, 2]
 
+    /// Whether a group is one of the source's, whose imported offsets may be ahead of the copy.
+    static func owns(_ group: String) -> Bool { groups.contains(group) || group.hasPrefix("s-") }
+
     /// Whether it has the requests of Kafka 2.1, and no topic ids.
     let isOld: Bool
     private(set) var topics: [Topic] = []

@@ -153,7 +153,7 @@ struct RestoreCheck {
         }) {
             for core in heir.running.compactMap({ $0.coordinators.core(of: log) }) {
                 core.groups.walkOffsets { group, _, committed in
-                    guard !SimulatedSource.groups.contains(group) else { return }
+                    guard !SimulatedSource.owns(group) else { return }
                     restored[group, default: [:]][committed.topicID] =
                         Int64(committed.metadata) ?? -1
                     let end = heir.running.compactMap {
