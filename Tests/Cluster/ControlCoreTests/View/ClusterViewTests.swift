@@ -159,7 +159,7 @@ struct ClusterViewTests {
         let replaced = view(
             after: .disconnected(3), .relayedLeaders([3: third]),
             .notification(.leader(announcement(3)), from: 2), lone)
-        #expect(replaced.leader(of: group)?.server == nil)
+        #expect(replaced.leader(of: group)?.server == 2)
     }
 
     @Test("a server has a detour only while it is disconnected and a third server reaches it")
