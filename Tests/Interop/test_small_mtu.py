@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The links of a leader lose large packets, so its heartbeats arrive and its records do not."""
 
+import contextlib
 import json
 import pathlib
 import subprocess
@@ -8,9 +9,11 @@ import sys
 
 import pytest
 from confluent_kafka import Producer
+from kafka.protocol.metadata import FindCoordinatorRequest
 
 from clients import Client
 from cluster import SECONDS, Cluster
+from kafka_wire import Wire, api_versions
 from peer_links import PeerLinks
 from prometheus import scrape
 from server import eventually
@@ -82,6 +85,28 @@ def test_an_idle_server_with_a_small_mtu_is_named_and_gives_up_its_roles(site):
 
     links.small_mtu = None
     healthy.command("cluster", "status", "--wait")
+
+
+def test_a_client_without_a_coordinator_cannot_return_to_the_isolated_server_at_once(site):
+    """librdkafka would otherwise keep asking that server."""
+    cluster, links = site
+    sick = cluster.servers[3]
+    lead(cluster, GROUPS, part("payments"), 3)
+    links.small_mtu = 3
+
+    def is_accepted(client):
+        with Wire(sick, client) as wire, contextlib.suppress(ConnectionError):
+            return wire.ask(api_versions()) is not None
+        return False
+
+    def is_refused_after_a_search():
+        with Wire(sick, "seeker") as wire:
+            wire.ask(FindCoordinatorRequest(version=2, key="payments", key_type=0))
+        return not is_accepted("seeker")
+
+    eventually(is_refused_after_a_search, SECONDS, "a refusal")
+    assert is_accepted("other")
+    eventually(lambda: is_accepted("seeker"), SECONDS, "the end of the refusal")
 
 
 def test_records_are_stored_while_nftables_drops_large_packets(binary, tmp_path):

@@ -19,6 +19,7 @@ final class ConnectionRegistry {
     /// Seconds for which the server has not reached the rest of its cluster.
     private var secondsCutOff = 0
     private let reachesCluster: () -> Bool
+    let keptAway: KeptAwayClients
 
     /// Longer than connections between servers take to come back after a short interruption.
     private static let cutOffMax = 5
@@ -27,8 +28,16 @@ final class ConnectionRegistry {
 
     /// Creates a registry.
     ///
-    /// - Parameter reachesCluster: Whether the server reaches the rest of its cluster now.
-    init(reachesCluster: @escaping () -> Bool = { true }) { self.reachesCluster = reachesCluster }
+    /// - Parameters:
+    ///   - keptAway: Shared by the listener's registries.
+    ///   - reachesCluster: Whether the server reaches the rest of its cluster now.
+    init(
+        keptAway: KeptAwayClients = KeptAwayClients(),
+        reachesCluster: @escaping () -> Bool = { true }
+    ) {
+        self.keptAway = keptAway
+        self.reachesCluster = reachesCluster
+    }
 
     /// Whether clients without a leader should go to another server, since this one cannot learn of
     /// any.
@@ -50,6 +59,7 @@ final class ConnectionRegistry {
     private func tick(_ logger: Logger) {
         seconds += 1
         secondsCutOff = reachesCluster() ? 0 : secondsCutOff + 1
+        keptAway.removeExpired(now: seconds)
         refusalsThisSecond = 0
         if refusalsUnsaid > 0 {
             logger.notice(

@@ -638,8 +638,11 @@ final class KafkaConnection: ChannelDuplexHandler {
 
     /// Ends the connection if the server is cut off: many clients would otherwise ask it for a leader
     /// again and again, although they know other servers.
-    func sendAway() {
+    func sendAway(after key: ApiKey) {
         guard registry.sendsClientsAway, !isDraining else { return }
+        if key == .findCoordinator {
+            registry.keptAway.add(clientID, at: clientHost, now: registry.seconds)
+        }
         logger.debug(
             "redirected a Kafka client to the other servers", metadata: ["client": "\(clientHost)"])
         drain()

@@ -49,6 +49,9 @@ extension KafkaConnection {
                 let header = try RequestRest(
                     from: &reader, headerVersion: key.requestHeaderVersion(for: start.apiVersion))
                 clientID = header.clientID
+                if key == .apiVersions, registry.keptAway.contains(clientID, at: clientHost) {
+                    return drain()
+                }
                 let context = RequestContext(
                     apiVersion: start.apiVersion, clientID: header.clientID,
                     scope: handlers.broker.scope(of: caller, request: key.name, trace: trace),

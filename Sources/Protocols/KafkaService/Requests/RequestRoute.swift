@@ -198,7 +198,7 @@ struct RequestRoute: Sendable {
                 // In one turn of the loop, so that the client's next request cannot come between.
                 answer.loop.execute {
                     answer.send(response, key, context.apiVersion)
-                    answer.connection.value.sendAway()
+                    answer.connection.value.sendAway(after: key)
                 }
             }
             onStart?(connection, task)
