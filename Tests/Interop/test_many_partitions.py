@@ -120,7 +120,7 @@ def test_a_cluster_refuses_partitions_and_moves_that_one_server_cannot_take(bina
 
 
 def test_the_status_names_resident_memory_near_the_limit(make_server):
-    server = make_server(ROOMY)
+    server = make_server(dict(ROOMY))
     for name in ("one", "two"):
         server.command("topic", "create", name, "--partitions", 5500, within=SECONDS)
     page = scrape(server.admin)[1].decode()
