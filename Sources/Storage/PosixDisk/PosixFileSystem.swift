@@ -28,21 +28,28 @@ public final class PosixFileSystem: FileSystem {
     /// - Parameter descriptorLimit: The maximum number of open descriptors without unsynced writes; 0
     ///   for the files' share of the process limit (``DescriptorShares``), at most 4,096. Files with
     ///   unsynced writes may take most of that share.
-    public convenience init(descriptorLimit: Int = 0) {
+    public init(descriptorLimit: Int = 0) {
         precondition(descriptorLimit >= 0, "a limit of \(descriptorLimit) descriptors")
         let share = max(16, DescriptorShares.current.files)
-        self.init(
-            idleMax: descriptorLimit > 0 ? descriptorLimit : min(4096, share),
-            totalMax: max(share, descriptorLimit))
+        let idleMax = descriptorLimit > 0 ? descriptorLimit : min(4096, share)
+        let totalMax = max(share, descriptorLimit)
+        writtenFilesMax = Self.writtenMax(of: totalMax)
+        owner = Self.makeOwner(idleMax: idleMax, totalMax: totalMax)
     }
 
     /// Creates a file system with limits for descriptors without unsynced writes, and for all.
     package init(idleMax: Int, totalMax: Int) {
-        // The rest is for readers, removed files and the writes that are under way.
-        writtenFilesMax = totalMax - totalMax / 8
+        writtenFilesMax = Self.writtenMax(of: totalMax)
+        owner = Self.makeOwner(idleMax: idleMax, totalMax: totalMax)
+    }
+
+    /// Leaves an eighth for readers, removed files and the writes that are under way.
+    private static func writtenMax(of totalMax: Int) -> Int { totalMax - totalMax / 8 }
+
+    private static func makeOwner(idleMax: Int, totalMax: Int) -> DescriptorOwner {
         let budget = DescriptorBudget(idleMax: idleMax, totalMax: totalMax)
-        owner = DescriptorOwner(
-            budget: budget, syncer: EarlySyncer(budget, writtenMax: writtenFilesMax))
+        return DescriptorOwner(
+            budget: budget, syncer: EarlySyncer(budget, writtenMax: writtenMax(of: totalMax)))
     }
 
     deinit {
