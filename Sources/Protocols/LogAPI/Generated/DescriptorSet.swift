@@ -768,4 +768,4 @@ public enum DescriptorSet {
         """
 }
 
-// Hash of the inputs and output: bc458124967ad5ae8bd25669d81ca03045e1bbfccc6628ea0e5963dacfa8ebbc
+// Hash of the inputs and output: 8aa6be16495c01e30aa6b644ad3e8d787a586cf521509c063c14e20bf9cfb7f5

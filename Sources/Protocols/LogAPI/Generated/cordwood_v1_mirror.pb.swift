@@ -187,7 +187,7 @@ public nonisolated struct Cordwood_V1_PlannedGroup: Sendable {
   public init() {}
 }
 
-/// What a promotion carries over from the source, and the consequences of what it does not.
+/// The source's groups and other items, each with the consequence if a promotion leaves it behind.
 public nonisolated struct Cordwood_V1_MirrorInventory: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
