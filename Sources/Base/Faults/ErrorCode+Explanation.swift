@@ -17,12 +17,12 @@ extension ErrorCode {
         explanation.summary
     }
 
-    /// The usual cause.
+    /// The usual causes, for the reference; a single occurrence may have another cause.
     public var cause: String {
         explanation.cause
     }
 
-    /// The recommended action.
+    /// The actions for the usual causes, for the reference.
     public var remedy: String {
         explanation.remedy
     }
@@ -50,8 +50,8 @@ extension ErrorCode {
         case .invalidTopicName:
             (
                 "The topic name is invalid.",
-                "Topic names have 1 to 249 characters of A-Z a-z 0-9 . _ - and are not . or ..",
-                "Use only these characters in the name."
+                "Topic names have 1 to 249 characters of A-Z a-z 0-9 . _ - and are not . or .. Internal topics cannot be changed.",
+                "Choose another name."
             )
         case .invalidPartitionCount:
             (
@@ -105,7 +105,7 @@ extension ErrorCode {
             (
                 "The setting is unknown.",
                 "It is misspelt, or belongs to another version.",
-                "Use the name suggested in the message; see docs/reference/settings.md."
+                "Look up the name in docs/reference/settings.md."
             )
         case .outOfOrderSequence:
             (
@@ -202,8 +202,8 @@ extension ErrorCode {
             )
         case .dataLoss:
             (
-                "Stored records are damaged.",
-                "Bytes on the disk changed after they were written.",
+                "Records are damaged or missing.",
+                "Bytes on the disk changed, an object is missing in the bucket, or a mirror's source was replaced.",
                 """
                 Only copy of a partition: run `cordwood debug verify`, then `cordwood debug repair` \
                 to accept the loss; a standalone server can be restored from a backup instead. \
@@ -248,7 +248,7 @@ extension ErrorCode {
         case .overloaded:
             (
                 "The server is overloaded.",
-                "Records arrive faster than the disk can write them, or a limit was reached.",
+                "Records arrive faster than the disk can write them, a limit was reached, or another change is in progress.",
                 "Reduce the request rate and try again."
             )
         case .addressInUse:
@@ -266,7 +266,7 @@ extension ErrorCode {
         case .internalError:
             (
                 "An internal error occurred.",
-                "This is a bug in Cordwood.",
+                "Cordwood has a bug, or the system returned an unexpected error.",
                 "Report it, and include the surrounding log lines."
             )
         case .notLeader:
@@ -302,8 +302,8 @@ extension ErrorCode {
         case .unknownKey:
             (
                 "The configuration contains an unknown key.",
-                "It is misspelt, or belongs to another version.",
-                "Use the key suggested in the message; see `cordwood config example`."
+                "It is misspelt, belongs to another version, or is a setting of Kafka or Redpanda.",
+                "Correct or remove the key; `cordwood config example` lists the keys of a server."
             )
         case .invalidValue:
             (
@@ -326,7 +326,7 @@ extension ErrorCode {
         case .unreachable:
             (
                 "The server is unreachable.",
-                "The server is not running, the address is wrong, or a firewall blocks the connection.",
+                "The server is not running, the address is wrong, a firewall blocks the connection, or the server cannot reach another server or a mirror's source.",
                 "Start a server with `cordwood dev`, or specify its address with --server."
             )
         case .deadlineExceeded:
@@ -362,8 +362,8 @@ extension ErrorCode {
         case .outputFailed:
             (
                 "The output cannot be written.",
-                "The disk is full, or the reader closed the pipe.",
-                "Check the output destination."
+                "The destination is full or closed, or the output format cannot represent a record.",
+                "Check the destination, or choose another format."
             )
         case .invalidUsage:
             (

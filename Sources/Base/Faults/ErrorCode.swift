@@ -90,7 +90,7 @@ public struct Fault: Error, Sendable, Equatable, CustomStringConvertible {
     public var code: ErrorCode
     /// The description of this occurrence with its values: one line, no full stop.
     public var message: String
-    /// The recommended action for this occurrence; ``ErrorCode/remedy`` if `nil`.
+    /// The recommended action for this occurrence, if one is known.
     public var hint: String?
     /// The offsets that can be read, for ``ErrorCode/offsetOutOfRange``.
     public var validOffsets: Range<Int64>?
