@@ -48,14 +48,6 @@ struct JSONOutput {
     }
 }
 
-extension JSON {
-    /// The text of a number, which may be quoted, as in CSV and in Protobuf's JSON.
-    var numberText: String? { asNumeral ?? asString }
-
-    /// The value of a boolean, which may be quoted.
-    var truth: Bool? { asBool ?? asString.flatMap { Bool($0) } }
-}
-
 extension BinaryFloatingPoint where Self: LosslessStringConvertible {
     /// Parses a number; `nil` if it is too large, unless the text names infinity.
     init?(finite text: String) {

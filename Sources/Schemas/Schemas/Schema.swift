@@ -144,12 +144,14 @@ package struct Schema: Sendable {
 
     /// Converts a key or a value to JSON of at most a number of bytes.
     package func decode(
-        _ data: FramedData, sizeMax: Int = outputSizeMax
+        _ data: FramedData, sizeMax: Int = outputSizeMax, times: TimeForm = .stored
     ) throws(SchemaError) -> [UInt8] {
         guard data.payload.count <= sizeMax else { throw .outputExceeds(sizeMax) }
         switch content {
-        case .avro(let schema): return try AvroDecoder.json(of: data.payload, schema, sizeMax)
-        case .protobuf(let schema): return try ProtoDecoder.json(of: data, schema, sizeMax)
+        case .avro(let schema):
+            return try AvroDecoder.json(of: data.payload, schema, sizeMax, times: times)
+        case .protobuf(let schema):
+            return try ProtoDecoder.json(of: data, schema, sizeMax, times: times)
         case .json:
             return try JSON.reading(Array(data.payload), valuesMax: sizeMax / 16) {
                 Array($0.text.utf8)
@@ -167,6 +169,8 @@ package struct Schema: Sendable {
     }
 
     /// Converts JSON to a selector and a payload; JSON Schemas are not enforced.
+    ///
+    /// Dates and times may have either ``TimeForm``.
     package func encode(_ json: [UInt8], selector: [UInt8] = []) throws(SchemaError) -> [UInt8] {
         let value = try JSON.reading(json, valuesMax: Self.outputSizeMax / 16) { $0 }
         switch content {

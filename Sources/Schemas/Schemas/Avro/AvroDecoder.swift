@@ -10,14 +10,15 @@ struct AvroDecoder {
 
     private let nodes: [AvroSchema.Node]
     private let input: ArraySlice<UInt8>
+    private let times: TimeForm
     private var position: Int
     private var output: JSONOutput
 
     static func json(
-        of payload: ArraySlice<UInt8>, _ schema: AvroSchema, _ sizeMax: Int
+        of payload: ArraySlice<UInt8>, _ schema: AvroSchema, _ sizeMax: Int, times: TimeForm
     ) throws(SchemaError) -> [UInt8] {
         var decoder = AvroDecoder(
-            nodes: schema.nodes, input: payload, position: payload.startIndex,
+            nodes: schema.nodes, input: payload, times: times, position: payload.startIndex,
             output: JSONOutput(sizeMax: sizeMax, expecting: 4 * payload.count + 64))
         if schema.isPlainBytes {
             try decoder.writeBytes(payload.count, scale: nil)
@@ -37,7 +38,7 @@ struct AvroDecoder {
         switch nodes[index].kind {
         case .null: output.write(word: "null")
         case .boolean: output.write(word: try choice(among: 2, size: 1) == 0 ? "false" : "true")
-        case .int, .long: output.write(word: String(try long()))
+        case .int, .long: try writeInteger(as: times == .text ? nodes[index].time : nil)
         case .float: output.write(real: Float(bitPattern: UInt32(try littleEndian(4))))
         case .double: output.write(real: Double(bitPattern: try littleEndian(8)))
         case .string: try output.write(utf8: try take(Int(try long())))
@@ -64,6 +65,12 @@ struct AvroDecoder {
         let number = try choice(among: nodes[index].children.count)
         let branch = nodes[index].children[number]
         guard nodes[index].isAmbiguous, nodes[branch].kind != .null else {
+            // The text of a time would be taken for the union's string.
+            if nodes[branch].time != nil,
+                nodes[index].children.contains(where: { nodes[$0].shape == .string })
+            {
+                return try writeInteger(as: nil)
+            }
             return try decode(branch, depth: depth)
         }
         output.write(mark: "{")
@@ -89,6 +96,14 @@ struct AvroDecoder {
             }
         }
         output.write(mark: isMap ? "}" : "]")
+    }
+
+    private mutating func writeInteger(as time: TimeType?) throws(SchemaError) {
+        let number = try long()
+        guard let text = time?.text(of: Int128(number)) else {
+            return output.write(word: String(number))
+        }
+        output.write(string: text)
     }
 
     /// Writes a decimal, or a string with one code point for each byte.

@@ -44,7 +44,7 @@ struct AvroEncoder {
             output.append(0)
         case (.bytes, _): appendSized(try bytes(of: value, node))
         case (.fixed, _): output += try bytes(of: value, node)
-        default: guard encodeScalar(value, node) else { throw mismatch(value, node.name) }
+        default: guard encodeScalar(value, node) else { throw mismatch(value, node.expectation) }
         }
         // Defaults can multiply.
         guard output.count <= 4 * Schema.outputSizeMax else {
@@ -57,11 +57,14 @@ struct AvroEncoder {
     private mutating func encodeScalar(_ value: JSON, _ node: Node) -> Bool {
         let number = value.numberText ?? ""
         switch node.kind {
-        // CSV has an empty cell for null.
-        case .null: return value == .null || value == .string("")
+        case .null: return value.isMissing
         case .boolean: return value.truth.map { output.append($0 ? 1 : 0) } != nil
-        case .int: return Int32(number).map { output.appendZigZag(Int64($0)) } != nil
-        case .long: return Int64(number).map { output.appendZigZag($0) } != nil
+        case .int, .long:
+            guard let integer = Self.integer(of: value, node),
+                node.kind == .long || Int32(exactly: integer) != nil
+            else { return false }
+            output.appendZigZag(integer)
+            return true
         case .float:
             return Float(finite: number).map { output.appendLittleEndian($0.bitPattern) } != nil
         case .double:
@@ -71,6 +74,24 @@ struct AvroEncoder {
             let index = value.asString.flatMap { node.symbols.firstIndex(of: $0) }
             return index.map { output.appendZigZag(Int64($0)) } != nil
         default: return false
+        }
+    }
+
+    private static func integer(of value: JSON, _ node: Node) -> Int64? {
+        let number =
+            value.numberText.flatMap { Int64($0) } ?? value.integerText.flatMap { Int64($0) }
+        guard let time = node.time, let text = value.asString else { return number }
+        guard let number else { return time.count(of: text).flatMap { Int64(exactly: $0) } }
+        // The cell 20260131 is no count of days.
+        return time.kind == .date && time.text(of: Int128(number)) == nil ? nil : number
+    }
+
+    /// Whether a branch could take a value only in another spelling, such as `1.0` for an `int`.
+    private static func needsConversion(_ value: JSON, _ node: Node) -> Bool {
+        switch node.kind {
+        case .int, .long: value.numberText.flatMap { Int64($0) } == nil
+        case .boolean: value.asString.map { Bool($0) == nil } ?? false
+        default: false
         }
     }
 
@@ -103,9 +124,11 @@ struct AvroEncoder {
         let quoted = branches.indices.filter { shape == .string && branches[$0].shape != shape }
         let (depth, size) = (walk.depth, output.count)
         var failure: SchemaError?
-        for (number, value) in (node.isAmbiguous ? named + plain : plain + named)
-            + quoted.map({ ($0, value) })
-        {
+        let candidates =
+            (node.isAmbiguous ? named + plain : plain + named) + quoted.map { ($0, value) }
+        let literal = candidates.filter { !Self.needsConversion($1, branches[$0]) }
+        let converted = candidates.filter { Self.needsConversion($1, branches[$0]) }
+        for (number, value) in literal + converted {
             do {
                 output.appendZigZag(Int64(number))
                 return try encode(value, as: node.children[number])
@@ -115,13 +138,14 @@ struct AvroEncoder {
                 if !named.isEmpty || !plain.isEmpty { failure = failure ?? error }
             }
         }
-        throw failure ?? mismatch(value, branches.prefix(10).map(\.name).joined(separator: " or "))
+        let expected = branches.prefix(10).map(\.expectation).joined(separator: " or ")
+        throw failure ?? mismatch(value, expected)
     }
 
     private func bytes(of value: JSON, _ node: Node) throws(SchemaError) -> [UInt8] {
         var bytes: [UInt8]
         let precision = JSON.object(node.attributes)["precision"]?.asInteger ?? 0
-        if let scale = node.scale, let text = isInDefault ? value.asNumeral : value.numberText,
+        if let scale = node.scale, let text = isInDefault ? value.asNumeral : value.decimalText,
             let number = AvroDecimal.bytes(of: text, precision: precision, scale: scale)
         {
             let padding = min(max(0, node.size - number.count), AvroDecimal.digitsMax)

@@ -50,6 +50,7 @@ struct AvroParser {
             if let items { node.children = [try member(items, of: json, in: namespace)] }
             node.attributes = members.filter { $0.name != "type" && $0.name != items }
             if kind == .bytes { node.scale = Self.scale(of: json) }
+            node.time = TimeType(logicalType: json["logicalType"]?.asString, of: kind)
             return add(node)
         default: throw walk.error("a type is a name, an object or an array, not \(json.summary)")
         }

@@ -56,8 +56,13 @@ struct AvroSchema: Sendable {
         var attributes: [JSON.Member] = []
         /// The digits after the point, for the logical type `decimal`.
         var scale: Int?
+        /// The logical type of a date or a time.
+        var time: TimeType?
         /// Whether two branches of a union have the same shape, so that JSON has to name them.
         var isAmbiguous = false
+
+        /// The accepted values, for a message.
+        var expectation: String { time?.expectation ?? name }
 
         var shape: Shape {
             switch kind {

@@ -6,21 +6,23 @@ internal import Records
 /// Converts Protobuf's wire format to JSON.
 ///
 /// The JSON is Protobuf's own, except that fields have their declared names, integers are numbers,
-/// and well-known types are ordinary messages.
+/// and well-known types are ordinary messages unless times are wanted as text.
 struct ProtoDecoder {
     private let pool: ProtoPool
+    private let times: TimeForm
     private var output: JSONOutput
     /// The number of values that may still be read; each takes about 64 bytes meanwhile.
     private var budget: Int
     private var walk = Walk(steps: .max)
 
-    static func json(of data: FramedData, _ schema: ProtoSchema, _ sizeMax: Int) throws(SchemaError)
+    static func json(of data: FramedData, _ schema: ProtoSchema, _ sizeMax: Int, times: TimeForm)
+        throws(SchemaError)
         -> [UInt8]
     {
         var rest = data.selector.map { $0.isEmpty ? [0] : $0 } ?? data.payload
         let name = try schema.message(selectedBy: &rest)
         var decoder = ProtoDecoder(
-            pool: schema.pool,
+            pool: schema.pool, times: times,
             output: JSONOutput(sizeMax: sizeMax, expecting: 4 * data.payload.count + 64),
             budget: sizeMax / 16)
         try decoder.message(name, data.selector == nil ? rest : data.payload)
@@ -29,9 +31,13 @@ struct ProtoDecoder {
     }
 
     private mutating func message(_ name: String, _ bytes: ArraySlice<UInt8>) throws(SchemaError) {
+        let present = try fields(in: bytes, of: name)
+        if times == .text, let text = ProtoTime(rawValue: name)?.text(of: Self.integers(present)) {
+            return output.write(string: text)
+        }
         try walk.enter()
         output.write(mark: "{")
-        for (field, values) in try fields(in: bytes, of: name) {
+        for (field, values) in present {
             output.separate()
             output.write(string: field.name)
             output.write(mark: ":")
@@ -50,6 +56,17 @@ struct ProtoDecoder {
         }
         output.write(mark: "}")
         walk.leave()
+    }
+
+    private static func integers(_ fields: [(field: ProtoField, values: [ProtoValues.Value])])
+        -> [String: Int64]
+    {
+        var integers: [String: Int64] = [:]
+        for (field, values) in fields {
+            guard case .integer(let bits)? = values.last else { continue }
+            integers[field.name] = Int64(field.type.word(of: bits))
+        }
+        return integers
     }
 
     private mutating func fields(in bytes: ArraySlice<UInt8>, of name: String) throws(SchemaError)

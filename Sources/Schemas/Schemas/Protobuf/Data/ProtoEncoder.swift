@@ -15,15 +15,17 @@ struct ProtoEncoder {
     }
 
     private mutating func bytes(of value: JSON, named name: String) throws(SchemaError) -> [UInt8] {
-        guard let members = value.asObject, let message = pool.messages[name] else {
-            throw walk.error("expected an object for \(name.quoted), not \(value.summary)")
+        let time = ProtoTime(rawValue: name)
+        let given = value.asObject ?? value.asString.flatMap { time?.fields(of: $0) }
+        guard let members = given, let message = pool.messages[name] else {
+            throw mismatch(value, time?.type.expectation ?? "an object for \(name.quoted)")
         }
         var (values, oneofs) = ([Int: JSON.Member](), Set<Int>())
         for member in members {
             guard let index = message.byName[member.name] else {
                 throw walk.error("\(name.quoted) has no such field", at: member.name)
             }
-            guard member.value != .null else { continue }
+            guard !isAbsent(member.value, message.fields[index]) else { continue }
             guard values.updateValue(member, forKey: index) == nil,
                 message.fields[index].oneof.map({ oneofs.insert($0).inserted }) ?? true
             else { throw walk.error("the field or its oneof is set twice", at: member.name) }
@@ -45,6 +47,14 @@ struct ProtoEncoder {
             walk.leave()
         }
         return bytes
+    }
+
+    /// Whether a value leaves its field unset: null, or a cell for null that the field cannot hold.
+    private func isAbsent(_ value: JSON, _ field: ProtoField) -> Bool {
+        guard value.isMissing else { return false }
+        guard let text = value.asString else { return true }
+        return field.type != .string && field.type != .bytes
+            && pool.bits(of: text, for: field) == nil
     }
 
     private mutating func appendRepeated(
@@ -96,8 +106,12 @@ struct ProtoEncoder {
     }
 
     private func bits(of value: JSON, _ field: ProtoField) throws(SchemaError) -> UInt64 {
-        let word = value.numberText ?? value.asBool.map { "\($0)" }
-        guard let bits = word.flatMap({ pool.bits(of: $0, for: field) }) else {
+        func parse(_ word: String?) -> UInt64? { word.flatMap { pool.bits(of: $0, for: field) } }
+        let bits =
+            field.type == .bool
+            ? parse(value.truth.map { "\($0)" })
+            : parse(value.numberText) ?? parse(value.integerText)
+        guard let bits else {
             throw mismatch(
                 value, field.type.isNamed ? "a value of \(field.target.quoted)" : "\(field.type)")
         }
