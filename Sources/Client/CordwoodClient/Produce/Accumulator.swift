@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import DequeModule
+internal import LogAPI
 internal import Records
 
 /// Collects records into batches, and tracks each batch until the server has answered it.

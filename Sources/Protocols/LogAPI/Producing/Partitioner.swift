@@ -2,10 +2,10 @@
 
 /// Chooses partitions like Kafka's default partitioner.
 ///
-/// Clients of both protocols thus send equal keys to the same partition.
-enum Partitioner {
+/// Kafka clients, the Swift client and the HTTP API thus send equal keys to the same partition.
+package enum Partitioner {
     /// The partition of a key: its hash without the sign bit, modulo the number of partitions.
-    static func partition(forKey key: [UInt8], count: Int) -> Int {
+    package static func partition(forKey key: [UInt8], count: Int) -> Int {
         precondition(count > 0, "a topic has partitions, not \(count)")
         return Int(murmur2(key) & 0x7fff_ffff) % count
     }
@@ -40,17 +40,5 @@ enum Partitioner {
         hash &*= multiplier
         hash ^= hash >> 15
         return hash
-    }
-}
-
-/// Chooses partitions in turn, for records without a key.
-struct RoundRobin: Sendable {
-    private var next = 0
-
-    /// Returns the next partition out of `count`.
-    mutating func partition(of count: Int) -> Int {
-        precondition(count > 0, "a topic has partitions, not \(count)")
-        defer { next = (next + 1) & 0xffff }
-        return next % count
     }
 }

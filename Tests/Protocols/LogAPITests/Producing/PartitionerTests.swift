@@ -2,7 +2,7 @@
 
 import Testing
 
-@testable import CordwoodClient
+@testable import LogAPI
 
 @Suite("Partitioner")
 struct PartitionerTests {
@@ -37,11 +37,5 @@ struct PartitionerTests {
         #expect(Partitioner.murmur2([0xff, 0xfe, 0xfd]) == 998_637_092)
         #expect(Partitioner.murmur2([UInt8](repeating: 0x80, count: 7)) == 2_449_023_699)
         #expect(Partitioner.murmur2((0...255).map { UInt8($0) }) == 2_346_620_022)
-    }
-
-    @Test("records without a key go to the partitions in turn")
-    func roundRobin() {
-        var turns = RoundRobin()
-        #expect((0..<7).map { _ in turns.partition(of: 3) } == [0, 1, 2, 0, 1, 2, 0])
     }
 }
