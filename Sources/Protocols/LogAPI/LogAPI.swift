@@ -8,3 +8,6 @@
 //
 // `Conversions/` converts between messages and the types of the module `Records`, directly from and
 // to the bytes of a batch where speed matters.
+//
+// `Producing/` has the rules that the client and the server's HTTP API share: the partition of a key,
+// and the record that a dead letter sends back.
