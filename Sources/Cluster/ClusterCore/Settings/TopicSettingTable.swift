@@ -194,8 +194,8 @@ enum TopicSettingTable {
             role: .compatibility, kafka: .int,
             """
             Minimum number of replicas that must store a record before it is acknowledged. A \
-            majority is always required, and is the value reported to Kafka clients. A larger \
-            value is rejected.
+            majority is always required, and is reported for a topic without this setting. A \
+            smaller value is kept and has no effect; a larger one is rejected.
             """),
     ]
 

@@ -9,7 +9,6 @@ internal import GroupCore
 extension RequestHandlers {
     /// The topic settings that Kafka's clients see as configurations, sorted by name.
     private static let topicSettings = TopicSettingDefinition.all.filter { $0.role != .placement }
-    private static let insyncName = "min.insync.replicas"
 
     /// The configurations of a topic, sorted by name.
     func entries(of topic: TopicDescription) -> [ConfigEntry] {
@@ -20,7 +19,6 @@ extension RequestHandlers {
         return Self.topicSettings.compactMap { definition in
             let name = definition.name
             var synonyms = brokerSynonyms(of: definition, defaults, voterCount: topic.voterCount)
-            let original = synonyms.first?.value
             if let value = own[name] {
                 synonyms.insert(
                     ConfigEntry.Synonym(name: name, value: value, source: .topic), at: 0)
@@ -28,10 +26,9 @@ extension RequestHandlers {
             guard let acting = synonyms.first else { return nil }
             // Differs from the defaults while retention is suspended.
             let present = topic.settings.first { $0.name == name }?.value
-            // A majority acknowledges each record, whichever smaller number the topic states.
-            let value = (name == Self.insyncName ? original : present) ?? acting.value
             return ConfigEntry(
-                name: name, value: value, source: acting.source, kind: definition.kafkaType,
+                name: name, value: present ?? acting.value, source: acting.source,
+                kind: definition.kafkaType,
                 isReadOnly: definition.isFixed || !definition.isInKafka,
                 documentation: definition.description,
                 synonyms: synonyms)
@@ -42,7 +39,8 @@ extension RequestHandlers {
     private func brokerSynonyms(
         of definition: TopicSettingDefinition, _ defaults: TopicSettings, voterCount: Int
     ) -> [ConfigEntry.Synonym] {
-        let majority = definition.name == Self.insyncName ? "\(voterCount / 2 + 1)" : nil
+        let isMinimum = definition.name == TopicDescription.insyncName
+        let majority = isMinimum ? "\(voterCount / 2 + 1)" : nil
         let original = majority ?? definition.defaultValue
         let value = majority ?? defaults.value(of: definition.name) ?? original
         let fallback = ConfigEntry.Synonym(

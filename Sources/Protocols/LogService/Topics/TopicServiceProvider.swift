@@ -252,7 +252,7 @@ extension Cordwood_V1_Topic {
         partitionCount = Int32(clamping: topic.partitionCount)
         let resource = Resource(.topic, topic.name)
         guard scope.allows(.describeConfigs, on: resource, isSilent: true) else { return }
-        settings = topic.settings.map { Cordwood_V1_Setting($0) }
+        settings = topic.settingsWithMajority.map { Cordwood_V1_Setting($0) }
     }
 }
 

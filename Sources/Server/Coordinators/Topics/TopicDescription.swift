@@ -29,6 +29,16 @@ public struct TopicDescription: Sendable, Equatable {
 
     /// The id as 32 hexadecimal digits.
     public var id: String { topicID.text }
+
+    package static let insyncName = "min.insync.replicas"
+
+    /// The ``settings``, with a majority as `min.insync.replicas` unless the topic has set that.
+    package var settingsWithMajority: [SettingDescription] {
+        guard !settings.contains(where: { $0.name == Self.insyncName }) else { return settings }
+        let majority = SettingDescription(
+            name: Self.insyncName, value: "\(voterCount / 2 + 1)", isSet: false)
+        return (settings + [majority]).sorted { $0.name < $1.name }
+    }
 }
 
 /// A setting as users see it.
