@@ -13,6 +13,8 @@ package struct AdminListener: Sendable {
     let tls: TLSPort?
     /// Names other than the server's addresses under which browsers reach the port.
     let isOwnName: @Sendable (String) -> Bool
+    /// The origin of a proxy in front of the port; `nil` without one.
+    let proxyOrigin: String?
     /// Adds handlers that count and limit connections.
     let prepare: @Sendable (any Channel) throws -> Void
     /// The reasons why the server is not ready.
@@ -22,7 +24,7 @@ package struct AdminListener: Sendable {
 
     package init(
         host: String, port: Int, tls: TLSPort?, isOwnName: @escaping @Sendable (String) -> Bool,
-        prepare: @escaping @Sendable (any Channel) throws -> Void,
+        proxyOrigin: String?, prepare: @escaping @Sendable (any Channel) throws -> Void,
         obstacles: @escaping @Sendable () -> [Readiness.Obstacle],
         needsRestart: @escaping @Sendable () -> Bool
     ) {
@@ -30,8 +32,11 @@ package struct AdminListener: Sendable {
         self.port = port
         self.tls = tls
         self.isOwnName = isOwnName
+        self.proxyOrigin = proxyOrigin
         self.prepare = prepare
         self.obstacles = obstacles
         self.needsRestart = needsRestart
     }
+
+    var site: OwnSite { OwnSite(isOwnName: isOwnName, proxyOrigin: proxyOrigin) }
 }

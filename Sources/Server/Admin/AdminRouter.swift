@@ -14,7 +14,7 @@ enum AdminRouter {
     /// The paths of a server that is still starting.
     static func starting(_ listener: AdminListener) -> Router<AdminContext> {
         let router = Router(context: AdminContext.self)
-        router.add(middleware: PortGuard(isOwnName: listener.isOwnName))
+        router.add(middleware: PortGuard(site: listener.site))
         router.add(middleware: StartGate())
         Probes(listener: listener) { _ in throw StartGate.refusal }.add(to: router)
         return router
@@ -23,7 +23,7 @@ enum AdminRouter {
     /// The paths of a server that has started.
     static func make(_ listener: AdminListener, _ parts: AdminParts) -> Router<AdminContext> {
         let router = Router(context: AdminContext.self)
-        router.add(middleware: PortGuard(isOwnName: listener.isOwnName))
+        router.add(middleware: PortGuard(site: listener.site))
         router.add(middleware: RequestMeter(requests: parts.broker.requests))
         router.add(
             middleware: Identity(
@@ -96,6 +96,12 @@ enum AdminRouter {
         api.get("/topics/{topic}/records") { try await records.page($0, $1) }
         api.get("/topics/{topic}/offsets") { try await records.offsets($0, $1) }
         api.get("/topics/{topic}/tail") { try await records.tail($0, $1) }
+        let redrive = RedriveRoute(services: parts.services, broker: parts.broker)
+        api.post("/topics/{topic}/redrive") { try await redrive.answer($0, $1) }
+        let search = SearchRoute(parts)
+        api.get("/topics/{topic}/search") { try await search.answer($0, $1) }
+        let encoding = EncodingRoute(broker: parts.broker)
+        api.post("/subjects/{subject}/encode") { try await encoding.answer($0, $1) }
         api.get("/whoami") { _, context in
             let scope = parts.broker.scope(of: context.caller, request: "whoami")
             return Response.json(Array(JSON.object(identity(in: scope)).text.utf8))

@@ -50,11 +50,22 @@ public nonisolated struct Cordwood_V1_Topic: Sendable {
   /// Clears the value of `statistics`. Subsequent reads from it will return its default value.
   public mutating func clearStatistics() {self._statistics = nil}
 
+  /// The phase of a mirrored topic, as in `DescribeTopicResponse`. Present only in `ListTopics`.
+  public var mirrorPhase: String {
+    get {_mirrorPhase ?? String()}
+    set {_mirrorPhase = newValue}
+  }
+  /// Returns true if `mirrorPhase` has been explicitly set.
+  public var hasMirrorPhase: Bool {self._mirrorPhase != nil}
+  /// Clears the value of `mirrorPhase`. Subsequent reads from it will return its default value.
+  public mutating func clearMirrorPhase() {self._mirrorPhase = nil}
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
 
   fileprivate var _statistics: Cordwood_V1_TopicStatistics? = nil
+  fileprivate var _mirrorPhase: String? = nil
 }
 
 /// The totals over the partitions of a topic.
@@ -695,7 +706,7 @@ fileprivate nonisolated let _protobuf_package = "cordwood.v1"
 
 nonisolated extension Cordwood_V1_Topic: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".Topic"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}id\0\u{3}partition_count\0\u{1}settings\0\u{1}statistics\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}id\0\u{3}partition_count\0\u{1}settings\0\u{1}statistics\0\u{4}i\u{1}mirror_phase\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -708,6 +719,7 @@ nonisolated extension Cordwood_V1_Topic: SwiftProtobuf.Message, SwiftProtobuf._M
       case 3: try { try decoder.decodeSingularInt32Field(value: &self.partitionCount) }()
       case 4: try { try decoder.decodeRepeatedMessageField(value: &self.settings) }()
       case 5: try { try decoder.decodeSingularMessageField(value: &self._statistics) }()
+      case 110: try { try decoder.decodeSingularStringField(value: &self._mirrorPhase) }()
       default: break
       }
     }
@@ -733,6 +745,9 @@ nonisolated extension Cordwood_V1_Topic: SwiftProtobuf.Message, SwiftProtobuf._M
     try { if let v = self._statistics {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
     } }()
+    try { if let v = self._mirrorPhase {
+      try visitor.visitSingularStringField(value: v, fieldNumber: 110)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -742,6 +757,7 @@ nonisolated extension Cordwood_V1_Topic: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.partitionCount != rhs.partitionCount {return false}
     if lhs.settings != rhs.settings {return false}
     if lhs._statistics != rhs._statistics {return false}
+    if lhs._mirrorPhase != rhs._mirrorPhase {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -50,7 +50,11 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
         let scope = serviceContext.scope(of: request.metadata, context)
         let topics = scope.topics.filter { !$0.isInternal }
         var response = Cordwood_V1_ListTopicsResponse()
-        response.topics = topics.map { Cordwood_V1_Topic($0, in: scope) }
+        response.topics = topics.map { topic in
+            var message = Cordwood_V1_Topic(topic, in: scope)
+            if let mirror = broker.mirror(of: topic) { message.mirrorPhase = mirror.phase.word }
+            return message
+        }
         if request.message.statistics {
             let statistics = await TopicStatistics.collect(of: topics, in: scope, at: broker)
             for index in topics.indices { response.topics[index].statistics = statistics[index] }

@@ -4,11 +4,13 @@ internal import BrokerRuntime
 internal import Bytes
 internal import LogAPI
 internal import Records
+internal import Schemas
 
 /// Adds the keys and values that name a schema to a response, as JSON.
 struct DecodedRecords: Sendable {
     /// `nil` unless the request has asked for decoding.
     let schemas: SchemaAccess?
+    let times: TimeForm
 
     /// The response as JSON; its member `decoded` has an element for each record, if any has a schema.
     func text(of response: Cordwood_V1_ConsumeResponse) async throws -> [UInt8] {
@@ -17,7 +19,7 @@ struct DecodedRecords: Sendable {
         let decoded = await schemas.decode(
             response.records.flatMap { message in
                 SchemaTag.Side.allCases.map { FramedData($0, of: Record(message)) }
-            })
+            }, times: times)
         guard !decoded.isEmpty else { return text }
         let records = stride(from: 0, to: decoded.count, by: 2).map {
             JSON.members([

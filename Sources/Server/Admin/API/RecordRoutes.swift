@@ -8,6 +8,7 @@ internal import HTTPTypes
 internal import Hummingbird
 internal import LogAPI
 internal import NIOCore
+internal import Schemas
 internal import SwiftProtobuf
 internal import Synchronization
 
@@ -42,6 +43,7 @@ struct RecordRoutes: Sendable {
             request,
             allowed: [
                 "partition", "offset", "timestamp_ms", "last", "limit", "isolation", "decode",
+                "times",
             ])
         let isolation = try query.isolation()
         let limit = Int(try query.number("limit") ?? Int64(Self.limitDefault))
@@ -101,8 +103,13 @@ struct RecordRoutes: Sendable {
         guard let decodes = Bool(query.text("decode") ?? "false") else {
             throw Fault(.invalidArgument, "decode must be true or false")
         }
+        let times = query.text("times") ?? "stored"
+        guard ["stored", "text"].contains(times) else {
+            throw Fault(.invalidArgument, "times must be stored or text")
+        }
         return DecodedRecords(
-            schemas: decodes ? broker.scope(of: context.caller, request: "decode").schemas : nil)
+            schemas: decodes ? broker.scope(of: context.caller, request: "decode").schemas : nil,
+            times: times == "text" ? .text : .stored)
     }
 
     /// A page without records, with the bounds of the partition.
@@ -153,7 +160,8 @@ struct RecordRoutes: Sendable {
     /// The id of an event has the next offset of every partition, so that a browser goes on where its
     /// connection broke. A slow client slows the reading down: nothing is left out.
     func tail(_ request: Request, _ context: AdminContext) async throws -> Response {
-        let query = try Query(request, allowed: ["partition", "from", "isolation", "decode"])
+        let query = try Query(
+            request, allowed: ["partition", "from", "isolation", "decode", "times"])
         let decoder = try decoder(query, context)
         let isolation = try query.isolation()
         let start = request.headers[.lastEventID] ?? query.text("from")
@@ -281,7 +289,7 @@ struct RecordRoutes: Sendable {
 }
 
 /// The query of a request, whose names are checked.
-private struct Query {
+struct Query {
     private let fields: [(name: String, value: String)]
 
     init(_ request: Request, allowed: [String]) throws(Fault) {

@@ -59,6 +59,7 @@ extension Route {
         Route(.get, "/subjects", Cordwood_V1_ListSubjectsRequest.self),
         Route(.get, "/subjects/{subject}", Cordwood_V1_DescribeSubjectRequest.self),
         Route(.get, "/subjects/{subject}/versions/{version}", Cordwood_V1_GetSchemaRequest.self),
+        Route(.post, "/subjects/{subject}/versions", Cordwood_V1_RegisterSchemaRequest.self),
     ]
 
     private static let access: [Route] = [

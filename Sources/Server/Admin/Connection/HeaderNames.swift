@@ -8,6 +8,8 @@ extension HTTPField.Name {
     static let cordwood = known("X-Cordwood")
     /// Has the value `token` if the browser is not to prompt for a password.
     static let cordwoodLogin = known("X-Cordwood-Login")
+    /// Has the value `no` on streams, which nginx would otherwise hold back in its buffers.
+    static let accelBuffering = known("X-Accel-Buffering")
     static let lastEventID = known("Last-Event-ID")
     static let referrerPolicy = known("Referrer-Policy")
     static let secFetchSite = known("Sec-Fetch-Site")

@@ -10,14 +10,15 @@ internal import NIOCore
 /// - A page cannot read answers: the port sends no CORS headers, and a name that was made to point here
 ///   (DNS rebinding) is refused, since `Host` must be an address or a name of this server. Probes are
 ///   exempt, since load balancers send any name.
-/// - A page cannot change anything: that takes a header that browsers do not let it send elsewhere.
+/// - A page cannot change anything: that takes a header that browsers do not let it send elsewhere,
+///   and an origin that ``OwnSite`` admits.
 struct PortGuard: RouterMiddleware {
     private static let policy = [
         "default-src 'none'", "script-src 'self'", "style-src 'self'", "img-src 'self' data:",
         "connect-src 'self'", "base-uri 'none'", "form-action 'none'", "frame-ancestors 'none'",
     ].joined(separator: "; ")
 
-    let isOwnName: @Sendable (String) -> Bool
+    let site: OwnSite
 
     func handle(
         _ request: Request, context: AdminContext,
@@ -34,13 +35,14 @@ struct PortGuard: RouterMiddleware {
         response.headers[.contentSecurityPolicy] = Self.policy
         response.headers[.xContentTypeOptions] = "nosniff"
         response.headers[.referrerPolicy] = "no-referrer"
+        if response.body.contentLength == nil { response.headers[.accelBuffering] = "no" }
         if response.headers[.cacheControl] == nil { response.headers[.cacheControl] = "no-store" }
         return request.method == .head ? response.createHeadResponse() : response
     }
 
     private func check(_ request: Request) throws(HTTPFault) {
         let host = request.head.authority ?? ""
-        guard Self.isAddress(host) || isOwnName(Self.name(in: host)) else {
+        guard site.admits(host: host) else {
             throw HTTPFault(
                 .misdirectedRequest,
                 Fault(
@@ -49,18 +51,23 @@ struct PortGuard: RouterMiddleware {
                 ))
         }
         guard ![.get, .head].contains(request.method) else { return }
-        let site = request.headers[.secFetchSite]
-        let origin = request.headers[.origin]
-        let hasOwnOrigin = origin.map { $0 == "http://\(host)" || $0 == "https://\(host)" } ?? true
-        guard request.headers[.cordwood] == "1", site == nil || site == "same-origin",
-            hasOwnOrigin
-        else {
+        let relation = request.headers[.secFetchSite]
+        guard request.headers[.cordwood] == "1", relation == nil || relation == "same-origin" else {
             throw HTTPFault(
                 .forbidden,
                 Fault(
                     .invalidArgument,
                     "write requests must be same-origin and have the header 'X-Cordwood: 1'",
                     hint: "Add that header, and 'Content-Type: application/json'."))
+        }
+        if let origin = request.headers[.origin],
+            !site.admits(origin: origin, forHost: host, isSameOrigin: relation == "same-origin")
+        {
+            throw HTTPFault(
+                .forbidden,
+                Fault(
+                    .invalidArgument, "write requests from the origin '\(origin)' are refused",
+                    hint: "If that is the origin of your proxy, set listen.admin.origin to it."))
         }
         let type = request.headers[.contentType]?.split(separator: ";").first
         guard request.method == .delete || type == "application/json" else {

@@ -36,19 +36,22 @@ struct NodeNetwork: Sendable {
         self.logger = logger
         loops = MultiThreadedEventLoopGroup(numberOfThreads: ThreadCounts(settings).eventLoops)
         func http(
-            _ address: ListenAddress?, named name: String, whileHung: HangGuard.NewConnections
+            _ address: ListenAddress?, named name: String, origin: String = "",
+            whileHung: HangGuard.NewConnections
         ) -> AdminListener? {
             address.map { address in
                 AdminListener(
                     host: address.host, port: address.port,
                     tls: tls.flatMap { settings.tlsPort($0, for: .admin) },
                     isOwnName: { $0 == name.lowercased() || tls?.isForHost($0) == true },
+                    proxyOrigin: origin.isEmpty ? nil : origin.lowercased(),
                     prepare: { try adminConnections.prepare($0, whileHung: whileHung) },
                     obstacles: { readiness.obstacles }, needsRestart: { readiness.needsRestart })
             }
         }
         listener = http(
-            preparation.addresses.admin, named: settings.listen.adminAdvertise, whileHung: .accept)
+            preparation.addresses.admin, named: settings.listen.adminAdvertise,
+            origin: settings.listen.adminOrigin, whileHung: .accept)
         registryListener = http(
             preparation.addresses.schemas, named: settings.listen.schemasAdvertise,
             whileHung: .close)

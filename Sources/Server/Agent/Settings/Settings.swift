@@ -115,6 +115,8 @@ public struct ListenSettings: Sendable, Equatable {
     public var adminAddress: ListenAddress? = ListenAddress(host: "127.0.0.1", port: 8480)
     /// A name under which browsers reach that address; empty for none.
     public var adminAdvertise = ""
+    /// The origin of a reverse proxy in front of that address; empty for none.
+    package var adminOrigin = ""
     /// Address and port of the schema registry's API; port 0 for any free port, `nil` for none.
     package var schemasAddress: ListenAddress?
     /// A name under which clients reach that address; empty for none.

@@ -123,6 +123,15 @@ enum SettingsTable {
                 accepted.
                 """,
             isValid: { $0.utf8.allSatisfy(isNameByte) }),
+        .text(
+            "listen.admin.origin", \.listen.adminOrigin,
+            range: "an origin without a path, such as https://ops.example.com, or empty",
+            about: """
+                Scheme, host and port under which browsers reach the console through a reverse \
+                proxy. The server accepts changes from pages of this origin, and its host name in \
+                the Host header. Omit the port if it is the scheme's default.
+                """,
+            isValid: { $0.isEmpty || isOrigin($0) }),
         .listener(
             "listen.schemas.address", \.listen.schemasAddress,
             about: """
@@ -302,6 +311,14 @@ enum SettingsTable {
     /// Whether a text can be the name of a node or a cluster.
     @Sendable static func isName(_ text: String) -> Bool {
         (1...64).contains(text.utf8.count) && text.utf8.allSatisfy(isNameByte)
+    }
+
+    private static func isOrigin(_ text: String) -> Bool {
+        guard let scheme = ["http://", "https://"].first(where: text.hasPrefix) else {
+            return false
+        }
+        let host = text.utf8.dropFirst(scheme.utf8.count)
+        return !host.isEmpty && host.allSatisfy { isNameByte($0) || ":[]".utf8.contains($0) }
     }
 
     @Sendable private static func isNameByte(_ byte: UInt8) -> Bool {

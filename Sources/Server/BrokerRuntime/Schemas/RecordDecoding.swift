@@ -4,13 +4,13 @@ internal import ClusterCore
 internal import PartitionRuntime
 package import Records
 internal import Registry
-internal import Schemas
+package import Schemas
 
 extension SchemaAccess {
     /// Decodes the keys and values of one response; `nil` for those that name no schema.
     ///
     /// Without any registered schema, a leading zero is taken for chance.
-    package func decode(_ items: [FramedData?]) async -> [DecodedData?] {
+    package func decode(_ items: [FramedData?], times: TimeForm) async -> [DecodedData?] {
         let known = reader.state
         if items.contains(where: { $0.map { known.entry($0.tag) == nil } ?? false }) {
             _ = await scope.broker.control.catchUp(within: .seconds(1))
@@ -22,12 +22,14 @@ extension SchemaAccess {
         // The job reports errors in its result.
         return
             (try? await scope.broker.schemaWorker.run(size: size) { _ in
-                Self.decode(items, reader, room: room)
+                Self.decode(items, reader, room: room, times: times)
             }) ?? []
     }
 
     /// Takes the items schema by schema, so that only one is parsed at a time.
-    private static func decode(_ items: [FramedData?], _ reader: RegistryReader, room: Int)
+    private static func decode(
+        _ items: [FramedData?], _ reader: RegistryReader, room: Int, times: TimeForm
+    )
         -> [DecodedData?]
     {
         var (results, room) = (items.map { $0.map { DecodedData(tag: $0.tag) } }, room)
@@ -38,7 +40,7 @@ extension SchemaAccess {
             }
             for case (let index, let item?) in items.enumerated() where item.tag == tag {
                 do {
-                    let json = try schema.get().decode(item, sizeMax: room)
+                    let json = try schema.get().decode(item, sizeMax: room, times: times)
                     results[index]?.json = json
                     room -= json.count
                 } catch {
