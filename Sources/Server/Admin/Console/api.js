@@ -9,7 +9,8 @@ const READ_WAIT_MS = 15_000, WRITE_WAIT_MS = 60_000;
 export class Refusal extends Error {
   constructor(status, { code = "", message = "", hint = "" } = {}) {
     super(message || `The server responded with status ${status}.`);
-    Object.assign(this, { status, code, hint });
+    this.status = status;
+    Object.assign(this, { code, hint });
     /** Whether it is the same for all requests, so that the frame of the console shows it. */
     this.isShared = status === 0 || status === 401;
     this.title = {
@@ -26,6 +27,20 @@ const tell = (refusal) => connection.dispatchEvent(new CustomEvent("change", { d
 /** The refusal for want of a password. The browser asks for one each time, so nothing more is requested then. */
 let locked = null;
 
+/** The fields that may replace the name in a path, by the path's first segment. */
+const NAME_FIELDS = { groups: "group", subjects: "subject", users: "user" };
+
+/** Browsers resolve dot segments, and nginx also escaped slashes, so such a name would lead to another path. */
+const isUnsafe = (segment) => /%2F|^\.\.?$/.test(segment);
+
+/** The relative URL of an API path, with an unsafe name moved into the query. */
+function address(path) {
+  const [route, query] = path.split("?"), [kind, name = "", ...rest] = route.split("/");
+  if (!isUnsafe(name)) return `api/v1/${path}`;
+  if (!NAME_FIELDS[kind]) throw new Refusal(400, { message: `"${decodeURIComponent(name)}" is not a valid name.` });
+  return `api/v1/${[kind, "-", ...rest].join("/")}?${NAME_FIELDS[kind]}=${name}${query ? `&${query}` : ""}`;
+}
+
 /**
  * Sends a request, and returns the JSON of the response. Throws a `Refusal`.
  * @param {string} path
@@ -34,11 +49,7 @@ let locked = null;
  */
 export async function ask(path, { method = "GET", body, signal, isLogin = false } = {}) {
   if (locked) throw locked;
-  // Browsers resolve dot segments, even escaped ones, so the request would go to another path.
-  if (path.split("?")[0].split("/").some((segment) => segment === "." || segment === "..")) {
-    const message = 'A browser cannot send the names "." and "..".';
-    throw new Refusal(400, { message, hint: "Use the command line for this name." });
-  }
+  const url = address(path);
   const headers = await credentials();
   if (awaitsRenewal()) {
     const refusal = new Refusal(0, { message: "The login cannot be renewed. Retrying…" });
@@ -48,7 +59,7 @@ export async function ask(path, { method = "GET", body, signal, isLogin = false 
   const timeout = isLogin ? undefined : AbortSignal.timeout(method === "GET" ? READ_WAIT_MS : WRITE_WAIT_MS);
   let response, text;
   try {
-    response = await fetch(`/api/v1/${path}`, {
+    response = await fetch(url, {
       method,
       signal: signal ? AbortSignal.any([signal, timeout]) : timeout,
       headers: method === "GET" ? headers : { ...headers, "Content-Type": "application/json", "X-Cordwood": "1" },

@@ -2,7 +2,7 @@
 // Pictures of figures over time.
 
 import { firstPoll, polls, pollTime } from "./figures.js";
-import { clock, span } from "./format.js";
+import { clock, span, zoneOffset } from "./format.js";
 import { h, mark, say, svg } from "./dom.js";
 
 const WIDTH = 600, HEIGHT = 150;
@@ -152,7 +152,7 @@ export class TimeChart {
       say(value, this.format(pointed === null ? track.latest : track.at(index)));
     }
     mark(this.hair, "d", pointed === null ? "" : `M${x(pollTime(index)).toFixed(1)} 0V${HEIGHT}`);
-    say(this.at, pointed === null ? `last ${span(length)}` : clock(pollTime(index)));
+    say(this.at, pointed === null ? `last ${span(length)}` : `${clock(pollTime(index))} ${zoneOffset(pollTime(index))}`);
     say(this.scale, this.format(top));
   }
 }

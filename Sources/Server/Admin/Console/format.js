@@ -74,6 +74,19 @@ export function time(ms) {
   return `${day} ${clock(ms)}.${two(date.getMilliseconds(), 3)}`;
 }
 
+/** The name of the browser's time zone, in which all times are shown: Europe/Berlin. */
+export const ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone ?? "local time";
+
+/** The offset of that zone at a time: UTC+02:00. */
+export function zoneOffset(ms) {
+  const minutes = -Math.round(new Date(ms).getTimezoneOffset()), size = Math.abs(minutes);
+  if (Number.isNaN(minutes)) return "";
+  return size ? `UTC${minutes < 0 ? "-" : "+"}${two(Math.floor(size / 60))}:${two(size % 60)}` : "UTC";
+}
+
+/** A time with the offset of its zone. */
+export const zonedTime = (ms) => `${time(ms)} ${zoneOffset(ms)}`;
+
 /** The time of day: 08:15:30. */
 export function clock(ms) {
   const date = new Date(ms);
@@ -86,7 +99,7 @@ export function clock(ms) {
 export function ago(ms) {
   const age = Date.now() - ms;
   if (!Number.isFinite(age)) return "–";
-  return age < -MINUTE ? time(ms) : age < SECOND ? "just now" : `${rough(age)} ago`;
+  return age < -MINUTE ? zonedTime(ms) : age < SECOND ? "just now" : `${rough(age)} ago`;
 }
 
 /** A setting of a topic for people: "604800000" is 7 days. */
@@ -126,6 +139,17 @@ export function plain(name, text) {
   if (size) return String(Math.round(Number(found[1]) * size));
   return /^(unlimited|no limit)$/i.test(text.trim()) ? "-1" : text.trim();
 }
+
+/**
+ * Parses lines of the form name=value. Throws an `InputError` that names the noun.
+ * @type {(noun: string, text: string) => [string, string][]}
+ */
+export const assignments = (noun, text) =>
+  text.split("\n").filter((line) => line.trim()).map((line) => {
+    const end = line.indexOf("=");
+    if (end < 1) throw new InputError(`The ${noun} "${line}" must have the form name=value.`);
+    return [line.slice(0, end), line.slice(end + 1)];
+  });
 
 /** Parses an integer. Throws an `InputError` whose message starts with the label. */
 export function integer(label, text) {

@@ -4,7 +4,8 @@
 /** @typedef {{token: string, refreshToken: string | null, renewal: number, end: number}} Grant */
 
 const WAIT_MS = 15_000, RETRY_MS = 3000;
-const REDIRECT_URI = `${location.origin}/`;
+/** A proxy may serve the console under a path, so all its addresses are relative. */
+const REDIRECT_URI = location.origin + location.pathname;
 
 /** @type {string | null | undefined} The name of the console's issuer; null without one, undefined if unknown. */
 export let issuer;
@@ -57,7 +58,7 @@ async function request(path, body) {
 
 /** @param {object} body A code or a refresh token. */
 async function obtain(body) {
-  const { token, refresh_token: refreshToken, lifetime_ms: lifetime } = await request("/login/token", body);
+  const { token, refresh_token: refreshToken, lifetime_ms: lifetime } = await request("login/token", body);
   const now = Date.now(), left = Math.max(lifetime, RETRY_MS);
   store("grant", { token, refreshToken, renewal: now + left * 0.8, end: now + left });
 }
@@ -68,7 +69,7 @@ async function finishLogin() {
   if (!query.has("code") && !query.has("error")) return;
   store("attempt", null);
   const isOwn = attempt?.state === query.get("state");
-  history.replaceState(null, "", `/${isOwn ? attempt.page : ""}`);
+  history.replaceState(null, "", `${REDIRECT_URI}${isOwn ? attempt.page : ""}`);
   try {
     if (!isOwn) throw new Error("the response does not belong to a login from this tab");
     if (query.has("error")) throw new Error(query.get("error_description") ?? query.get("error") ?? "");
@@ -82,7 +83,7 @@ async function finishLogin() {
 async function prepare() {
   if (issuer === undefined) {
     // The request that follows reports a server that fails.
-    ({ issuer } = await request("/login").catch(() => ({})));
+    ({ issuer } = await request("login").catch(() => ({})));
     if (issuer) await finishLogin();
   }
   /** @type {Grant | null} */
@@ -116,7 +117,7 @@ export const awaitsRenewal = () => Boolean(load("grant")?.refreshToken) && Date.
 /** Sends the browser to the issuer; sets `failure` if it cannot. */
 export async function logIn() {
   try {
-    const { url, ...client } = await request("/login/start", {});
+    const { url, ...client } = await request("login/start", {});
     if (!crypto.subtle) throw new Error("the console must be opened with https://");
     const attempt = { state: random(), verifier: random(), page: location.hash };
     const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(attempt.verifier));

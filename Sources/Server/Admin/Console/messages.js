@@ -2,20 +2,21 @@
 // The records of a topic: read them, search them, watch new ones arrive.
 
 import { ask, Refusal } from "./api.js";
-import { count, number } from "./format.js";
+import { count, number, ZONE } from "./format.js";
 import { complaint, h, keepInAddress, mark, part, say, select } from "./dom.js";
+import { sendBack, sourceOf } from "./dead-letters.js";
 import { download } from "./download.js";
 import { hasToken } from "./login.js";
+import { produce } from "./produce.js";
 import { Reader } from "./reader.js";
 import { RecordFilter } from "./record-filter.js";
 import { details, RecordList } from "./records.js";
 import { readEvents } from "./tail.js";
+import { TopicSearch } from "./topic-search.js";
 
 const PAGE = 100;
 /** The records that are kept, and their size as the server sent them. Older ones make room. */
 const KEPT_MAX = 10_000, KEPT_CHARACTERS_MAX = 64e6;
-/** A search looks at this many further records at a time. */
-const SEARCH_MAX = 10_000;
 /** With more partitions, only one is read at a time. */
 const PARTITIONS_MAX = 32;
 const RETRY_MS = 2000;
@@ -57,7 +58,9 @@ class Kept {
 class Messages {
   kept = new Kept();
   held = new Kept();
-  found = [];
+  /** The search on the server, whose matches replace the loaded records in the list. */
+  scan = null;
+  found = new Kept();
   shown = [];
   received = 0;
   unseen = 0;
@@ -65,8 +68,8 @@ class Messages {
   /** Whether records between the kept and the held ones were dropped. */
   hasGap = false;
 
-  constructor(view, topic, signal, query) {
-    Object.assign(this, { topic, signal, query });
+  constructor(view, topic, signal, query, listener) {
+    Object.assign(this, { topic, signal, query, listener });
     this.build(view);
     this.open();
     signal.addEventListener("abort", () => this.stop());
@@ -83,17 +86,24 @@ class Messages {
     });
     this.offset = h("input", { type: "number", min: 0, "aria-label": "Offset", hidden: true });
     this.time = h("input", { type: "datetime-local", step: 1, "aria-label": "Time", hidden: true });
+    this.zone = h("small", { hidden: true }, ZONE);
     this.search = new RecordFilter(this.query, () => {
       this.filter();
       if (this.reader) this.remember();
     });
     this.download = button("Download JSONL", () => download(this.topic, this.shown));
+    this.sendBack = button(
+      "Send back the listed",
+      () => sendBack(this.topic, this.shown.filter(sourceOf), this.listener.onSentBack),
+    );
     this.tail = button("Live", () => this.toggle(), "main");
     this.pause = button("Pause", () => this.setPaused(!this.isPaused));
     this.older = button("Older", () => this.read("older"));
     this.newer = button("Newer", () => this.read("newer"));
-    this.searchOlder = button(`Search ${count(SEARCH_MAX)} older`, () => this.searchOn("older"));
-    this.searchNewer = button(`Search ${count(SEARCH_MAX)} newer`, () => this.searchOn("newer"));
+    this.searchButton = button("", () => (this.scan?.running ? this.scan.stop() : this.searchTopic()));
+    this.search.node.addEventListener("keydown", ({ key, target }) => {
+      if (key === "Enter" && target.matches("input") && this.maySearch && !this.scan?.running) this.searchTopic();
+    });
     this.status = h("p", { class: "words", role: "status" });
     this.counter = h("p", { class: "counter", id: "received" });
     this.trouble = h("div");
@@ -112,6 +122,7 @@ class Messages {
         this.from,
         this.offset,
         this.time,
+        this.zone,
         this.search.node,
         this.pause,
         this.tail,
@@ -121,10 +132,10 @@ class Messages {
         "div.line",
         this.status,
         this.counter,
-        this.searchOlder,
-        this.searchNewer,
+        this.searchButton,
         this.older,
         this.newer,
+        this.sendBack,
         this.download,
       ),
       h("div.reading", this.list.frame, this.aside),
@@ -167,7 +178,7 @@ class Messages {
 
   changeFrom(isOpening = false) {
     this.offset.hidden = this.from.value !== "offset";
-    this.time.hidden = this.from.value !== "time";
+    this.time.hidden = this.zone.hidden = this.from.value !== "time";
     if (isOpening) return;
     const input = this[this.from.value];
     if (input && !input.value) input.focus();
@@ -254,42 +265,65 @@ class Messages {
 
   // Search
 
-  /** Shows the records that match the filter. Begins a further search anew. */
+  /** Shows the loaded records that match the filter, and forgets the search on the server. */
   filter(options = {}) {
-    this.found = [];
+    this.scan?.stop();
     this.scan = null;
-    this.scanned = 0;
-    if (this.reader) this.showFound(options);
+    this.found = new Kept();
+    if (this.reader) this.showRecords(this.search.apply(this.kept.records), options);
   }
 
-  showFound({ end, anchor } = {}) {
-    const { records } = this.kept;
-    this.shown = this.search.isActive
-      ? this.reader.sort([...this.search.apply(records), ...this.found])
-      : [...records];
+  showRecords(records, { end, anchor } = {}) {
+    this.shown = [...records];
     const removed = anchor ? -this.shown.indexOf(anchor) : 0;
     this.list.frame.hidden = this.shown.length === 0;
     this.list.show(this.shown, { end, removed });
     this.show();
   }
 
-  /** Reads further records, and keeps only those that match the filter. */
-  async searchOn(direction) {
-    this.scan ??= this.reader.copy();
-    const { scan } = this, has = direction === "older" ? "hasOlder" : "hasNewer";
-    this.isSearching = true;
-    await this.try(async () => {
-      for (let seen = 0; seen < SEARCH_MAX && scan[has] && scan === this.scan;) {
-        const records = await scan[direction](Math.ceil(1000 / scan.places.size));
-        seen += records.length;
-        if (scan !== this.scan) break;
-        this.scanned += records.length;
-        this.found.push(...this.search.apply(records));
-        this.showFound({ end: false });
-      }
-    });
-    this.isSearching = false;
+  get maySearch() {
+    return Boolean(this.reader) && !this.source && this.search.isActive && !this.scan?.isDone;
+  }
+
+  /** Whether a search begins at the chosen offset or time, and not at the first record. */
+  get hasSearchStart() {
+    return ["offset", "time"].includes(this.from.value);
+  }
+
+  /** Begins or continues the search on the server. */
+  async searchTopic() {
+    if (!this.scan) {
+      const query = new URLSearchParams(`${this.search.parameters}&${this.hasSearchStart ? this.place() : ""}`);
+      if (this.partition.value !== "") query.set("partition", this.partition.value);
+      this.scan = new TopicSearch(this.topic, query);
+    }
+    const showFound = () => this.showRecords(this.reader.sort([...this.found.records]), { end: false });
+    const running = this.try(() =>
+      this.scan.run((matches) => {
+        this.found.add(matches);
+        this.found.trim();
+        showFound();
+      })
+    );
+    showFound();
+    await running;
     this.show();
+  }
+
+  searchAction() {
+    if (this.scan) return this.scan.running ? "Stop the search" : "Continue the search";
+    if (this.hasSearchStart) return "Search from here on";
+    return this.reader?.places.size < this.partitions?.length ? "Search the partition" : "Search the topic";
+  }
+
+  searchSummary() {
+    const { matched, scanned, undecoded, isDone, running } = this.scan;
+    return [
+      `${number(matched, "match", "matches")} in ${number(scanned, "record")}.`,
+      isDone ? "The search is complete." : running ? "Searching…" : "The search is paused.",
+      matched > this.shown.length && `The list keeps the last ${count(this.shown.length)}.`,
+      undecoded > 0 && `${number(undecoded, "record")} could not be decoded, and only their bytes were searched.`,
+    ].filter(Boolean).join(" ");
   }
 
   // Live
@@ -319,7 +353,7 @@ class Messages {
 
   async listen() {
     const chosen = this.partition.value === "" ? "" : `partition=${this.partition.value}&`;
-    const path = `topics/${part(this.topic)}/tail?${chosen}decode=true&from=${part(this.reader.position)}`;
+    const path = `topics/${part(this.topic)}/tail?${chosen}decode=true&times=text&from=${part(this.reader.position)}`;
     const source = new AbortController(), start = performance.now();
     this.source = source;
     this.show();
@@ -394,6 +428,7 @@ class Messages {
 
   stop() {
     clearTimeout(this.retry);
+    this.scan?.stop();
     this.source?.abort();
     this.source = null;
     this.isPaused = false;
@@ -402,12 +437,19 @@ class Messages {
 
   // The rest
 
+  action(record) {
+    const { topic, listener: { onProduced, onSentBack } } = this;
+    return sourceOf(record)
+      ? h("button", { onclick: () => sendBack(topic, [record], onSentBack) }, `Send back to ${sourceOf(record).topic}`)
+      : h("button", { onclick: () => produce(topic, onProduced, record) }, "Send again");
+  }
+
   choose(record) {
     this.aside.hidden = !record;
     this.aside.parentNode?.classList.toggle("open", Boolean(record));
     this.aside.replaceChildren(
       ...(record
-        ? details(record, () => {
+        ? details(record, this.action(record), () => {
           this.choose(null);
           this.list.node.focus();
         })
@@ -426,6 +468,7 @@ class Messages {
     this.tail.disabled = !this.partitions;
     mark(this.tail, "aria-pressed", String(isLive));
     this.download.disabled = this.shown.length === 0;
+    this.sendBack.hidden = isLive || !this.shown.some(sourceOf);
     this.pause.hidden = !isLive;
     say(this.pause, this.isPaused ? "Resume" : "Pause");
     this.counter.hidden = !isLive;
@@ -434,10 +477,8 @@ class Messages {
     say(this.counter, `${count(this.received)} received${waiting}${gone}`);
     this.older.hidden = isLive || isFiltered || !reader?.hasOlder;
     this.newer.hidden = isLive || isFiltered || !reader?.hasNewer;
-    const scan = this.scan ?? reader;
-    this.searchOlder.hidden = isLive || !isFiltered || !scan?.hasOlder;
-    this.searchNewer.hidden = isLive || !isFiltered || !scan?.hasNewer;
-    this.searchOlder.disabled = this.searchNewer.disabled = Boolean(this.isSearching);
+    this.searchButton.hidden = !this.maySearch;
+    say(this.searchButton, this.searchAction());
     // Screen readers would never stop.
     mark(this.status, "aria-live", isLive && "off");
     say(this.status, reader ? this.summary() : "");
@@ -446,9 +487,10 @@ class Messages {
   /** Says which records there are to see. */
   summary() {
     const { kept: { records }, reader: { places } } = this, first = records[0];
+    if (this.scan) return this.searchSummary();
     if (this.search.isActive) {
       const matches = number(this.shown.length, "match", "matches");
-      return `${matches} in ${number(records.length + this.scanned, "record")}.`;
+      return `${matches} in ${number(records.length, "loaded record")}.`;
     }
     if (!first) return this.source ? "Waiting for records." : "No records.";
     if (places.size > 1) return `${number(records.length, "record")} from ${places.size} partitions, by timestamp.`;
@@ -457,6 +499,6 @@ class Messages {
   }
 }
 
-export function messages(view, name, signal, query) {
-  new Messages(view, name, signal, query);
+export function messages(view, name, signal, query, listener) {
+  new Messages(view, name, signal, query, listener);
 }

@@ -121,33 +121,25 @@ function errors() {
   }];
 }
 
-/** Each budget at the server where it is fullest. */
+const total = (budgets, field) => budgets.reduce((sum, budget) => sum + budget[field], 0);
+const fullness = (budgets) => total(budgets, "used_bytes") / total(budgets, "size_bytes") || 0;
+const usage = (budgets) => `${bytes(total(budgets, "used_bytes"))} of ${bytes(total(budgets, "size_bytes"))}`;
+const highest = (items, value) => items.reduce((one, other) => (value(other) > value(one) ? other : one));
+
+/** One bar for all budgets of the server where they are fullest. A single budget can run out first, so it is named. */
 function memory() {
-  const part = new Part("Memory");
-  const list = h("ul.budgets");
-  const rows = new Rows(list, {
-    key: (budget) => budget.setting,
-    make: ({ setting }) => {
-      const row = Object.assign(h("li", h("span", setting)), { meter: new Meter(), figure: h("b") });
-      row.append(row.meter.node, row.figure);
-      return row;
-    },
-    change: (row, { used_bytes: used, size_bytes: size, waiting }) => {
-      row.meter.fillTo(used / size, waiting > 0 || used > 0.8 * size ? "low" : null);
-      say(row.figure, `${bytes(used)} of ${bytes(size)}`);
-    },
-  });
-  part.body.append(list);
+  const part = new Part("Memory"), meter = new Meter(), amount = h("b"), detail = h("small");
+  part.body.append(h("div.memory", amount, meter.node, detail));
   return [part, () => {
-    const servers = [...live.servers.values()].map(({ figures }) => figures);
-    const fullest = new Map();
-    let waiting = 0;
-    for (const budget of servers.flatMap(({ budgets }) => budgets ?? [])) {
-      const share = budget.used_bytes / budget.size_bytes;
-      if (!(share <= fullest.get(budget.setting)?.share)) fullest.set(budget.setting, { ...budget, share });
-      waiting += budget.waiting;
-    }
-    rows.show([...fullest.values()]);
+    const servers = [...live.servers.values()].map(({ figures }) => figures).filter(({ budgets }) => budgets?.length);
+    if (servers.length === 0) return part.say("Measuring…");
+    const all = servers.flatMap(({ server, budgets }) => budgets.map((budget) => ({ ...budget, server })));
+    const fullest = highest(servers, ({ budgets }) => fullness(budgets));
+    const tightest = highest(all, (budget) => fullness([budget])), waiting = total(all, "waiting");
+    const place = ({ server }) => (servers.length > 1 ? ` on ${serverName(server)}` : "");
+    meter.fillTo(fullness(fullest.budgets), waiting > 0 || fullness([tightest]) > 0.8 ? "low" : null);
+    say(amount, `${usage(fullest.budgets)}${place(fullest)}`);
+    say(detail, `The fullest budget is ${tightest.setting}${place(tightest)}, with ${usage([tightest])}.`);
     part.say(waiting > 0 ? `Waiting for memory: ${number(waiting, "request")}.` : "No request waits for memory.");
   }];
 }
@@ -281,7 +273,7 @@ function restrictedOverview(view, signal) {
 export function overview(view, { signal }) {
   if (!may("DESCRIBE")) return restrictedOverview(view, signal);
   health(view, signal);
-  const parts = [traffic(), latency(), errors(), memory(), busiest(), slowest(), lagging(), machines()];
+  const parts = [traffic(), latency(), lagging(), busiest(), slowest(), errors(), memory(), machines()];
   const grid = h("div.grid", parts.map(([part]) => part.node));
   view.append(grid);
   watch(signal, () => {

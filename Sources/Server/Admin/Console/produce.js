@@ -2,9 +2,12 @@
 // The dialog that produces a record.
 
 import { ask } from "./api.js";
-import { dialog, field, h, InputError, part, select } from "./dom.js";
-import { decode, encode, utf8 } from "./encoding.js";
-import { integer } from "./format.js";
+import { ContentField } from "./content-field.js";
+import { complaint, dialog, field, h, part } from "./dom.js";
+import { decode, encode, lenient, utf8 } from "./encoding.js";
+import { assignments, integer } from "./format.js";
+
+/** @typedef {import("./record-filter.js").LogRecord} LogRecord */
 
 /**
  * The partition that Kafka's default partitioner chooses for a key, as in CordwoodClient's `Partitioner`.
@@ -23,22 +26,25 @@ export function partitionOf(key, count) {
   return ((hash ^ hash >>> 15) & 0x7fffffff) % count;
 }
 
-/** @param {string} text */
-function parseHeaders(text) {
-  return text.split("\n").filter((line) => line.trim()).map((line) => {
-    const end = line.indexOf("=");
-    if (end < 1) throw new InputError(`The header "${line}" must have the form name=value.`);
-    return { name: line.slice(0, end), value: encode(utf8(line.slice(end + 1))) };
-  });
-}
-
-/** @param {string} text */
-function parseBase64(text) {
-  try {
-    return decode(text);
-  } catch {
-    throw new InputError("The key and the value must be valid base64.");
-  }
+/**
+ * The field for headers. The line of an original header stands for its exact bytes until it is edited.
+ * @param {LogRecord["headers"]} originals
+ */
+function headersField(originals) {
+  const lines = originals.map(({ name, value }) =>
+    `${name}=${lenient.decode(decode(value ?? ""))}`.replace(/[\r\n]/g, " ")
+  );
+  const input = h("textarea", { rows: 2, placeholder: "name=value, one per line" }, lines.join("\n"));
+  /** @returns {LogRecord["headers"]} */
+  const read = () => {
+    const unused = lines.map((line, index) => ({ line, header: originals[index] }));
+    return String(input.value).split("\n").flatMap((text) => {
+      const index = unused.findIndex(({ line }) => line === text);
+      if (index >= 0) return [unused.splice(index, 1)[0].header];
+      return assignments("header", text).map(([name, value]) => ({ name, value: encode(utf8(value)) }));
+    });
+  };
+  return { node: field("Headers", input), read };
 }
 
 /**
@@ -53,32 +59,48 @@ async function choosePartition(topic, key) {
 /**
  * @param {string} topic
  * @param {(partition: number, offset: number) => void} onProduced
+ * @param {LogRecord} [original] A record to send again.
  */
-export function produce(topic, onProduced) {
-  const key = h("input", { placeholder: "null" }), value = h("textarea", { rows: 6 });
-  const tombstone = h("input", { type: "checkbox", onchange: () => value.disabled = tombstone.checked });
-  const headers = h("textarea", { rows: 2, placeholder: "name=value, one per line" });
-  const chosen = h("input", { inputmode: "numeric", placeholder: "by key hash, or random" });
-  const encoding = select({}, { text: "Text (UTF-8)", base64: "Base64" });
+export function produce(topic, onProduced, original) {
+  const key = new ContentField(topic, "key", original), value = new ContentField(topic, "value", original);
+  const isNull = Boolean(original) && original?.value === undefined, trouble = h("div");
+  const showTombstone = () => value.input.disabled = tombstone.checked;
+  const tombstone = h("input", { type: "checkbox", checked: isNull, onchange: showTombstone });
+  const headers = headersField(original?.headers ?? []);
+  const chosen = h("input", { inputmode: "numeric", placeholder: "by key hash, or random", value: original?.partition });
+  // Another key belongs in its own partition.
+  if (original) key.input.addEventListener("input", () => chosen.value = "", { once: true });
   const fields = [
-    field("Key", key),
-    field("Value", value),
+    key.node,
+    value.node,
     h("label.check", tombstone, "Null value (tombstone)"),
-    field("Headers", headers),
-    h("div.pair", field("Partition", chosen), field("Key and value encoding", encoding)),
+    h("div.pair.top", key.options, value.options),
+    headers.node,
+    field("Partition", chosen),
+    trouble,
   ];
-  dialog(`Produce to ${topic}`, fields, "Produce", async () => {
-    const parse = encoding.value === "text" ? utf8 : parseBase64;
-    const keyBytes = key.value ? parse(key.value) : undefined;
+  const submit = async () => {
+    // Such a header names the schema of the original's encoding.
+    const outdated = [key, value].filter((each) => each.isEncoded).map(({ side }) => `__${side}_schema_id`);
     const record = {
-      key: keyBytes && encode(keyBytes),
-      value: tombstone.checked ? undefined : encode(parse(value.value)),
-      headers: parseHeaders(headers.value),
+      headers: headers.read().filter(({ name }) => !outdated.includes(name)),
+      key: await key.content(),
+      value: tombstone.checked ? undefined : await value.content(),
     };
     const partition = chosen.value.trim()
       ? integer("The partition", chosen.value)
-      : await choosePartition(topic, keyBytes);
+      : await choosePartition(topic, record.key === undefined ? undefined : decode(record.key));
     const body = { partition: { topic, partition }, records: [record] };
     onProduced(partition, (await ask("records", { method: "POST", body })).base_offset);
-  });
+  };
+  // Without an answer about the subjects, the form could store raw JSON in a topic with a schema.
+  let isOpen = false;
+  const title = original ? `Send offset ${original.offset} to ${topic} again` : `Produce to ${topic}`;
+  const updateButton = dialog(title, fields, "Produce", submit, { ready: () => isOpen });
+  Promise.all([key.open(), value.open()]).then(() => {
+    isOpen = true;
+    showTombstone();
+    updateButton();
+    key.input.focus();
+  }, (error) => trouble.append(complaint(error)));
 }

@@ -7,7 +7,7 @@ import { part } from "./dom.js";
 const REQUEST_MAX = 1000;
 
 /** Gives each record its partition, and its key and value as the server has decoded them. */
-function complete(records, partition, decoded = []) {
+export function complete(records, partition, decoded = []) {
   records.forEach((record, index) => Object.assign(record, { partition, decoded: decoded[index] }));
 }
 
@@ -22,13 +22,6 @@ export class Reader {
     );
   }
 
-  /** Another reader at the same places. */
-  copy() {
-    const copy = new Reader(this.topic, [], this.signal);
-    for (const [number, place] of this.places) copy.places.set(number, { ...place });
-    return copy;
-  }
-
   get hasOlder() {
     return [...this.places.values()].some(({ first, start }) => first > start);
   }
@@ -38,7 +31,7 @@ export class Reader {
 
   async #ask(partition, query, limit) {
     const answer = await ask(
-      `topics/${part(this.topic)}/records?partition=${partition}&limit=${limit}&decode=true&${query}`,
+      `topics/${part(this.topic)}/records?partition=${partition}&limit=${limit}&decode=true&times=text&${query}`,
       {
         signal: this.signal,
       },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Filters records by key, header or JSON field.
+// Filters the loaded records by key, header or JSON field. `RecordFilter.swift` has the same rules for a search.
 
 import { h, searchField, select } from "./dom.js";
 import { decode, lenient } from "./encoding.js";
@@ -125,6 +125,13 @@ export class RecordFilter {
         exact ? text === exact : text.toLowerCase().includes(fragment)
       )
     );
+  }
+
+  /** The filter as the parameters of a search on the server. */
+  get parameters() {
+    const { by, name, match, search } = this.inputs;
+    const text = match.value === "equals" ? search.value : search.value.trim();
+    return new URLSearchParams({ by: by.value, name: name.hidden ? "" : name.value, match: match.value, text });
   }
 
   /** @param {URLSearchParams} query */

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // The contents of records: bytes as text, JSON or hex, and a list that makes only the rows in view.
 
-import { bytes, count, time } from "./format.js";
+import { bytes, count, time, ZONE, zonedTime } from "./format.js";
+import { sourceOf } from "./dead-letters.js";
 import { copyButton, h, mark, say } from "./dom.js";
 import { decode, lenient, validText } from "./encoding.js";
 
@@ -13,7 +14,7 @@ const SHOWN_BYTES = 200_000, HEX_BYTES = 16_384;
 const CONTROLS = /[\u0000-\u0008\u000e-\u001f\u007f]/;
 
 /** The text that bytes are, or undefined. */
-function text(content) {
+export function printable(content) {
   const found = validText(content);
   return CONTROLS.test(found ?? "") ? undefined : found;
 }
@@ -27,7 +28,7 @@ function preview(base64) {
   const content = decode(base64.slice(0, (PREVIEW_BYTES / 3) * 4));
   // The cut may be within a character.
   for (let cut = 0; cut < 4; cut += 1) {
-    const found = text(content.subarray(0, content.length - cut));
+    const found = printable(content.subarray(0, content.length - cut));
     if (found !== undefined && (cut === 0 || base64.length > (PREVIEW_BYTES / 3) * 4)) {
       return { words: found.replace(/\s+/g, " ") || "empty", kind: found ? "text" : "none" };
     }
@@ -58,6 +59,9 @@ export function json(source) {
   return nodes;
 }
 
+/** The same as text. */
+export const jsonText = (source) => json(source).map((node) => node.textContent ?? node).join("");
+
 /** The classic dump: offset, bytes, characters. */
 function dump(content) {
   const lines = [];
@@ -82,7 +86,7 @@ function isJSON(found) {
 /** Some bytes, with a choice of how to read them. `decoded` is their JSON by a schema, or the reason against it. */
 function reading(label, base64, absent, decoded) {
   if (base64 === undefined) return h("section", h("h3", label), h("p.none", absent));
-  const content = decode(base64), found = text(content);
+  const content = decode(base64), found = printable(content);
   const views = {
     ...(isJSON(found) && content.length < SHOWN_BYTES && { JSON: () => json(found) }),
     ...(decoded?.json !== undefined && {
@@ -118,22 +122,20 @@ function reading(label, base64, absent, decoded) {
   );
 }
 
-/** A link from a dead letter to its source record. Any producer can write these headers, so they are checked. */
-function sourceLink({ headers }) {
-  const [topic, partition, offset] = ["topic", "partition", "offset"].map((field) =>
-    text(decode(headers.findLast(({ name }) => name === `__dlq.errors.${field}`)?.value ?? "")) ?? ""
-  );
-  const areNumbers = [partition, offset].every((digits) => /^(0|[1-9]\d{0,14})$/.test(digits));
-  if (!areNumbers || !/^(?!\.\.?$)[\w.-]{1,249}$/.test(topic)) return "";
+/** A link from a dead letter to its source record. */
+function sourceLink(record) {
+  const source = sourceOf(record);
+  if (!source) return "";
+  const { topic, partition, offset } = source;
   const href = `#/topics/${topic}/messages?partition=${partition}&offset=${offset}&exact=1`;
   return h("p.words", "Dead letter of ", h("a", { href }, `${topic}, partition ${partition}, offset ${offset}`));
 }
 
-/** All that a record has. */
-export function details(record, close) {
+/** All that a record has, with a button that acts on it. */
+export function details(record, button, close) {
   const headers = record.headers.map(({ name, value }) => {
     const { words, kind } = preview(value);
-    const whole = value ? text(decode(value)) ?? hex(decode(value)) : words;
+    const whole = value ? printable(decode(value)) ?? hex(decode(value)) : words;
     return [h("dt", name), h("dd", { class: kind }, whole)];
   });
   return [
@@ -145,9 +147,10 @@ export function details(record, close) {
     h(
       "p.words",
       `Partition ${record.partition}, `,
-      record.timestamp_ms === undefined ? "no timestamp" : time(record.timestamp_ms),
+      record.timestamp_ms === undefined ? "no timestamp" : zonedTime(record.timestamp_ms),
     ),
     sourceLink(record),
+    h("p.actions", button),
     reading(
       "Value",
       record.value,
@@ -178,7 +181,7 @@ export class RecordList {
       { class: "records", role: "listbox", tabindex: 0, "aria-label": "Records" },
       this.space,
     );
-    const headings = ["Timestamp", "Partition", "Offset"].map((title) => h("span", title));
+    const headings = [`Time (${ZONE})`, "Partition", "Offset"].map((title) => h("span", { title }, title));
     this.frame = h(
       "div",
       { hidden: true },
@@ -278,7 +281,7 @@ export class RecordList {
   #fill(row, record) {
     row.record = record;
     const [at, partition, offset, key, value] = row.children;
-    say(at, record.timestamp_ms === undefined ? "–" : time(record.timestamp_ms).slice(5));
+    say(at, record.timestamp_ms === undefined ? "–" : time(record.timestamp_ms));
     say(partition, record.partition);
     say(offset, record.offset);
     for (const [side, cell] of Object.entries({ key, value })) {

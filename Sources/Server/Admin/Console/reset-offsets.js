@@ -4,7 +4,7 @@
 import { ask } from "./api.js";
 import { DataTable } from "./data-table.js";
 import { complaint, dialog, field, h, InputError, part, select } from "./dom.js";
-import { count, integer } from "./format.js";
+import { count, integer, ZONE } from "./format.js";
 
 /** @typedef {{partition: {topic: string, partition: number}, old_offset?: number, new_offset: number}} Reset */
 
@@ -41,7 +41,7 @@ function resetForm(topics) {
   /** @type {Record<string, HTMLLabelElement & {control: HTMLInputElement}>} */
   const values = {
     offset: field("Offset", h("input", { inputmode: "numeric" })),
-    timestamp_ms: field("Local time", h("input", { type: "datetime-local", step: 1 })),
+    timestamp_ms: field(`Time (${ZONE})`, h("input", { type: "datetime-local", step: 1 })),
     shift: field("Shift by", h("input", { placeholder: "e.g. -100" })),
   };
   const update = () => {

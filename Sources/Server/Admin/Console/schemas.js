@@ -5,7 +5,8 @@ import { ask, poll } from "./api.js";
 import { difference } from "./difference.js";
 import { number } from "./format.js";
 import { h, keepInAddress, Part, part, Rows, say, searchField, select, table } from "./dom.js";
-import { json } from "./records.js";
+import { jsonText } from "./records.js";
+import { registerSchema, TYPES } from "./register-schema.js";
 
 /**
  * @typedef {{version: number, id: number, type: string, deleted: boolean}} Version
@@ -13,9 +14,6 @@ import { json } from "./records.js";
  * @typedef {{type: string, text: string, id: number, problem: string,
  *   references: {name: string, subject: string, version: number}[]}} Schema
  */
-
-/** @type {Record<string, string>} */
-const TYPES = { AVRO: "Avro", JSON: "JSON Schema", PROTOBUF: "Protobuf" };
 
 /**
  * @param {string} name
@@ -73,11 +71,12 @@ export function schemas(view, { signal }) {
     const found = all.filter(({ name }) => name.toLowerCase().includes(search.value.trim().toLowerCase()));
     rows.show(found);
     list.node.hidden = found.length === 0;
-    content.say(all.length ? `${number(found.length, "subject")}.` : "No schemas. Add one with: cordwood schema add");
+    content.say(all.length ? `${number(found.length, "subject")}.` : "No schemas.");
   };
   search.addEventListener("input", show);
   list.node.hidden = true;
-  content.body.append(h("div.tools", search), list.node, rows.more);
+  const register = () => registerSchema((name, { version }) => location.hash = address(name, `version=${version}`));
+  content.body.append(h("div.tools", search, h("button.main", { onclick: register }, "Register a schema")), list.node, rows.more);
   view.append(content.node);
   poll(content, 10, signal, async () => {
     all = await allSubjects(signal);
@@ -88,8 +87,7 @@ export function schemas(view, { signal }) {
 
 /** @param {Schema} schema */
 const lines = ({ type, text, problem }) =>
-  (type === "PROTOBUF" || problem ? text : json(text).map((node) => node.textContent ?? node).join(""))
-    .trimEnd().split("\n");
+  (type === "PROTOBUF" || problem ? text : jsonText(text)).trimEnd().split("\n");
 
 /**
  * A schema, with the lines marked that differ from an earlier one.
@@ -115,9 +113,12 @@ function source(schema, earlier) {
  */
 export function subject(view, { signal, name, query }) {
   const content = new Part(name, { class: "page" });
-  content.heading.replaceWith(h("h1", name));
-  const tools = h("div.tools"), text = h("div");
-  content.body.append(tools, text);
+  /** @type {Schema | undefined} */
+  let draft;
+  const register = h("button", { onclick: () => registerSchema(onRegistered, name, draft) }, "Register a version");
+  content.heading.replaceWith(h("div.title", h("h1", name), register));
+  const tools = h("div.tools"), text = h("div"), notice = h("p.notice", { role: "status" });
+  content.body.append(notice, tools, text);
   view.append(content.node);
   let version = query.get("version"), base = query.get("compare"), shown = "";
   /** @param {string} wanted */
@@ -143,6 +144,7 @@ export function subject(view, { signal, name, query }) {
     if (state !== shown) {
       const [schema, earlier] = await Promise.all([read(chosen), read(other || chosen)]);
       text.replaceChildren(...source(schema, earlier));
+      draft = { ...schema, text: lines(schema).join("\n") };
       if (!tools.contains(document.activeElement) || !shown.startsWith(`[${JSON.stringify(names)}`)) {
         tools.replaceChildren(...controls(names));
       }
@@ -152,14 +154,24 @@ export function subject(view, { signal, name, query }) {
     const remark = mode === "READWRITE" ? "" : `, in ${mode} mode`;
     content.say(`${TYPES[versions[numbers.indexOf(chosen)].type]}, ${number(numbers.length, "version")}, compatibility ${level}${remark}.`);
   });
+  /** @type {Parameters<typeof registerSchema>[0]} */
+  function onRegistered(target, result) {
+    if (target !== name) return void (location.hash = address(target, `version=${result.version}`));
+    say(notice, `${result.is_new ? "Registered as" : "The subject already has this schema as"} version ${result.version}.`);
+    choose(String(result.version), null);
+  }
+  /**
+   * @param {string} wanted
+   * @param {string | null} compared
+   */
+  function choose(wanted, compared) {
+    [version, base] = [wanted, compared];
+    keepInAddress(address(name, `version=${wanted}${compared === null ? "" : `&compare=${compared}`}`));
+    refresh();
+  }
   /** @param {Record<string, string>} names */
   function controls(names) {
     const earlier = Object.entries(names).map(([key, words]) => [key, `Differences from ${words.toLowerCase()}`]);
-    const choose = (/** @type {string} */ wanted, /** @type {string | null} */ compared) => {
-      [version, base] = [wanted, compared];
-      keepInAddress(address(name, `version=${wanted}${compared === null ? "" : `&compare=${compared}`}`));
-      refresh();
-    };
     const own = select({ "aria-label": "Version", onchange: () => choose(own.value, null) }, names);
     const other = select(
       { "aria-label": "Compare with", onchange: () => choose(own.value, other.value) },

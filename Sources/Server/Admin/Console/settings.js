@@ -3,10 +3,10 @@
 
 import { ask, follow } from "./api.js";
 import { DataTable } from "./data-table.js";
-import { confirmAction, dialog, field, h, Part } from "./dom.js";
+import { confirmAction, dialog, field, h, Part, say, select } from "./dom.js";
 import { bytes, count, number, plain, setting } from "./format.js";
 // @ts-expect-error: the server makes this module from its definitions of the topic settings.
-import { DESCRIPTIONS as TOPIC_DESCRIPTIONS } from "./topic-settings.js";
+import { DEFINITIONS } from "./topic-settings.js";
 
 /** @typedef {{name: string, value: string, is_set: boolean}} Setting */
 
@@ -17,7 +17,7 @@ import { DESCRIPTIONS as TOPIC_DESCRIPTIONS } from "./topic-settings.js";
 
 /** @type {Record<string, string>} */
 const DESCRIPTIONS = {
-  ...TOPIC_DESCRIPTIONS,
+  ...Object.fromEntries(Object.entries(DEFINITIONS).map(([name, { description }]) => [name, description])),
   "consumer.heartbeat.interval.ms": "Heartbeat interval of members that use the consumer protocol.",
   "consumer.session.timeout.ms": "Time without a heartbeat after which a consumer protocol member is removed.",
   "errors.deadletterqueue.copy.record.enable": "Whether a dead letter has the key and the value of its record.",
@@ -74,6 +74,30 @@ function edit({ name, value, is_set: isSet }, save) {
 }
 
 /**
+ * Asks for any topic setting, also for one that the list omits until it is set.
+ * @param {Setting[]} listed
+ * @param {(body: object) => Promise<void>} save
+ */
+function add(listed, save) {
+  const names = Object.keys(DEFINITIONS).map((name) => [name, name]);
+  const choice = select({ onchange: describe }, { "": "Choose…", ...Object.fromEntries(names) });
+  const description = h("p"), range = h("small"), input = h("input");
+  function describe() {
+    const name = choice.value, definition = DEFINITIONS[name];
+    const current = listed.find((each) => each.name === name)?.value ?? definition?.initial;
+    say(description, definition?.description ?? "");
+    say(range, definition ? `Valid values: ${definition.range}. Now: ${setting(name, current) || "empty"}.` : "");
+  }
+  dialog(
+    "Add a setting",
+    [field("Setting", choice), description, h("label", h("span", "Value"), input, range)],
+    "Save",
+    () => save({ set: { [choice.value]: plain(choice.value, input.value) } }),
+    { ready: () => choice.value !== "" && input.value.trim() !== "" },
+  );
+}
+
+/**
  * The records that go sooner after a change, in words.
  * @param {Removal} removal
  */
@@ -97,11 +121,13 @@ function consequences(removal) {
  * @param {string} path The API path that returns the settings for GET and PATCH.
  * @param {(response: any) => Setting[]} extract
  * @param {AbortSignal} signal
- * @param {string} [preview] The API path that says what a change deletes.
+ * @param {string} [preview] The API path that says what a change deletes; only topics have one.
  */
 export function settings(path, extract, signal, preview) {
   const content = new Part("Settings", { class: "page tab" });
   const table = new DataTable("Settings", ({ name }) => name, COLUMNS, { Change: (current) => edit(current, save) });
+  /** @type {Setting[]} */
+  let listed = [];
   /** @param {object} body */
   async function save(body) {
     const apply = async () => show(await ask(path, { method: "PATCH", body }));
@@ -112,13 +138,14 @@ export function settings(path, extract, signal, preview) {
   /** @param {unknown} response */
   function show(response) {
     const all = extract(response), overrides = all.filter((each) => each.is_set).length;
-    table.show(all);
+    table.show(listed = all);
     content.say(
       all.length
         ? `${number(all.length, "setting")}, ${count(overrides)} overridden.`
         : "Viewing the settings requires the DESCRIBE_CONFIGS permission.",
     );
   }
+  if (preview) content.body.append(h("div.tools", h("button", { onclick: () => add(listed, save) }, "Add a setting")));
   content.body.append(table.node);
   follow(content, 15, signal, path, show);
   return content.node;

@@ -12,7 +12,7 @@ import { credentials } from "./login.js";
  */
 export async function readEvents(path, signal, listener) {
   try {
-    const response = await fetch(`/api/v1/${path}`, { headers: await credentials(), signal, cache: "no-store" });
+    const response = await fetch(`api/v1/${path}`, { headers: await credentials(), signal, cache: "no-store" });
     if (!response.ok || !response.body) return (await response.json()).error;
     listener.open();
     const reader = response.body.getReader(), decoder = new TextDecoder();

@@ -2,13 +2,14 @@
 // One topic: its partitions, records, segments and settings.
 
 import { addPartitions } from "./add-partitions.js";
-import { ask, follow } from "./api.js";
+import { ask, every, follow } from "./api.js";
 import { ago, bytes, count, number, rough } from "./format.js";
 import { dialog, field, h, mark, Part, part, Rows, say, tabs } from "./dom.js";
 import { messages } from "./messages.js";
 import { partitions } from "./partitions.js";
 import { produce } from "./produce.js";
 import { settings } from "./settings.js";
+import { mirrorTag } from "./topics.js";
 
 /** More segments of a partition are drawn as one. */
 const PIECES_MAX = 80;
@@ -189,6 +190,16 @@ function segments(view, name, signal) {
   });
 }
 
+/** Says which mirror a topic belongs to. */
+function showMirror(node, { mirror, mirror_phase: phase }) {
+  node.hidden = mirror === undefined;
+  if (node.hidden) return;
+  const words = phase === "promoted"
+    ? `Copied by the mirror ${mirror}, and now writable.`
+    : `A read-only copy, made by the mirror ${mirror}.`;
+  node.replaceChildren(h("span.tag", mirrorTag(phase)), " ", words);
+}
+
 const TITLES = { "": "Partitions", messages: "Records", segments: "Segments", settings: "Settings" };
 
 export function topic(view, { signal, name, tab, query }) {
@@ -198,14 +209,18 @@ export function topic(view, { signal, name, tab, query }) {
       `Produced to partition ${partition} at offset ${count(offset)}. `,
       h("a", { href: `#/${path}/messages?partition=${partition}&offset=${offset}` }, "View record"),
     );
+  const onSentBack = (summary) => say(notice, summary);
   const onAdded = (total) => say(notice, `${name} now has ${number(total, "partition")}.`);
   const buttons = [
     h("button", { onclick: () => produce(name, onProduced) }, "Produce a record"),
     h("button", { onclick: () => addPartitions(name, onAdded) }, "Add partitions"),
     h("button.danger", { onclick: () => remove(name) }, "Delete"),
   ];
-  view.append(h("div.title", h("h1", name), h("div.actions", buttons)), tabs(path, TITLES, tab), notice);
-  if (tab === "messages") messages(view, name, signal, query);
+  const origin = h("p.words", { hidden: true });
+  view.append(h("div.title", h("h1", name), h("div.actions", buttons)), origin, tabs(path, TITLES, tab), notice);
+  // The tab reports the same error.
+  every(15, signal, () => ask(path, { signal }).then((description) => showMirror(origin, description), () => {}));
+  if (tab === "messages") messages(view, name, signal, query, { onProduced, onSentBack });
   else if (tab === "segments") segments(view, name, signal);
   else if (tab === "settings") view.append(settings(path, ({ topic }) => topic.settings, signal, `${path}/preview`));
   else partitions(view, name, signal);

@@ -4,12 +4,15 @@
 import { ask, follow } from "./api.js";
 import { Sparkline } from "./charts.js";
 import { live, watch } from "./figures.js";
-import { bytes, count, number, short } from "./format.js";
+import { assignments, bytes, count, number, plain, short } from "./format.js";
 import { dialog, field, h, keepInAddress, mark, Part, part, Rows, say, searchField, select, table } from "./dom.js";
 import { may } from "./session.js";
 
 /** Whether a topic is the servers' own. */
 export const isOwn = (name) => name.startsWith("__cordwood");
+
+/** The mark of a topic in a phase of its mirror; empty for other topics. */
+export const mirrorTag = (phase) => (phase === "copying" ? "mirrored" : phase ?? "");
 
 const byName = (one, other) => (one.name < other.name ? -1 : 1);
 const byTraffic = (way) => (one, other) =>
@@ -41,12 +44,20 @@ function create() {
     2592000000: "30 days",
     [-1]: "unlimited",
   });
+  const others = h("textarea", { rows: 2, placeholder: "name=value, one per line" });
+  const settings = () => ({
+    ...(retention.value && { "retention.ms": retention.value }),
+    ...Object.fromEntries(
+      assignments("setting", others.value).map(([key, value]) => [key.trim(), plain(key.trim(), value)]),
+    ),
+  });
   dialog(
     "Create a topic",
     [
       field("Name", name, "Letters, digits, dots, hyphens and underscores."),
       field("Partitions", partitions, "Records are ordered within a partition."),
       field("Retention", retention),
+      field("Other settings", others, "For example cleanup.policy=compact."),
     ],
     "Create",
     async () => {
@@ -55,7 +66,7 @@ function create() {
         body: {
           name: name.value.trim(),
           partition_count: Number(partitions.value) || 0,
-          settings: retention.value ? { "retention.ms": retention.value } : {},
+          settings: settings(),
         },
       });
       location.hash = `#/topics/${part(name.value.trim())}`;
@@ -74,12 +85,13 @@ function topicRow(topic) {
     replicas: h("td.number.extra"),
     records: h("td.number"),
     size: h("td.number"),
+    tag: h("span.tag"),
     problems: h("small.bad"),
     line: new Sparkline("in"),
     in: h("td.number.traffic"),
     out: h("td.number.traffic"),
   });
-  row.firstChild.append(row.problems);
+  row.firstChild.append(row.tag, row.problems);
   const history = h("td.picture.traffic", row.line.node);
   row.append(row.count, row.replicas, row.records, row.size, history, row.in, row.out);
   return row;
@@ -88,6 +100,7 @@ function topicRow(topic) {
 function changeRow(row, topic) {
   const traffic = live.topics.get(topic.name);
   say(row.count, count(topic.partition_count));
+  say(row.tag, mirrorTag(topic.mirror_phase));
   const { statistics } = topic;
   const { under_replicated_partitions: lagging, unreachable_partitions: missing } = statistics;
   say(row.replicas, statistics.replicas);

@@ -175,7 +175,7 @@ export function addPartitions(topic, onAdded) {
 """#),
         ConsoleFile(
             path: "/console/api.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""ac586cc139e6b79f""#,
+            etag: #""1d932f906110d6a8""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Requests to the server that serves the console.
@@ -188,7 +188,8 @@ const READ_WAIT_MS = 15_000, WRITE_WAIT_MS = 60_000;
 export class Refusal extends Error {
   constructor(status, { code = "", message = "", hint = "" } = {}) {
     super(message || `The server responded with status ${status}.`);
-    Object.assign(this, { status, code, hint });
+    this.status = status;
+    Object.assign(this, { code, hint });
     /** Whether it is the same for all requests, so that the frame of the console shows it. */
     this.isShared = status === 0 || status === 401;
     this.title = {
@@ -205,6 +206,20 @@ const tell = (refusal) => connection.dispatchEvent(new CustomEvent("change", { d
 /** The refusal for want of a password. The browser asks for one each time, so nothing more is requested then. */
 let locked = null;
 
+/** The fields that may replace the name in a path, by the path's first segment. */
+const NAME_FIELDS = { groups: "group", subjects: "subject", users: "user" };
+
+/** Browsers resolve dot segments, and nginx also escaped slashes, so such a name would lead to another path. */
+const isUnsafe = (segment) => /%2F|^\.\.?$/.test(segment);
+
+/** The relative URL of an API path, with an unsafe name moved into the query. */
+function address(path) {
+  const [route, query] = path.split("?"), [kind, name = "", ...rest] = route.split("/");
+  if (!isUnsafe(name)) return `api/v1/${path}`;
+  if (!NAME_FIELDS[kind]) throw new Refusal(400, { message: `"${decodeURIComponent(name)}" is not a valid name.` });
+  return `api/v1/${[kind, "-", ...rest].join("/")}?${NAME_FIELDS[kind]}=${name}${query ? `&${query}` : ""}`;
+}
+
 /**
  * Sends a request, and returns the JSON of the response. Throws a `Refusal`.
  * @param {string} path
@@ -213,11 +228,7 @@ let locked = null;
  */
 export async function ask(path, { method = "GET", body, signal, isLogin = false } = {}) {
   if (locked) throw locked;
-  // Browsers resolve dot segments, even escaped ones, so the request would go to another path.
-  if (path.split("?")[0].split("/").some((segment) => segment === "." || segment === "..")) {
-    const message = 'A browser cannot send the names "." and "..".';
-    throw new Refusal(400, { message, hint: "Use the command line for this name." });
-  }
+  const url = address(path);
   const headers = await credentials();
   if (awaitsRenewal()) {
     const refusal = new Refusal(0, { message: "The login cannot be renewed. Retrying…" });
@@ -227,7 +238,7 @@ export async function ask(path, { method = "GET", body, signal, isLogin = false 
   const timeout = isLogin ? undefined : AbortSignal.timeout(method === "GET" ? READ_WAIT_MS : WRITE_WAIT_MS);
   let response, text;
   try {
-    response = await fetch(`/api/v1/${path}`, {
+    response = await fetch(url, {
       method,
       signal: signal ? AbortSignal.any([signal, timeout]) : timeout,
       headers: method === "GET" ? headers : { ...headers, "Content-Type": "application/json", "X-Cordwood": "1" },
@@ -455,13 +466,13 @@ every(10, new AbortController().signal, followCaller);
 """#),
         ConsoleFile(
             path: "/console/charts.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""c18dd5e33c0d8dfd""#,
+            etag: #""6e580d9322affc07""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Pictures of figures over time.
 
 import { firstPoll, polls, pollTime } from "./figures.js";
-import { clock, span } from "./format.js";
+import { clock, span, zoneOffset } from "./format.js";
 import { h, mark, say, svg } from "./dom.js";
 
 const WIDTH = 600, HEIGHT = 150;
@@ -611,7 +622,7 @@ export class TimeChart {
       say(value, this.format(pointed === null ? track.latest : track.at(index)));
     }
     mark(this.hair, "d", pointed === null ? "" : `M${x(pollTime(index)).toFixed(1)} 0V${HEIGHT}`);
-    say(this.at, pointed === null ? `last ${span(length)}` : clock(pollTime(index)));
+    say(this.at, pointed === null ? `last ${span(length)}` : `${clock(pollTime(index))} ${zoneOffset(pollTime(index))}`);
     say(this.scale, this.format(top));
   }
 }
@@ -771,7 +782,7 @@ export function clients(view, { signal }) {
 """#),
         ConsoleFile(
             path: "/console/console.css", contentType: "text/css; charset=utf-8",
-            etag: #""1f7f56babdec03c9""#,
+            etag: #""5502676e4cc54f54""#,
             content: #"""
 /* SPDX-License-Identifier: Apache-2.0 */
 
@@ -917,6 +928,10 @@ dialog form > :first-child { margin-top: 0; }
 dialog label input:not([type=checkbox]), dialog label select { width: 100%; margin-top: 4px; }
 dialog .data { max-height: 240px; }
 .pair { display: grid; grid-template-columns: repeat(2, minmax(0, 1fr)); gap: 16px; align-items: end; }
+.pair.top { align-items: start; }
+.stack { display: grid; gap: 10px; }
+.tag:not(:empty) { display: inline-block; padding: 0 7px; border-radius: 4px; background: var(--out-pale); color: var(--ink); font-size: 12px; line-height: 20px; }
+a + .tag:not(:empty) { margin-left: 8px; }
 .actions { display: flex; flex-wrap: wrap; gap: 10px; }
 
 /* Tables and lists */
@@ -991,9 +1006,8 @@ table:not(.restricted) .idle td { color: var(--soft); }
 .ranking li { display: grid; grid-template-columns: minmax(0, 1fr) 72px 96px; gap: 12px; align-items: center; padding: 4px 0; }
 .ranking a { overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
 .ranking b { text-align: right; white-space: nowrap; }
-.budgets li { display: grid; grid-template-columns: minmax(0, 3fr) minmax(30px, 2fr) minmax(0, 3fr); gap: 12px; align-items: center; padding: 4px 0; }
-.budgets span { overflow-wrap: anywhere; }
-.budgets b { text-align: right; }
+.memory { display: grid; gap: 8px; }
+.memory .meter { height: 14px; }
 .machines li { display: grid; grid-template-columns: minmax(0, 1.2fr) repeat(3, minmax(0, 2fr)); gap: 24px; align-items: center; padding: 7px 0; border-bottom: 1px solid var(--line); }
 .machines .extra { color: var(--soft); }
 .gauge { display: grid; grid-template-columns: minmax(50px, 1fr) minmax(112px, auto); gap: 10px; align-items: center; }
@@ -1042,14 +1056,16 @@ main:has(.reading) { padding-bottom: 20px; }
 .space { position: relative; }
 .headings { color: var(--soft); font-size: 13px; line-height: 28px; }
 .records [role=option] { position: absolute; left: 0; right: 0; height: var(--row); }
-.headings, .records [role=option] { display: grid; grid-template-columns: 148px 58px 88px 130px minmax(0, 1fr); gap: 14px; padding: 0 8px; cursor: default; white-space: nowrap; }
-.records [role=option] > * { overflow: hidden; text-overflow: ellipsis; }
+.headings, .records [role=option] { display: grid; grid-template-columns: 182px 58px 72px 130px minmax(0, 1fr); gap: 14px; padding: 0 8px; cursor: default; white-space: nowrap; }
+.headings > *, .records [role=option] > * { overflow: hidden; text-overflow: ellipsis; }
 .records [role=option]:hover { background: var(--raised); }
 .records [aria-selected=true] { background: var(--in-pale) !important; }
 .records time, .records [data-kind=none] { color: var(--soft); }
 .records [data-kind=hex] { color: var(--out); }
 .records [aria-selected=true] > * { color: var(--ink); }
 aside { position: relative; height: max(320px, calc(100vh - 322px)); overflow-y: auto; padding-right: 4px; }
+aside .actions { margin-top: 10px; }
+aside .actions button { max-width: 100%; overflow: hidden; text-overflow: ellipsis; }
 aside section { margin-top: 18px; }
 aside h3 small { margin-left: 10px; font-weight: 400; }
 aside pre { margin: 6px 0 0; padding: 12px; max-height: 420px; overflow: auto; white-space: pre-wrap; overflow-wrap: anywhere; background: var(--raised); border: 1px solid var(--line); border-radius: 5px; }
@@ -1121,6 +1137,11 @@ marker.away path { fill: var(--bad); }
 @media (max-width: 1100px) { .picture { display: none; } }
 
 @media (max-width: 900px) {
+  header { position: static; flex-wrap: wrap; gap: 0 12px; height: auto; padding-top: 10px; }
+  header nav { order: 3; width: 100%; }
+  header nav a { height: 42px; }
+  #caller { flex: 1 1 0; max-width: none; text-align: right; }
+  #connection { top: 0; }
   .traffic { display: none; }
   .number { width: 96px; }
   th.state { width: auto; }
@@ -1133,10 +1154,10 @@ marker.away path { fill: var(--bad); }
 }
 
 @media (max-width: 640px) {
-  header { flex-wrap: wrap; gap: 0; height: auto; padding: 9px 16px 0; }
-  header nav { order: 3; width: 100%; gap: 0; justify-content: space-between; height: 38px; margin: 0 -1px; overflow: auto hidden; }
-  header nav a { padding: 0 1px; font-size: 11.5px; }
-  #connection { top: 78px; padding: 8px 16px; }
+  header { padding: 10px 16px 0; }
+  header nav { display: grid; grid-template-columns: repeat(4, minmax(0, 1fr)); gap: 0; }
+  header nav a { justify-content: center; padding: 0; }
+  #connection { padding: 8px 16px; }
   main { padding: 22px 16px 60px; }
   h1 { font-size: 25px; }
   .health h1 { font-size: 27px; gap: 10px; }
@@ -1148,9 +1169,125 @@ marker.away path { fill: var(--bad); }
   .machines li { grid-template-columns: 1fr; }
   .partitions li { grid-template-columns: 1fr auto; }
   .partitions li > div { grid-column: 1 / -1; grid-row: 2; }
-  .records { --row: 50px; line-height: 24px; }
-  .headings, .records [role=option] { grid-template-columns: 144px 58px minmax(0, 1fr); grid-template-rows: 24px 24px; gap: 0 12px; padding: 1px 4px; }
+  .records { --row: 50px; font-size: 12px; line-height: 24px; }
+  .headings, .records [role=option] { grid-template-columns: 168px 54px minmax(0, 1fr); grid-template-rows: 24px 24px; gap: 0 8px; padding: 1px 4px; }
   .reading .value { grid-column: 2 / -1; }
+}
+
+"""#),
+        ConsoleFile(
+            path: "/console/content-field.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""c4ecc4c7486b2a19""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// The key or the value of a record in a form: text, base64, or JSON for the schema of the topic's subject.
+
+import { ask, Refusal } from "./api.js";
+import { field, h, InputError, part, say, select } from "./dom.js";
+import { decode, encode, utf8 } from "./encoding.js";
+import { jsonText, printable } from "./records.js";
+
+/** @typedef {import("./record-filter.js").LogRecord} LogRecord */
+
+export class ContentField {
+  /**
+   * @param {string} topic
+   * @param {"key" | "value"} side
+   * @param {LogRecord} [original] The record that is sent again.
+   */
+  constructor(topic, side, original) {
+    const label = side === "key" ? "Key" : "Value";
+    this.side = side;
+    this.subject = `${topic}-${side}`;
+    this.original = original;
+    this.input = side === "key" ? h("input", { placeholder: "null" }) : h("textarea", { rows: 6 });
+    this.encoding = select({ onchange: () => this.warn() }, { text: "Text (UTF-8)", base64: "Base64" });
+    this.message = h("input", { placeholder: "the first one" });
+    this.warning = h("small.warning");
+    this.node = h("label", h("span", label), this.input, this.warning);
+    this.options = h("div.stack", field(`${label} encoding`, this.encoding));
+    this.input.disabled = this.encoding.disabled = true;
+  }
+
+  /** Looks for the subject, whose schema is then the default, and fills in the original. */
+  async open() {
+    /** @type {{subject: import("./schemas.js").Subject}} */
+    const { subject } = await ask(`subjects/${part(this.subject)}`);
+    this.latest = subject.versions.filter(({ deleted }) => !deleted).at(-1);
+    if (this.latest) {
+      this.encoding.prepend(h("option", { value: "schema" }, `JSON for ${this.subject}`));
+      this.encoding.value = "schema";
+    }
+    if (this.latest?.type === "PROTOBUF") this.options.append(field(`Message of the ${this.side}`, this.message));
+    if (this.original?.[this.side] !== undefined) this.fill(this.original);
+    this.initial = this.state;
+    this.input.disabled = this.encoding.disabled = false;
+    this.warn();
+  }
+
+  /** @param {LogRecord} record */
+  fill(record) {
+    const base64 = record[this.side] ?? "", json = record.decoded?.[this.side]?.json;
+    const text = printable(decode(base64));
+    if (this.latest && json !== undefined) {
+      this.input.value = this.side === "key" ? json : jsonText(json);
+    } else {
+      this.encoding.value = text === undefined ? "base64" : "text";
+      this.input.value = text ?? base64;
+    }
+  }
+
+  get state() {
+    return JSON.stringify([this.input.value, this.encoding.value, this.message.value]);
+  }
+
+  /** Whether the original's bytes are sent. A text field would change their line breaks. */
+  get isOriginal() {
+    return this.original?.[this.side] !== undefined && this.state === this.initial;
+  }
+
+  /** Whether the bytes get the id of a schema in front. */
+  get isEncoded() {
+    return !this.isOriginal && this.encoding.value === "schema";
+  }
+
+  warn() {
+    const isRaw = this.latest && this.encoding.value !== "schema";
+    say(this.warning, isRaw ? `Not encoded with ${this.subject}, so consumers that use the schema may fail.` : "");
+  }
+
+  /** @returns {Promise<string | undefined>} The bytes in base64; undefined for an empty key. */
+  async content() {
+    const text = this.input.value;
+    if (this.isOriginal) return this.original?.[this.side];
+    if (this.side === "key" && text === "") return undefined;
+    if (this.encoding.value === "schema") return await this.encodeWithSchema(text);
+    if (this.encoding.value === "text") return encode(utf8(text));
+    try {
+      return encode(decode(text));
+    } catch {
+      throw new InputError(`The ${this.side} must be valid base64.`);
+    }
+  }
+
+  /**
+   * A key that is no JSON for its schema is taken as a string, as `cordwood produce` takes it.
+   * @param {string} text
+   * @returns {Promise<string>}
+   */
+  async encodeWithSchema(text) {
+    const request = async (/** @type {string} */ json) => {
+      const body = { json, message: this.message.value.trim() || undefined };
+      return (await ask(`subjects/${part(this.subject)}/encode`, { method: "POST", body })).data;
+    };
+    try {
+      return await request(text);
+    } catch (error) {
+      const isMismatch = error instanceof Refusal && error.status === 400;
+      if (this.side !== "key" || !isMismatch || /^\s*[{["]/.test(text)) throw error;
+      return await request(JSON.stringify(text));
+    }
+  }
 }
 
 """#),
@@ -1233,6 +1370,79 @@ export function showFacts(list, values) {
   const items = Object.entries(values).filter(([, value]) => value !== undefined)
     .map(([label, value]) => h("div", h("dt", label), h("dd", value)));
   if (items.map((item) => item.textContent).join("") !== list.textContent) list.replaceChildren(...items);
+}
+
+"""#),
+        ConsoleFile(
+            path: "/console/dead-letters.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""90ee61f06b341bad""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// Recognizes dead letters, and sends their records back to their topics.
+
+import { ask, Refusal } from "./api.js";
+import { dialog, h, part, say } from "./dom.js";
+import { decode, validText } from "./encoding.js";
+import { count, number } from "./format.js";
+
+/** @typedef {import("./record-filter.js").LogRecord} LogRecord */
+
+/**
+ * The place of a dead letter's record; undefined for other records. Any producer can write these headers.
+ * @param {LogRecord} record
+ */
+export function sourceOf({ headers }) {
+  const [topic, partition, offset] = ["topic", "partition", "offset"].map((field) =>
+    validText(decode(headers.filter(({ name }) => name === `__dlq.errors.${field}`).at(-1)?.value ?? "")) ?? ""
+  );
+  const areNumbers = [partition, offset].every((digits) => /^(0|[1-9]\d{0,14})$/.test(digits));
+  return areNumbers && /^(?!\.\.?$)[\w.-]{1,249}$/.test(topic) ? { topic, partition, offset } : undefined;
+}
+
+/**
+ * Sends the record of a dead letter back. Returns the server's reason if that record cannot be sent.
+ * @param {string} topic
+ * @param {LogRecord} letter
+ */
+async function redrive(topic, { partition, offset }) {
+  try {
+    await ask(`topics/${part(topic)}/redrive?partition=${partition}&offset=${offset}`, { method: "POST" });
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof Refusal) || ![400, 404, 409].includes(error.status)) throw error;
+    return `Partition ${partition}, offset ${offset}: ${error.message}`;
+  }
+}
+
+/**
+ * Asks, and sends dead letters back in order. After an error, the button continues with the rest.
+ * @param {string} topic The dead-letter topic.
+ * @param {LogRecord[]} letters
+ * @param {(summary: string) => void} onProgress
+ */
+export function sendBack(topic, letters, onProgress) {
+  const targets = [...new Set(letters.map((letter) => sourceOf(letter)?.topic))].join(", ");
+  const progress = h("p", { role: "status" }), rest = [...letters];
+  /** @type {string[]} */
+  const reasons = [];
+  let sent = 0;
+  const summary = () =>
+    `Sent back ${count(sent)} of ${number(letters.length, "dead letter")}.` +
+    (reasons.length ? ` Skipped ${count(reasons.length)}. ${reasons[0]}.` : "");
+  const explanation = [
+    h("p", `This produces ${number(letters.length, "record")} to `, h("b", targets), ", where all groups read them."),
+    h("p.words", `The dead letters stay in ${topic}. If they were sent back before, the records are sent twice.`),
+  ];
+  dialog(`Send back ${number(letters.length, "dead letter")}`, [...explanation, progress], "Send back", async () => {
+    // Cancel closes the dialog, and so ends the loop.
+    for (; rest.length > 0 && progress.isConnected; rest.shift()) {
+      const reason = await redrive(topic, rest[0]);
+      if (reason) reasons.push(reason);
+      else sent += 1;
+      say(progress, summary());
+      onProgress(summary());
+    }
+  });
 }
 
 """#),
@@ -1917,7 +2127,7 @@ export function begin() {
 """#),
         ConsoleFile(
             path: "/console/format.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""04a390e516889683""#,
+            etag: #""7c8e544ac1317db0""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Writes numbers, sizes and times for people, and reads what people write.
@@ -1995,6 +2205,19 @@ export function time(ms) {
   return `${day} ${clock(ms)}.${two(date.getMilliseconds(), 3)}`;
 }
 
+/** The name of the browser's time zone, in which all times are shown: Europe/Berlin. */
+export const ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone ?? "local time";
+
+/** The offset of that zone at a time: UTC+02:00. */
+export function zoneOffset(ms) {
+  const minutes = -Math.round(new Date(ms).getTimezoneOffset()), size = Math.abs(minutes);
+  if (Number.isNaN(minutes)) return "";
+  return size ? `UTC${minutes < 0 ? "-" : "+"}${two(Math.floor(size / 60))}:${two(size % 60)}` : "UTC";
+}
+
+/** A time with the offset of its zone. */
+export const zonedTime = (ms) => `${time(ms)} ${zoneOffset(ms)}`;
+
 /** The time of day: 08:15:30. */
 export function clock(ms) {
   const date = new Date(ms);
@@ -2007,7 +2230,7 @@ export function clock(ms) {
 export function ago(ms) {
   const age = Date.now() - ms;
   if (!Number.isFinite(age)) return "–";
-  return age < -MINUTE ? time(ms) : age < SECOND ? "just now" : `${rough(age)} ago`;
+  return age < -MINUTE ? zonedTime(ms) : age < SECOND ? "just now" : `${rough(age)} ago`;
 }
 
 /** A setting of a topic for people: "604800000" is 7 days. */
@@ -2047,6 +2270,17 @@ export function plain(name, text) {
   if (size) return String(Math.round(Number(found[1]) * size));
   return /^(unlimited|no limit)$/i.test(text.trim()) ? "-1" : text.trim();
 }
+
+/**
+ * Parses lines of the form name=value. Throws an `InputError` that names the noun.
+ * @type {(noun: string, text: string) => [string, string][]}
+ */
+export const assignments = (noun, text) =>
+  text.split("\n").filter((line) => line.trim()).map((line) => {
+    const end = line.indexOf("=");
+    if (end < 1) throw new InputError(`The ${noun} "${line}" must have the form name=value.`);
+    return [line.slice(0, end), line.slice(end + 1)];
+  });
 
 /** Parses an integer. Throws an `InputError` whose message starts with the label. */
 export function integer(label, text) {
@@ -2492,7 +2726,7 @@ export function groups(view, { signal }) {
 """#),
         ConsoleFile(
             path: "/", contentType: "text/html; charset=utf-8",
-            etag: #""0d6766dc9b2a5032""#,
+            etag: #""97f14317dfabf514""#,
             content: #"""
 <!doctype html>
 <!-- SPDX-License-Identifier: Apache-2.0 -->
@@ -2503,13 +2737,13 @@ export function groups(view, { signal }) {
 <meta name="color-scheme" content="light dark">
 <title>Cordwood</title>
 <link rel="icon" href="data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 32 32' fill='none' stroke='%23238a63' stroke-width='2.6'%3E%3Ccircle cx='16' cy='16' r='14'/%3E%3Ccircle cx='15' cy='17' r='8.5'/%3E%3Ccircle cx='14' cy='18' r='3'/%3E%3C/svg%3E">
-<link rel="stylesheet" href="/console/console.css">
-<link rel="modulepreload" href="/console/dom.js">
-<link rel="modulepreload" href="/console/api.js">
-<link rel="modulepreload" href="/console/login.js">
-<link rel="modulepreload" href="/console/figures.js">
-<link rel="modulepreload" href="/console/charts.js">
-<script type="module" src="/console/app.js"></script>
+<link rel="stylesheet" href="console/console.css">
+<link rel="modulepreload" href="console/dom.js">
+<link rel="modulepreload" href="console/api.js">
+<link rel="modulepreload" href="console/login.js">
+<link rel="modulepreload" href="console/figures.js">
+<link rel="modulepreload" href="console/charts.js">
+<script type="module" src="console/app.js"></script>
 </head>
 <body>
 <a class="skip" href="#view">Skip to the content</a>
@@ -2538,7 +2772,7 @@ Cordwood</a>
 """#),
         ConsoleFile(
             path: "/console/login.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""a31ceb1a063ff26e""#,
+            etag: #""0a7e3ed2ab3b6287""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The login at an identity provider: authorization code with PKCE (RFC 7636). Tokens stay in this tab.
@@ -2546,7 +2780,8 @@ Cordwood</a>
 /** @typedef {{token: string, refreshToken: string | null, renewal: number, end: number}} Grant */
 
 const WAIT_MS = 15_000, RETRY_MS = 3000;
-const REDIRECT_URI = `${location.origin}/`;
+/** A proxy may serve the console under a path, so all its addresses are relative. */
+const REDIRECT_URI = location.origin + location.pathname;
 
 /** @type {string | null | undefined} The name of the console's issuer; null without one, undefined if unknown. */
 export let issuer;
@@ -2599,7 +2834,7 @@ async function request(path, body) {
 
 /** @param {object} body A code or a refresh token. */
 async function obtain(body) {
-  const { token, refresh_token: refreshToken, lifetime_ms: lifetime } = await request("/login/token", body);
+  const { token, refresh_token: refreshToken, lifetime_ms: lifetime } = await request("login/token", body);
   const now = Date.now(), left = Math.max(lifetime, RETRY_MS);
   store("grant", { token, refreshToken, renewal: now + left * 0.8, end: now + left });
 }
@@ -2610,7 +2845,7 @@ async function finishLogin() {
   if (!query.has("code") && !query.has("error")) return;
   store("attempt", null);
   const isOwn = attempt?.state === query.get("state");
-  history.replaceState(null, "", `/${isOwn ? attempt.page : ""}`);
+  history.replaceState(null, "", `${REDIRECT_URI}${isOwn ? attempt.page : ""}`);
   try {
     if (!isOwn) throw new Error("the response does not belong to a login from this tab");
     if (query.has("error")) throw new Error(query.get("error_description") ?? query.get("error") ?? "");
@@ -2624,7 +2859,7 @@ async function finishLogin() {
 async function prepare() {
   if (issuer === undefined) {
     // The request that follows reports a server that fails.
-    ({ issuer } = await request("/login").catch(() => ({})));
+    ({ issuer } = await request("login").catch(() => ({})));
     if (issuer) await finishLogin();
   }
   /** @type {Grant | null} */
@@ -2658,7 +2893,7 @@ export const awaitsRenewal = () => Boolean(load("grant")?.refreshToken) && Date.
 /** Sends the browser to the issuer; sets `failure` if it cannot. */
 export async function logIn() {
   try {
-    const { url, ...client } = await request("/login/start", {});
+    const { url, ...client } = await request("login/start", {});
     if (!crypto.subtle) throw new Error("the console must be opened with https://");
     const attempt = { state: random(), verifier: random(), page: location.hash };
     const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(attempt.verifier));
@@ -2697,26 +2932,27 @@ export async function logOut(usesPassword) {
 """#),
         ConsoleFile(
             path: "/console/messages.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""95dd61e8623720e3""#,
+            etag: #""a597f41106718d6c""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The records of a topic: read them, search them, watch new ones arrive.
 
 import { ask, Refusal } from "./api.js";
-import { count, number } from "./format.js";
+import { count, number, ZONE } from "./format.js";
 import { complaint, h, keepInAddress, mark, part, say, select } from "./dom.js";
+import { sendBack, sourceOf } from "./dead-letters.js";
 import { download } from "./download.js";
 import { hasToken } from "./login.js";
+import { produce } from "./produce.js";
 import { Reader } from "./reader.js";
 import { RecordFilter } from "./record-filter.js";
 import { details, RecordList } from "./records.js";
 import { readEvents } from "./tail.js";
+import { TopicSearch } from "./topic-search.js";
 
 const PAGE = 100;
 /** The records that are kept, and their size as the server sent them. Older ones make room. */
 const KEPT_MAX = 10_000, KEPT_CHARACTERS_MAX = 64e6;
-/** A search looks at this many further records at a time. */
-const SEARCH_MAX = 10_000;
 /** With more partitions, only one is read at a time. */
 const PARTITIONS_MAX = 32;
 const RETRY_MS = 2000;
@@ -2758,7 +2994,9 @@ class Kept {
 class Messages {
   kept = new Kept();
   held = new Kept();
-  found = [];
+  /** The search on the server, whose matches replace the loaded records in the list. */
+  scan = null;
+  found = new Kept();
   shown = [];
   received = 0;
   unseen = 0;
@@ -2766,8 +3004,8 @@ class Messages {
   /** Whether records between the kept and the held ones were dropped. */
   hasGap = false;
 
-  constructor(view, topic, signal, query) {
-    Object.assign(this, { topic, signal, query });
+  constructor(view, topic, signal, query, listener) {
+    Object.assign(this, { topic, signal, query, listener });
     this.build(view);
     this.open();
     signal.addEventListener("abort", () => this.stop());
@@ -2784,17 +3022,24 @@ class Messages {
     });
     this.offset = h("input", { type: "number", min: 0, "aria-label": "Offset", hidden: true });
     this.time = h("input", { type: "datetime-local", step: 1, "aria-label": "Time", hidden: true });
+    this.zone = h("small", { hidden: true }, ZONE);
     this.search = new RecordFilter(this.query, () => {
       this.filter();
       if (this.reader) this.remember();
     });
     this.download = button("Download JSONL", () => download(this.topic, this.shown));
+    this.sendBack = button(
+      "Send back the listed",
+      () => sendBack(this.topic, this.shown.filter(sourceOf), this.listener.onSentBack),
+    );
     this.tail = button("Live", () => this.toggle(), "main");
     this.pause = button("Pause", () => this.setPaused(!this.isPaused));
     this.older = button("Older", () => this.read("older"));
     this.newer = button("Newer", () => this.read("newer"));
-    this.searchOlder = button(`Search ${count(SEARCH_MAX)} older`, () => this.searchOn("older"));
-    this.searchNewer = button(`Search ${count(SEARCH_MAX)} newer`, () => this.searchOn("newer"));
+    this.searchButton = button("", () => (this.scan?.running ? this.scan.stop() : this.searchTopic()));
+    this.search.node.addEventListener("keydown", ({ key, target }) => {
+      if (key === "Enter" && target.matches("input") && this.maySearch && !this.scan?.running) this.searchTopic();
+    });
     this.status = h("p", { class: "words", role: "status" });
     this.counter = h("p", { class: "counter", id: "received" });
     this.trouble = h("div");
@@ -2813,6 +3058,7 @@ class Messages {
         this.from,
         this.offset,
         this.time,
+        this.zone,
         this.search.node,
         this.pause,
         this.tail,
@@ -2822,10 +3068,10 @@ class Messages {
         "div.line",
         this.status,
         this.counter,
-        this.searchOlder,
-        this.searchNewer,
+        this.searchButton,
         this.older,
         this.newer,
+        this.sendBack,
         this.download,
       ),
       h("div.reading", this.list.frame, this.aside),
@@ -2868,7 +3114,7 @@ class Messages {
 
   changeFrom(isOpening = false) {
     this.offset.hidden = this.from.value !== "offset";
-    this.time.hidden = this.from.value !== "time";
+    this.time.hidden = this.zone.hidden = this.from.value !== "time";
     if (isOpening) return;
     const input = this[this.from.value];
     if (input && !input.value) input.focus();
@@ -2955,42 +3201,65 @@ class Messages {
 
   // Search
 
-  /** Shows the records that match the filter. Begins a further search anew. */
+  /** Shows the loaded records that match the filter, and forgets the search on the server. */
   filter(options = {}) {
-    this.found = [];
+    this.scan?.stop();
     this.scan = null;
-    this.scanned = 0;
-    if (this.reader) this.showFound(options);
+    this.found = new Kept();
+    if (this.reader) this.showRecords(this.search.apply(this.kept.records), options);
   }
 
-  showFound({ end, anchor } = {}) {
-    const { records } = this.kept;
-    this.shown = this.search.isActive
-      ? this.reader.sort([...this.search.apply(records), ...this.found])
-      : [...records];
+  showRecords(records, { end, anchor } = {}) {
+    this.shown = [...records];
     const removed = anchor ? -this.shown.indexOf(anchor) : 0;
     this.list.frame.hidden = this.shown.length === 0;
     this.list.show(this.shown, { end, removed });
     this.show();
   }
 
-  /** Reads further records, and keeps only those that match the filter. */
-  async searchOn(direction) {
-    this.scan ??= this.reader.copy();
-    const { scan } = this, has = direction === "older" ? "hasOlder" : "hasNewer";
-    this.isSearching = true;
-    await this.try(async () => {
-      for (let seen = 0; seen < SEARCH_MAX && scan[has] && scan === this.scan;) {
-        const records = await scan[direction](Math.ceil(1000 / scan.places.size));
-        seen += records.length;
-        if (scan !== this.scan) break;
-        this.scanned += records.length;
-        this.found.push(...this.search.apply(records));
-        this.showFound({ end: false });
-      }
-    });
-    this.isSearching = false;
+  get maySearch() {
+    return Boolean(this.reader) && !this.source && this.search.isActive && !this.scan?.isDone;
+  }
+
+  /** Whether a search begins at the chosen offset or time, and not at the first record. */
+  get hasSearchStart() {
+    return ["offset", "time"].includes(this.from.value);
+  }
+
+  /** Begins or continues the search on the server. */
+  async searchTopic() {
+    if (!this.scan) {
+      const query = new URLSearchParams(`${this.search.parameters}&${this.hasSearchStart ? this.place() : ""}`);
+      if (this.partition.value !== "") query.set("partition", this.partition.value);
+      this.scan = new TopicSearch(this.topic, query);
+    }
+    const showFound = () => this.showRecords(this.reader.sort([...this.found.records]), { end: false });
+    const running = this.try(() =>
+      this.scan.run((matches) => {
+        this.found.add(matches);
+        this.found.trim();
+        showFound();
+      })
+    );
+    showFound();
+    await running;
     this.show();
+  }
+
+  searchAction() {
+    if (this.scan) return this.scan.running ? "Stop the search" : "Continue the search";
+    if (this.hasSearchStart) return "Search from here on";
+    return this.reader?.places.size < this.partitions?.length ? "Search the partition" : "Search the topic";
+  }
+
+  searchSummary() {
+    const { matched, scanned, undecoded, isDone, running } = this.scan;
+    return [
+      `${number(matched, "match", "matches")} in ${number(scanned, "record")}.`,
+      isDone ? "The search is complete." : running ? "Searching…" : "The search is paused.",
+      matched > this.shown.length && `The list keeps the last ${count(this.shown.length)}.`,
+      undecoded > 0 && `${number(undecoded, "record")} could not be decoded, and only their bytes were searched.`,
+    ].filter(Boolean).join(" ");
   }
 
   // Live
@@ -3020,7 +3289,7 @@ class Messages {
 
   async listen() {
     const chosen = this.partition.value === "" ? "" : `partition=${this.partition.value}&`;
-    const path = `topics/${part(this.topic)}/tail?${chosen}decode=true&from=${part(this.reader.position)}`;
+    const path = `topics/${part(this.topic)}/tail?${chosen}decode=true&times=text&from=${part(this.reader.position)}`;
     const source = new AbortController(), start = performance.now();
     this.source = source;
     this.show();
@@ -3095,6 +3364,7 @@ class Messages {
 
   stop() {
     clearTimeout(this.retry);
+    this.scan?.stop();
     this.source?.abort();
     this.source = null;
     this.isPaused = false;
@@ -3103,12 +3373,19 @@ class Messages {
 
   // The rest
 
+  action(record) {
+    const { topic, listener: { onProduced, onSentBack } } = this;
+    return sourceOf(record)
+      ? h("button", { onclick: () => sendBack(topic, [record], onSentBack) }, `Send back to ${sourceOf(record).topic}`)
+      : h("button", { onclick: () => produce(topic, onProduced, record) }, "Send again");
+  }
+
   choose(record) {
     this.aside.hidden = !record;
     this.aside.parentNode?.classList.toggle("open", Boolean(record));
     this.aside.replaceChildren(
       ...(record
-        ? details(record, () => {
+        ? details(record, this.action(record), () => {
           this.choose(null);
           this.list.node.focus();
         })
@@ -3127,6 +3404,7 @@ class Messages {
     this.tail.disabled = !this.partitions;
     mark(this.tail, "aria-pressed", String(isLive));
     this.download.disabled = this.shown.length === 0;
+    this.sendBack.hidden = isLive || !this.shown.some(sourceOf);
     this.pause.hidden = !isLive;
     say(this.pause, this.isPaused ? "Resume" : "Pause");
     this.counter.hidden = !isLive;
@@ -3135,10 +3413,8 @@ class Messages {
     say(this.counter, `${count(this.received)} received${waiting}${gone}`);
     this.older.hidden = isLive || isFiltered || !reader?.hasOlder;
     this.newer.hidden = isLive || isFiltered || !reader?.hasNewer;
-    const scan = this.scan ?? reader;
-    this.searchOlder.hidden = isLive || !isFiltered || !scan?.hasOlder;
-    this.searchNewer.hidden = isLive || !isFiltered || !scan?.hasNewer;
-    this.searchOlder.disabled = this.searchNewer.disabled = Boolean(this.isSearching);
+    this.searchButton.hidden = !this.maySearch;
+    say(this.searchButton, this.searchAction());
     // Screen readers would never stop.
     mark(this.status, "aria-live", isLive && "off");
     say(this.status, reader ? this.summary() : "");
@@ -3147,9 +3423,10 @@ class Messages {
   /** Says which records there are to see. */
   summary() {
     const { kept: { records }, reader: { places } } = this, first = records[0];
+    if (this.scan) return this.searchSummary();
     if (this.search.isActive) {
       const matches = number(this.shown.length, "match", "matches");
-      return `${matches} in ${number(records.length + this.scanned, "record")}.`;
+      return `${matches} in ${number(records.length, "loaded record")}.`;
     }
     if (!first) return this.source ? "Waiting for records." : "No records.";
     if (places.size > 1) return `${number(records.length, "record")} from ${places.size} partitions, by timestamp.`;
@@ -3158,8 +3435,8 @@ class Messages {
   }
 }
 
-export function messages(view, name, signal, query) {
-  new Messages(view, name, signal, query);
+export function messages(view, name, signal, query, listener) {
+  new Messages(view, name, signal, query, listener);
 }
 
 """#),
@@ -3306,7 +3583,7 @@ export function mirrors(view, { signal }) {
 """#),
         ConsoleFile(
             path: "/console/overview.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""bdc7fe0633698c3b""#,
+            etag: #""5906e714bfea8ff2""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The first page: is the cluster well, and if not, what helps.
@@ -3431,33 +3708,25 @@ function errors() {
   }];
 }
 
-/** Each budget at the server where it is fullest. */
+const total = (budgets, field) => budgets.reduce((sum, budget) => sum + budget[field], 0);
+const fullness = (budgets) => total(budgets, "used_bytes") / total(budgets, "size_bytes") || 0;
+const usage = (budgets) => `${bytes(total(budgets, "used_bytes"))} of ${bytes(total(budgets, "size_bytes"))}`;
+const highest = (items, value) => items.reduce((one, other) => (value(other) > value(one) ? other : one));
+
+/** One bar for all budgets of the server where they are fullest. A single budget can run out first, so it is named. */
 function memory() {
-  const part = new Part("Memory");
-  const list = h("ul.budgets");
-  const rows = new Rows(list, {
-    key: (budget) => budget.setting,
-    make: ({ setting }) => {
-      const row = Object.assign(h("li", h("span", setting)), { meter: new Meter(), figure: h("b") });
-      row.append(row.meter.node, row.figure);
-      return row;
-    },
-    change: (row, { used_bytes: used, size_bytes: size, waiting }) => {
-      row.meter.fillTo(used / size, waiting > 0 || used > 0.8 * size ? "low" : null);
-      say(row.figure, `${bytes(used)} of ${bytes(size)}`);
-    },
-  });
-  part.body.append(list);
+  const part = new Part("Memory"), meter = new Meter(), amount = h("b"), detail = h("small");
+  part.body.append(h("div.memory", amount, meter.node, detail));
   return [part, () => {
-    const servers = [...live.servers.values()].map(({ figures }) => figures);
-    const fullest = new Map();
-    let waiting = 0;
-    for (const budget of servers.flatMap(({ budgets }) => budgets ?? [])) {
-      const share = budget.used_bytes / budget.size_bytes;
-      if (!(share <= fullest.get(budget.setting)?.share)) fullest.set(budget.setting, { ...budget, share });
-      waiting += budget.waiting;
-    }
-    rows.show([...fullest.values()]);
+    const servers = [...live.servers.values()].map(({ figures }) => figures).filter(({ budgets }) => budgets?.length);
+    if (servers.length === 0) return part.say("Measuring…");
+    const all = servers.flatMap(({ server, budgets }) => budgets.map((budget) => ({ ...budget, server })));
+    const fullest = highest(servers, ({ budgets }) => fullness(budgets));
+    const tightest = highest(all, (budget) => fullness([budget])), waiting = total(all, "waiting");
+    const place = ({ server }) => (servers.length > 1 ? ` on ${serverName(server)}` : "");
+    meter.fillTo(fullness(fullest.budgets), waiting > 0 || fullness([tightest]) > 0.8 ? "low" : null);
+    say(amount, `${usage(fullest.budgets)}${place(fullest)}`);
+    say(detail, `The fullest budget is ${tightest.setting}${place(tightest)}, with ${usage([tightest])}.`);
     part.say(waiting > 0 ? `Waiting for memory: ${number(waiting, "request")}.` : "No request waits for memory.");
   }];
 }
@@ -3591,7 +3860,7 @@ function restrictedOverview(view, signal) {
 export function overview(view, { signal }) {
   if (!may("DESCRIBE")) return restrictedOverview(view, signal);
   health(view, signal);
-  const parts = [traffic(), latency(), errors(), memory(), busiest(), slowest(), lagging(), machines()];
+  const parts = [traffic(), latency(), lagging(), busiest(), slowest(), errors(), memory(), machines()];
   const grid = h("div.grid", parts.map(([part]) => part.node));
   view.append(grid);
   watch(signal, () => {
@@ -3746,15 +4015,18 @@ export function partitions(view, name, signal) {
 """#),
         ConsoleFile(
             path: "/console/produce.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""6e05469c335bb05c""#,
+            etag: #""05df5014ac3c8df8""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The dialog that produces a record.
 
 import { ask } from "./api.js";
-import { dialog, field, h, InputError, part, select } from "./dom.js";
-import { decode, encode, utf8 } from "./encoding.js";
-import { integer } from "./format.js";
+import { ContentField } from "./content-field.js";
+import { complaint, dialog, field, h, part } from "./dom.js";
+import { decode, encode, lenient, utf8 } from "./encoding.js";
+import { assignments, integer } from "./format.js";
+
+/** @typedef {import("./record-filter.js").LogRecord} LogRecord */
 
 /**
  * The partition that Kafka's default partitioner chooses for a key, as in CordwoodClient's `Partitioner`.
@@ -3773,22 +4045,25 @@ export function partitionOf(key, count) {
   return ((hash ^ hash >>> 15) & 0x7fffffff) % count;
 }
 
-/** @param {string} text */
-function parseHeaders(text) {
-  return text.split("\n").filter((line) => line.trim()).map((line) => {
-    const end = line.indexOf("=");
-    if (end < 1) throw new InputError(`The header "${line}" must have the form name=value.`);
-    return { name: line.slice(0, end), value: encode(utf8(line.slice(end + 1))) };
-  });
-}
-
-/** @param {string} text */
-function parseBase64(text) {
-  try {
-    return decode(text);
-  } catch {
-    throw new InputError("The key and the value must be valid base64.");
-  }
+/**
+ * The field for headers. The line of an original header stands for its exact bytes until it is edited.
+ * @param {LogRecord["headers"]} originals
+ */
+function headersField(originals) {
+  const lines = originals.map(({ name, value }) =>
+    `${name}=${lenient.decode(decode(value ?? ""))}`.replace(/[\r\n]/g, " ")
+  );
+  const input = h("textarea", { rows: 2, placeholder: "name=value, one per line" }, lines.join("\n"));
+  /** @returns {LogRecord["headers"]} */
+  const read = () => {
+    const unused = lines.map((line, index) => ({ line, header: originals[index] }));
+    return String(input.value).split("\n").flatMap((text) => {
+      const index = unused.findIndex(({ line }) => line === text);
+      if (index >= 0) return [unused.splice(index, 1)[0].header];
+      return assignments("header", text).map(([name, value]) => ({ name, value: encode(utf8(value)) }));
+    });
+  };
+  return { node: field("Headers", input), read };
 }
 
 /**
@@ -3803,34 +4078,50 @@ async function choosePartition(topic, key) {
 /**
  * @param {string} topic
  * @param {(partition: number, offset: number) => void} onProduced
+ * @param {LogRecord} [original] A record to send again.
  */
-export function produce(topic, onProduced) {
-  const key = h("input", { placeholder: "null" }), value = h("textarea", { rows: 6 });
-  const tombstone = h("input", { type: "checkbox", onchange: () => value.disabled = tombstone.checked });
-  const headers = h("textarea", { rows: 2, placeholder: "name=value, one per line" });
-  const chosen = h("input", { inputmode: "numeric", placeholder: "by key hash, or random" });
-  const encoding = select({}, { text: "Text (UTF-8)", base64: "Base64" });
+export function produce(topic, onProduced, original) {
+  const key = new ContentField(topic, "key", original), value = new ContentField(topic, "value", original);
+  const isNull = Boolean(original) && original?.value === undefined, trouble = h("div");
+  const showTombstone = () => value.input.disabled = tombstone.checked;
+  const tombstone = h("input", { type: "checkbox", checked: isNull, onchange: showTombstone });
+  const headers = headersField(original?.headers ?? []);
+  const chosen = h("input", { inputmode: "numeric", placeholder: "by key hash, or random", value: original?.partition });
+  // Another key belongs in its own partition.
+  if (original) key.input.addEventListener("input", () => chosen.value = "", { once: true });
   const fields = [
-    field("Key", key),
-    field("Value", value),
+    key.node,
+    value.node,
     h("label.check", tombstone, "Null value (tombstone)"),
-    field("Headers", headers),
-    h("div.pair", field("Partition", chosen), field("Key and value encoding", encoding)),
+    h("div.pair.top", key.options, value.options),
+    headers.node,
+    field("Partition", chosen),
+    trouble,
   ];
-  dialog(`Produce to ${topic}`, fields, "Produce", async () => {
-    const parse = encoding.value === "text" ? utf8 : parseBase64;
-    const keyBytes = key.value ? parse(key.value) : undefined;
+  const submit = async () => {
+    // Such a header names the schema of the original's encoding.
+    const outdated = [key, value].filter((each) => each.isEncoded).map(({ side }) => `__${side}_schema_id`);
     const record = {
-      key: keyBytes && encode(keyBytes),
-      value: tombstone.checked ? undefined : encode(parse(value.value)),
-      headers: parseHeaders(headers.value),
+      headers: headers.read().filter(({ name }) => !outdated.includes(name)),
+      key: await key.content(),
+      value: tombstone.checked ? undefined : await value.content(),
     };
     const partition = chosen.value.trim()
       ? integer("The partition", chosen.value)
-      : await choosePartition(topic, keyBytes);
+      : await choosePartition(topic, record.key === undefined ? undefined : decode(record.key));
     const body = { partition: { topic, partition }, records: [record] };
     onProduced(partition, (await ask("records", { method: "POST", body })).base_offset);
-  });
+  };
+  // Without an answer about the subjects, the form could store raw JSON in a topic with a schema.
+  let isOpen = false;
+  const title = original ? `Send offset ${original.offset} to ${topic} again` : `Produce to ${topic}`;
+  const updateButton = dialog(title, fields, "Produce", submit, { ready: () => isOpen });
+  Promise.all([key.open(), value.open()]).then(() => {
+    isOpen = true;
+    showTombstone();
+    updateButton();
+    key.input.focus();
+  }, (error) => trouble.append(complaint(error)));
 }
 
 """#),
@@ -3946,7 +4237,7 @@ export function quotas(signal) {
 """#),
         ConsoleFile(
             path: "/console/reader.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""340459747755b191""#,
+            etag: #""48605067d406d6f5""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Reads records of one or several partitions, in both directions.
@@ -3957,7 +4248,7 @@ import { part } from "./dom.js";
 const REQUEST_MAX = 1000;
 
 /** Gives each record its partition, and its key and value as the server has decoded them. */
-function complete(records, partition, decoded = []) {
+export function complete(records, partition, decoded = []) {
   records.forEach((record, index) => Object.assign(record, { partition, decoded: decoded[index] }));
 }
 
@@ -3972,13 +4263,6 @@ export class Reader {
     );
   }
 
-  /** Another reader at the same places. */
-  copy() {
-    const copy = new Reader(this.topic, [], this.signal);
-    for (const [number, place] of this.places) copy.places.set(number, { ...place });
-    return copy;
-  }
-
   get hasOlder() {
     return [...this.places.values()].some(({ first, start }) => first > start);
   }
@@ -3988,7 +4272,7 @@ export class Reader {
 
   async #ask(partition, query, limit) {
     const answer = await ask(
-      `topics/${part(this.topic)}/records?partition=${partition}&limit=${limit}&decode=true&${query}`,
+      `topics/${part(this.topic)}/records?partition=${partition}&limit=${limit}&decode=true&times=text&${query}`,
       {
         signal: this.signal,
       },
@@ -4095,10 +4379,10 @@ export class Reader {
 """#),
         ConsoleFile(
             path: "/console/record-filter.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""99c7bba19d09fdda""#,
+            etag: #""86e867842d06f8e9""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
-// Filters records by key, header or JSON field.
+// Filters the loaded records by key, header or JSON field. `RecordFilter.swift` has the same rules for a search.
 
 import { h, searchField, select } from "./dom.js";
 import { decode, lenient } from "./encoding.js";
@@ -4226,6 +4510,13 @@ export class RecordFilter {
     );
   }
 
+  /** The filter as the parameters of a search on the server. */
+  get parameters() {
+    const { by, name, match, search } = this.inputs;
+    const text = match.value === "equals" ? search.value : search.value.trim();
+    return new URLSearchParams({ by: by.value, name: name.hidden ? "" : name.value, match: match.value, text });
+  }
+
   /** @param {URLSearchParams} query */
   save(query) {
     if (!this.isActive) return;
@@ -4238,12 +4529,13 @@ export class RecordFilter {
 """#),
         ConsoleFile(
             path: "/console/records.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""dffae56937813d88""#,
+            etag: #""d0453a97c53310d7""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The contents of records: bytes as text, JSON or hex, and a list that makes only the rows in view.
 
-import { bytes, count, time } from "./format.js";
+import { bytes, count, time, ZONE, zonedTime } from "./format.js";
+import { sourceOf } from "./dead-letters.js";
 import { copyButton, h, mark, say } from "./dom.js";
 import { decode, lenient, validText } from "./encoding.js";
 
@@ -4255,7 +4547,7 @@ const SHOWN_BYTES = 200_000, HEX_BYTES = 16_384;
 const CONTROLS = /[\u0000-\u0008\u000e-\u001f\u007f]/;
 
 /** The text that bytes are, or undefined. */
-function text(content) {
+export function printable(content) {
   const found = validText(content);
   return CONTROLS.test(found ?? "") ? undefined : found;
 }
@@ -4269,7 +4561,7 @@ function preview(base64) {
   const content = decode(base64.slice(0, (PREVIEW_BYTES / 3) * 4));
   // The cut may be within a character.
   for (let cut = 0; cut < 4; cut += 1) {
-    const found = text(content.subarray(0, content.length - cut));
+    const found = printable(content.subarray(0, content.length - cut));
     if (found !== undefined && (cut === 0 || base64.length > (PREVIEW_BYTES / 3) * 4)) {
       return { words: found.replace(/\s+/g, " ") || "empty", kind: found ? "text" : "none" };
     }
@@ -4300,6 +4592,9 @@ export function json(source) {
   return nodes;
 }
 
+/** The same as text. */
+export const jsonText = (source) => json(source).map((node) => node.textContent ?? node).join("");
+
 /** The classic dump: offset, bytes, characters. */
 function dump(content) {
   const lines = [];
@@ -4324,7 +4619,7 @@ function isJSON(found) {
 /** Some bytes, with a choice of how to read them. `decoded` is their JSON by a schema, or the reason against it. */
 function reading(label, base64, absent, decoded) {
   if (base64 === undefined) return h("section", h("h3", label), h("p.none", absent));
-  const content = decode(base64), found = text(content);
+  const content = decode(base64), found = printable(content);
   const views = {
     ...(isJSON(found) && content.length < SHOWN_BYTES && { JSON: () => json(found) }),
     ...(decoded?.json !== undefined && {
@@ -4360,22 +4655,20 @@ function reading(label, base64, absent, decoded) {
   );
 }
 
-/** A link from a dead letter to its source record. Any producer can write these headers, so they are checked. */
-function sourceLink({ headers }) {
-  const [topic, partition, offset] = ["topic", "partition", "offset"].map((field) =>
-    text(decode(headers.findLast(({ name }) => name === `__dlq.errors.${field}`)?.value ?? "")) ?? ""
-  );
-  const areNumbers = [partition, offset].every((digits) => /^(0|[1-9]\d{0,14})$/.test(digits));
-  if (!areNumbers || !/^(?!\.\.?$)[\w.-]{1,249}$/.test(topic)) return "";
+/** A link from a dead letter to its source record. */
+function sourceLink(record) {
+  const source = sourceOf(record);
+  if (!source) return "";
+  const { topic, partition, offset } = source;
   const href = `#/topics/${topic}/messages?partition=${partition}&offset=${offset}&exact=1`;
   return h("p.words", "Dead letter of ", h("a", { href }, `${topic}, partition ${partition}, offset ${offset}`));
 }
 
-/** All that a record has. */
-export function details(record, close) {
+/** All that a record has, with a button that acts on it. */
+export function details(record, button, close) {
   const headers = record.headers.map(({ name, value }) => {
     const { words, kind } = preview(value);
-    const whole = value ? text(decode(value)) ?? hex(decode(value)) : words;
+    const whole = value ? printable(decode(value)) ?? hex(decode(value)) : words;
     return [h("dt", name), h("dd", { class: kind }, whole)];
   });
   return [
@@ -4387,9 +4680,10 @@ export function details(record, close) {
     h(
       "p.words",
       `Partition ${record.partition}, `,
-      record.timestamp_ms === undefined ? "no timestamp" : time(record.timestamp_ms),
+      record.timestamp_ms === undefined ? "no timestamp" : zonedTime(record.timestamp_ms),
     ),
     sourceLink(record),
+    h("p.actions", button),
     reading(
       "Value",
       record.value,
@@ -4420,7 +4714,7 @@ export class RecordList {
       { class: "records", role: "listbox", tabindex: 0, "aria-label": "Records" },
       this.space,
     );
-    const headings = ["Timestamp", "Partition", "Offset"].map((title) => h("span", title));
+    const headings = [`Time (${ZONE})`, "Partition", "Offset"].map((title) => h("span", { title }, title));
     this.frame = h(
       "div",
       { hidden: true },
@@ -4520,7 +4814,7 @@ export class RecordList {
   #fill(row, record) {
     row.record = record;
     const [at, partition, offset, key, value] = row.children;
-    say(at, record.timestamp_ms === undefined ? "–" : time(record.timestamp_ms).slice(5));
+    say(at, record.timestamp_ms === undefined ? "–" : time(record.timestamp_ms));
     say(partition, record.partition);
     say(offset, record.offset);
     for (const [side, cell] of Object.entries({ key, value })) {
@@ -4530,6 +4824,57 @@ export class RecordList {
       cell.dataset.kind = kind;
     }
   }
+}
+
+"""#),
+        ConsoleFile(
+            path: "/console/register-schema.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""994e538f438882e0""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// The dialog that registers a schema.
+
+import { ask } from "./api.js";
+import { dialog, field, h, InputError, part, select } from "./dom.js";
+import { assignments } from "./format.js";
+
+/** @type {Record<string, string>} */
+export const TYPES = { AVRO: "Avro", JSON: "JSON Schema", PROTOBUF: "Protobuf" };
+
+/** @param {string} text Lines such as `money.proto=money:2`. */
+const parseReferences = (text) =>
+  assignments("reference", text).map(([name, target]) => {
+    const [, subject, version] = /^(.+):(\d{1,9})$/.exec(target.trim()) ?? [];
+    if (!subject) throw new InputError(`The reference "${name}" must have the form name=subject:version.`);
+    return { name: name.trim(), subject, version: Number(version) };
+  });
+
+/**
+ * @param {(subject: string, result: {version: number, id: number, is_new: boolean}) => void} onRegistered
+ * @param {string} [name] The subject.
+ * @param {import("./schemas.js").Schema} [draft] The schema to start from.
+ */
+export function registerSchema(onRegistered, name, draft) {
+  const subject = h("input", { value: name, placeholder: "TOPIC-value" }), type = select({}, TYPES);
+  const text = h("textarea", { rows: 12 }, draft?.text);
+  const lines = draft?.references.map((each) => `${each.name}=${each.subject}:${each.version}`);
+  const references = h("textarea", { rows: 2, placeholder: "name=subject:version, one per line" }, lines?.join("\n"));
+  type.value = draft?.type ?? "AVRO";
+  dialog(
+    "Register a schema",
+    [
+      h("div.pair", field("Subject", subject), field("Type", type)),
+      field("Schema", text, "It must meet the subject's compatibility level."),
+      field("References", references),
+    ],
+    "Register",
+    async () => {
+      const schema = { type: type.value, text: text.value, references: parseReferences(references.value) };
+      const target = subject.value.trim();
+      onRegistered(target, await ask(`subjects/${part(target)}/versions`, { method: "POST", body: { schema } }));
+    },
+    { ready: () => subject.value.trim() !== "" && text.value.trim() !== "" },
+  );
 }
 
 """#),
@@ -4772,7 +5117,7 @@ export function interesting(topics) {
 """#),
         ConsoleFile(
             path: "/console/reset-offsets.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""08cd3270d6b8dcf8""#,
+            etag: #""26afe4529f12deb7""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The dialog that resets a group's offsets. A dry run of the same request must come first.
@@ -4780,7 +5125,7 @@ export function interesting(topics) {
 import { ask } from "./api.js";
 import { DataTable } from "./data-table.js";
 import { complaint, dialog, field, h, InputError, part, select } from "./dom.js";
-import { count, integer } from "./format.js";
+import { count, integer, ZONE } from "./format.js";
 
 /** @typedef {{partition: {topic: string, partition: number}, old_offset?: number, new_offset: number}} Reset */
 
@@ -4817,7 +5162,7 @@ function resetForm(topics) {
   /** @type {Record<string, HTMLLabelElement & {control: HTMLInputElement}>} */
   const values = {
     offset: field("Offset", h("input", { inputmode: "numeric" })),
-    timestamp_ms: field("Local time", h("input", { type: "datetime-local", step: 1 })),
+    timestamp_ms: field(`Time (${ZONE})`, h("input", { type: "datetime-local", step: 1 })),
     shift: field("Shift by", h("input", { placeholder: "e.g. -100" })),
   };
   const update = () => {
@@ -5055,7 +5400,7 @@ export function accessCheck() {
 """#),
         ConsoleFile(
             path: "/console/schemas.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""62134b465638ec99""#,
+            etag: #""9d75a168eece0f09""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The subjects of the schema registry, their versions, and the differences between two of them.
@@ -5064,7 +5409,8 @@ import { ask, poll } from "./api.js";
 import { difference } from "./difference.js";
 import { number } from "./format.js";
 import { h, keepInAddress, Part, part, Rows, say, searchField, select, table } from "./dom.js";
-import { json } from "./records.js";
+import { jsonText } from "./records.js";
+import { registerSchema, TYPES } from "./register-schema.js";
 
 /**
  * @typedef {{version: number, id: number, type: string, deleted: boolean}} Version
@@ -5072,9 +5418,6 @@ import { json } from "./records.js";
  * @typedef {{type: string, text: string, id: number, problem: string,
  *   references: {name: string, subject: string, version: number}[]}} Schema
  */
-
-/** @type {Record<string, string>} */
-const TYPES = { AVRO: "Avro", JSON: "JSON Schema", PROTOBUF: "Protobuf" };
 
 /**
  * @param {string} name
@@ -5132,11 +5475,12 @@ export function schemas(view, { signal }) {
     const found = all.filter(({ name }) => name.toLowerCase().includes(search.value.trim().toLowerCase()));
     rows.show(found);
     list.node.hidden = found.length === 0;
-    content.say(all.length ? `${number(found.length, "subject")}.` : "No schemas. Add one with: cordwood schema add");
+    content.say(all.length ? `${number(found.length, "subject")}.` : "No schemas.");
   };
   search.addEventListener("input", show);
   list.node.hidden = true;
-  content.body.append(h("div.tools", search), list.node, rows.more);
+  const register = () => registerSchema((name, { version }) => location.hash = address(name, `version=${version}`));
+  content.body.append(h("div.tools", search, h("button.main", { onclick: register }, "Register a schema")), list.node, rows.more);
   view.append(content.node);
   poll(content, 10, signal, async () => {
     all = await allSubjects(signal);
@@ -5147,8 +5491,7 @@ export function schemas(view, { signal }) {
 
 /** @param {Schema} schema */
 const lines = ({ type, text, problem }) =>
-  (type === "PROTOBUF" || problem ? text : json(text).map((node) => node.textContent ?? node).join(""))
-    .trimEnd().split("\n");
+  (type === "PROTOBUF" || problem ? text : jsonText(text)).trimEnd().split("\n");
 
 /**
  * A schema, with the lines marked that differ from an earlier one.
@@ -5174,9 +5517,12 @@ function source(schema, earlier) {
  */
 export function subject(view, { signal, name, query }) {
   const content = new Part(name, { class: "page" });
-  content.heading.replaceWith(h("h1", name));
-  const tools = h("div.tools"), text = h("div");
-  content.body.append(tools, text);
+  /** @type {Schema | undefined} */
+  let draft;
+  const register = h("button", { onclick: () => registerSchema(onRegistered, name, draft) }, "Register a version");
+  content.heading.replaceWith(h("div.title", h("h1", name), register));
+  const tools = h("div.tools"), text = h("div"), notice = h("p.notice", { role: "status" });
+  content.body.append(notice, tools, text);
   view.append(content.node);
   let version = query.get("version"), base = query.get("compare"), shown = "";
   /** @param {string} wanted */
@@ -5202,6 +5548,7 @@ export function subject(view, { signal, name, query }) {
     if (state !== shown) {
       const [schema, earlier] = await Promise.all([read(chosen), read(other || chosen)]);
       text.replaceChildren(...source(schema, earlier));
+      draft = { ...schema, text: lines(schema).join("\n") };
       if (!tools.contains(document.activeElement) || !shown.startsWith(`[${JSON.stringify(names)}`)) {
         tools.replaceChildren(...controls(names));
       }
@@ -5211,14 +5558,24 @@ export function subject(view, { signal, name, query }) {
     const remark = mode === "READWRITE" ? "" : `, in ${mode} mode`;
     content.say(`${TYPES[versions[numbers.indexOf(chosen)].type]}, ${number(numbers.length, "version")}, compatibility ${level}${remark}.`);
   });
+  /** @type {Parameters<typeof registerSchema>[0]} */
+  function onRegistered(target, result) {
+    if (target !== name) return void (location.hash = address(target, `version=${result.version}`));
+    say(notice, `${result.is_new ? "Registered as" : "The subject already has this schema as"} version ${result.version}.`);
+    choose(String(result.version), null);
+  }
+  /**
+   * @param {string} wanted
+   * @param {string | null} compared
+   */
+  function choose(wanted, compared) {
+    [version, base] = [wanted, compared];
+    keepInAddress(address(name, `version=${wanted}${compared === null ? "" : `&compare=${compared}`}`));
+    refresh();
+  }
   /** @param {Record<string, string>} names */
   function controls(names) {
     const earlier = Object.entries(names).map(([key, words]) => [key, `Differences from ${words.toLowerCase()}`]);
-    const choose = (/** @type {string} */ wanted, /** @type {string | null} */ compared) => {
-      [version, base] = [wanted, compared];
-      keepInAddress(address(name, `version=${wanted}${compared === null ? "" : `&compare=${compared}`}`));
-      refresh();
-    };
     const own = select({ "aria-label": "Version", onchange: () => choose(own.value, null) }, names);
     const other = select(
       { "aria-label": "Compare with", onchange: () => choose(own.value, other.value) },
@@ -5392,17 +5749,17 @@ export async function identify() {
 """#),
         ConsoleFile(
             path: "/console/settings.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""bc088e04b2b484c5""#,
+            etag: #""2532672906f2eb14""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Shows and changes the settings of a topic or a group.
 
 import { ask, follow } from "./api.js";
 import { DataTable } from "./data-table.js";
-import { confirmAction, dialog, field, h, Part } from "./dom.js";
+import { confirmAction, dialog, field, h, Part, say, select } from "./dom.js";
 import { bytes, count, number, plain, setting } from "./format.js";
 // @ts-expect-error: the server makes this module from its definitions of the topic settings.
-import { DESCRIPTIONS as TOPIC_DESCRIPTIONS } from "./topic-settings.js";
+import { DEFINITIONS } from "./topic-settings.js";
 
 /** @typedef {{name: string, value: string, is_set: boolean}} Setting */
 
@@ -5413,7 +5770,7 @@ import { DESCRIPTIONS as TOPIC_DESCRIPTIONS } from "./topic-settings.js";
 
 /** @type {Record<string, string>} */
 const DESCRIPTIONS = {
-  ...TOPIC_DESCRIPTIONS,
+  ...Object.fromEntries(Object.entries(DEFINITIONS).map(([name, { description }]) => [name, description])),
   "consumer.heartbeat.interval.ms": "Heartbeat interval of members that use the consumer protocol.",
   "consumer.session.timeout.ms": "Time without a heartbeat after which a consumer protocol member is removed.",
   "errors.deadletterqueue.copy.record.enable": "Whether a dead letter has the key and the value of its record.",
@@ -5470,6 +5827,30 @@ function edit({ name, value, is_set: isSet }, save) {
 }
 
 /**
+ * Asks for any topic setting, also for one that the list omits until it is set.
+ * @param {Setting[]} listed
+ * @param {(body: object) => Promise<void>} save
+ */
+function add(listed, save) {
+  const names = Object.keys(DEFINITIONS).map((name) => [name, name]);
+  const choice = select({ onchange: describe }, { "": "Choose…", ...Object.fromEntries(names) });
+  const description = h("p"), range = h("small"), input = h("input");
+  function describe() {
+    const name = choice.value, definition = DEFINITIONS[name];
+    const current = listed.find((each) => each.name === name)?.value ?? definition?.initial;
+    say(description, definition?.description ?? "");
+    say(range, definition ? `Valid values: ${definition.range}. Now: ${setting(name, current) || "empty"}.` : "");
+  }
+  dialog(
+    "Add a setting",
+    [field("Setting", choice), description, h("label", h("span", "Value"), input, range)],
+    "Save",
+    () => save({ set: { [choice.value]: plain(choice.value, input.value) } }),
+    { ready: () => choice.value !== "" && input.value.trim() !== "" },
+  );
+}
+
+/**
  * The records that go sooner after a change, in words.
  * @param {Removal} removal
  */
@@ -5493,11 +5874,13 @@ function consequences(removal) {
  * @param {string} path The API path that returns the settings for GET and PATCH.
  * @param {(response: any) => Setting[]} extract
  * @param {AbortSignal} signal
- * @param {string} [preview] The API path that says what a change deletes.
+ * @param {string} [preview] The API path that says what a change deletes; only topics have one.
  */
 export function settings(path, extract, signal, preview) {
   const content = new Part("Settings", { class: "page tab" });
   const table = new DataTable("Settings", ({ name }) => name, COLUMNS, { Change: (current) => edit(current, save) });
+  /** @type {Setting[]} */
+  let listed = [];
   /** @param {object} body */
   async function save(body) {
     const apply = async () => show(await ask(path, { method: "PATCH", body }));
@@ -5508,13 +5891,14 @@ export function settings(path, extract, signal, preview) {
   /** @param {unknown} response */
   function show(response) {
     const all = extract(response), overrides = all.filter((each) => each.is_set).length;
-    table.show(all);
+    table.show(listed = all);
     content.say(
       all.length
         ? `${number(all.length, "setting")}, ${count(overrides)} overridden.`
         : "Viewing the settings requires the DESCRIBE_CONFIGS permission.",
     );
   }
+  if (preview) content.body.append(h("div.tools", h("button", { onclick: () => add(listed, save) }, "Add a setting")));
   content.body.append(table.node);
   follow(content, 15, signal, path, show);
   return content.node;
@@ -5523,7 +5907,7 @@ export function settings(path, extract, signal, preview) {
 """#),
         ConsoleFile(
             path: "/console/tail.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""648278da26f25856""#,
+            etag: #""e2754b3dc4a5631d""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Server-sent events over fetch, since EventSource cannot send a token.
@@ -5539,7 +5923,7 @@ import { credentials } from "./login.js";
  */
 export async function readEvents(path, signal, listener) {
   try {
-    const response = await fetch(`/api/v1/${path}`, { headers: await credentials(), signal, cache: "no-store" });
+    const response = await fetch(`api/v1/${path}`, { headers: await credentials(), signal, cache: "no-store" });
     if (!response.ok || !response.body) return (await response.json()).error;
     listener.open();
     const reader = response.body.getReader(), decoder = new TextDecoder();
@@ -5563,20 +5947,94 @@ export async function readEvents(path, signal, listener) {
 
 """#),
         ConsoleFile(
+            path: "/console/topic-search.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""2716b4841f43ca85""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// Searches a topic on the server, in requests that each continue the one before.
+
+import { ask } from "./api.js";
+import { part } from "./dom.js";
+import { complete } from "./reader.js";
+
+/** A search pauses after this many further matches. */
+const MATCHES_MAX = 1000;
+
+export class TopicSearch {
+  scanned = 0;
+  matched = 0;
+  /** The records that name a schema, and were searched as bytes. */
+  undecoded = 0;
+  isDone = false;
+  /** @type {AbortController | null} */
+  running = null;
+
+  /**
+   * @param {string} topic
+   * @param {URLSearchParams} query The filter and the start, as the server takes them.
+   */
+  constructor(topic, query) {
+    this.topic = topic;
+    this.query = query;
+  }
+
+  /**
+   * Searches until the end of the topic, a pause or `stop`.
+   * @param {(matches: object[]) => void} onProgress
+   */
+  async run(onProgress) {
+    const { signal } = this.running = new AbortController(), last = this.matched + MATCHES_MAX;
+    try {
+      while (!this.isDone && this.matched < last) {
+        this.query.set("limit", String(last - this.matched));
+        const answer = await ask(`topics/${part(this.topic)}/search?${this.query}`, { signal });
+        signal.throwIfAborted();
+        onProgress(this.take(answer));
+      }
+    } finally {
+      if (this.running?.signal === signal) this.running = null;
+    }
+  }
+
+  stop() {
+    this.running?.abort();
+    this.running = null;
+  }
+
+  /**
+   * Counts a response, and returns its matches.
+   * @param {{scanned: number, undecoded: number, next?: string,
+   *   partitions: {partition: {partition: number}, records: object[], decoded?: object[]}[]}} answer
+   */
+  take({ scanned, undecoded, next, partitions }) {
+    for (const page of partitions) complete(page.records, page.partition.partition, page.decoded);
+    const matches = partitions.flatMap((page) => page.records);
+    this.scanned += scanned;
+    this.undecoded += undecoded;
+    this.matched += matches.length;
+    if (next === undefined) this.isDone = true;
+    else this.query.set("from", next);
+    return matches;
+  }
+}
+
+"""#),
+        ConsoleFile(
             path: "/console/topic.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""9342f4a5854e9c74""#,
+            etag: #""9521c3f096d64be4""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // One topic: its partitions, records, segments and settings.
 
 import { addPartitions } from "./add-partitions.js";
-import { ask, follow } from "./api.js";
+import { ask, every, follow } from "./api.js";
 import { ago, bytes, count, number, rough } from "./format.js";
 import { dialog, field, h, mark, Part, part, Rows, say, tabs } from "./dom.js";
 import { messages } from "./messages.js";
 import { partitions } from "./partitions.js";
 import { produce } from "./produce.js";
 import { settings } from "./settings.js";
+import { mirrorTag } from "./topics.js";
 
 /** More segments of a partition are drawn as one. */
 const PIECES_MAX = 80;
@@ -5757,6 +6215,16 @@ function segments(view, name, signal) {
   });
 }
 
+/** Says which mirror a topic belongs to. */
+function showMirror(node, { mirror, mirror_phase: phase }) {
+  node.hidden = mirror === undefined;
+  if (node.hidden) return;
+  const words = phase === "promoted"
+    ? `Copied by the mirror ${mirror}, and now writable.`
+    : `A read-only copy, made by the mirror ${mirror}.`;
+  node.replaceChildren(h("span.tag", mirrorTag(phase)), " ", words);
+}
+
 const TITLES = { "": "Partitions", messages: "Records", segments: "Segments", settings: "Settings" };
 
 export function topic(view, { signal, name, tab, query }) {
@@ -5766,14 +6234,18 @@ export function topic(view, { signal, name, tab, query }) {
       `Produced to partition ${partition} at offset ${count(offset)}. `,
       h("a", { href: `#/${path}/messages?partition=${partition}&offset=${offset}` }, "View record"),
     );
+  const onSentBack = (summary) => say(notice, summary);
   const onAdded = (total) => say(notice, `${name} now has ${number(total, "partition")}.`);
   const buttons = [
     h("button", { onclick: () => produce(name, onProduced) }, "Produce a record"),
     h("button", { onclick: () => addPartitions(name, onAdded) }, "Add partitions"),
     h("button.danger", { onclick: () => remove(name) }, "Delete"),
   ];
-  view.append(h("div.title", h("h1", name), h("div.actions", buttons)), tabs(path, TITLES, tab), notice);
-  if (tab === "messages") messages(view, name, signal, query);
+  const origin = h("p.words", { hidden: true });
+  view.append(h("div.title", h("h1", name), h("div.actions", buttons)), origin, tabs(path, TITLES, tab), notice);
+  // The tab reports the same error.
+  every(15, signal, () => ask(path, { signal }).then((description) => showMirror(origin, description), () => {}));
+  if (tab === "messages") messages(view, name, signal, query, { onProduced, onSentBack });
   else if (tab === "segments") segments(view, name, signal);
   else if (tab === "settings") view.append(settings(path, ({ topic }) => topic.settings, signal, `${path}/preview`));
   else partitions(view, name, signal);
@@ -5783,7 +6255,7 @@ export function topic(view, { signal, name, tab, query }) {
 """#),
         ConsoleFile(
             path: "/console/topics.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""177d21b47a443734""#,
+            etag: #""280955bc44c05291""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // All topics: find one, create one.
@@ -5791,12 +6263,15 @@ export function topic(view, { signal, name, tab, query }) {
 import { ask, follow } from "./api.js";
 import { Sparkline } from "./charts.js";
 import { live, watch } from "./figures.js";
-import { bytes, count, number, short } from "./format.js";
+import { assignments, bytes, count, number, plain, short } from "./format.js";
 import { dialog, field, h, keepInAddress, mark, Part, part, Rows, say, searchField, select, table } from "./dom.js";
 import { may } from "./session.js";
 
 /** Whether a topic is the servers' own. */
 export const isOwn = (name) => name.startsWith("__cordwood");
+
+/** The mark of a topic in a phase of its mirror; empty for other topics. */
+export const mirrorTag = (phase) => (phase === "copying" ? "mirrored" : phase ?? "");
 
 const byName = (one, other) => (one.name < other.name ? -1 : 1);
 const byTraffic = (way) => (one, other) =>
@@ -5828,12 +6303,20 @@ function create() {
     2592000000: "30 days",
     [-1]: "unlimited",
   });
+  const others = h("textarea", { rows: 2, placeholder: "name=value, one per line" });
+  const settings = () => ({
+    ...(retention.value && { "retention.ms": retention.value }),
+    ...Object.fromEntries(
+      assignments("setting", others.value).map(([key, value]) => [key.trim(), plain(key.trim(), value)]),
+    ),
+  });
   dialog(
     "Create a topic",
     [
       field("Name", name, "Letters, digits, dots, hyphens and underscores."),
       field("Partitions", partitions, "Records are ordered within a partition."),
       field("Retention", retention),
+      field("Other settings", others, "For example cleanup.policy=compact."),
     ],
     "Create",
     async () => {
@@ -5842,7 +6325,7 @@ function create() {
         body: {
           name: name.value.trim(),
           partition_count: Number(partitions.value) || 0,
-          settings: retention.value ? { "retention.ms": retention.value } : {},
+          settings: settings(),
         },
       });
       location.hash = `#/topics/${part(name.value.trim())}`;
@@ -5861,12 +6344,13 @@ function topicRow(topic) {
     replicas: h("td.number.extra"),
     records: h("td.number"),
     size: h("td.number"),
+    tag: h("span.tag"),
     problems: h("small.bad"),
     line: new Sparkline("in"),
     in: h("td.number.traffic"),
     out: h("td.number.traffic"),
   });
-  row.firstChild.append(row.problems);
+  row.firstChild.append(row.tag, row.problems);
   const history = h("td.picture.traffic", row.line.node);
   row.append(row.count, row.replicas, row.records, row.size, history, row.in, row.out);
   return row;
@@ -5875,6 +6359,7 @@ function topicRow(topic) {
 function changeRow(row, topic) {
   const traffic = live.topics.get(topic.name);
   say(row.count, count(topic.partition_count));
+  say(row.tag, mirrorTag(topic.mirror_phase));
   const { statistics } = topic;
   const { under_replicated_partitions: lagging, unreachable_partitions: missing } = statistics;
   say(row.replicas, statistics.replicas);
