@@ -121,9 +121,9 @@ class ConsoleSite(Site):
 class Console:
     """A browser page of one user."""
 
-    def __init__(self, browser, site, user):
+    def __init__(self, browser, site, user, **options):
         self.context = browser.new_context(
-            base_url=f"http://{site.browsed.admin}",
+            **{"base_url": f"http://{site.browsed.admin}", "timezone_id": "UTC", **options},
             viewport={"width": 1280, "height": 800},
             http_credentials={"username": user, "password": PASSWORD},
         )
@@ -146,7 +146,7 @@ class Console:
         )
 
     def open(self, path):
-        self.page.goto(f"/#/{path}")
+        self.page.goto(f"./#/{path}")
         return self
 
     def click(self, name):

@@ -112,12 +112,15 @@ def test_a_page_fits_and_is_accessible(page, path):
         assert beyond <= 0, f"{beyond} px too wide for {width}"
 
 
-def test_the_overview_shows_errors_and_memory_by_budget(page, site):
+def test_the_overview_shows_errors_and_lag_above_memory(page, site):
     page.goto("/")
     expect(page.get_by_text("No failed requests.")).to_be_visible()
     expect(page.get_by_text("No request waits for memory.")).to_be_visible()
-    groups = page.locator(".budgets li", has_text="memory.groups").locator("b")
-    expect(groups).to_have_text(re.compile(r"^[1-9][\d.]* ki?B of ", re.IGNORECASE))
+    expect(page.locator(".memory .meter")).to_have_count(1)
+    expect(page.locator(".memory b")).to_have_text(re.compile(r"^[1-9][\d.]* [kM]B of "))
+    expect(page.locator(".memory")).to_contain_text("The fullest budget is ")
+    lag, memory = (page.get_by_role("heading", name=name) for name in ("Consumer lag", "Memory"))
+    assert lag.bounding_box()["y"] < memory.bounding_box()["y"]
 
 
 def test_an_open_transaction_is_shown_until_it_ends(page, site):
@@ -256,10 +259,10 @@ def test_records_are_found_by_offset_and_by_words(page):
     expect(page.get_by_text("Offsets 1,234 to 1,333")).to_be_visible()
 
     page.get_by_label("Search records").fill('"order": 1300')
-    expect(page.get_by_text("1 match in 100 records.")).to_be_visible()
+    expect(page.get_by_text("1 match in 100 loaded records.")).to_be_visible()
     page.get_by_label("Search records").fill("NEEDLE")
-    expect(page.get_by_text("0 matches in 100 records.")).to_be_visible()
-    page.get_by_role("button", name="Search 10,000 newer").click()
+    expect(page.get_by_text("0 matches in 100 loaded records.")).to_be_visible()
+    page.get_by_role("button", name="Search from here on").click()
     expect(rows).to_have_count(1)
     rows.first.click()
     expect(value).to_have_text("the needle")
@@ -272,7 +275,7 @@ def test_records_are_found_by_offset_and_by_words(page):
     page.get_by_label("Start position").select_option("Earliest")
     expect(page.get_by_text("Offsets 0 to 99")).to_be_visible()
     page.get_by_label("Start position").select_option("At time")
-    page.get_by_label("Time").fill("2020-01-01T00:00:00")
+    page.get_by_label("Time", exact=True).fill("2020-01-01T00:00:00")
     expect(page.get_by_text("Offsets 0 to 99")).to_be_visible()
 
 

@@ -13,6 +13,7 @@ from browser import chromium, expect, violations
 from console_site import Console, ConsoleSite, group_path
 from logins import ALICE, Proof
 from server import eventually
+from test_admin import CHANGE, call
 
 # Valid in the names of users too, which have no commas and equals signs.
 MARKUP = "<img><b>&amp;/?#%41"
@@ -87,7 +88,7 @@ def test_produce_a_record(site, visit):
     expect(console.page.locator("aside pre")).to_have_text(["confidential\nü", MARKUP])
     console.click("Produce a record")
     console.submit(
-        {"Value": "!", "Key and value encoding": "Base64", "Partition": "1"}, error="base64"
+        {"Value": "!", "Value encoding": "Base64", "Partition": "1"}, error="base64"
     )
     console.submit({"Value": "AP8="})
     console.click("Produce a record")
@@ -151,7 +152,7 @@ def test_filter_and_download_records(site, visit):
 
     expect(offsets).to_have_count(5)
     expect(page.locator(".headings > *")).to_have_text(
-        ["Timestamp", "Partition", "Offset", "Key", "Value"]
+        ["Time (UTC)", "Partition", "Offset", "Key", "Value"]
     )
     assert download() == stored
     for by, name, comparison, text, expected in [
@@ -173,6 +174,10 @@ def test_filter_and_download_records(site, visit):
         page.get_by_label("Comparison").select_option(comparison)
         page.get_by_label("Search records").fill(text)
         expect(offsets).to_have_text(list(expected))
+        # The server applies the same rules.
+        console.click("Search the topic")
+        expect(page.get_by_text("The search is complete.")).to_be_visible()
+        expect(offsets).to_have_text(list(expected))
     page.reload()
     expect(offsets).to_have_text(["3"])
     assert download() == [stored[3]]
@@ -180,6 +185,30 @@ def test_filter_and_download_records(site, visit):
     viewer = visit("viewer", "topics/filtered/messages").page
     expect(viewer.get_by_role("alert")).to_contain_text(DENIED)
     expect(viewer.get_by_role("button", name="Download JSONL")).to_be_disabled()
+
+
+def test_search_encoding_and_redrive_obey_the_access_rules(site):
+    site.create("closed", records=1)
+    site.create("shop.dead")
+    fields = {"topic": "closed", "partition": "0", "offset": "0", "group": "g"}
+    producer = confluent_kafka.Producer(site.kafka_settings())
+    producer.produce("shop.dead", headers={f"__dlq.errors.{k}": v for k, v in fields.items()})
+    assert producer.flush(60) == 0
+
+    def status(user, path, body=None):
+        headers = {**CHANGE, **Proof(user).headers}
+        method = "GET" if body is None else "POST"
+        return call(site.browsed, f"/api/v1/{path}", method, headers, body)[0]
+
+    redrive = "topics/shop.dead/redrive?partition=0&offset=0"
+    assert status("shop", "topics/shop.dead/search") == 200
+    assert [status(user, "topics/closed/search") for user in ("shop", "viewer")] == [403, 403]
+    assert status("shop", "subjects/closed-value/encode", '{"json": "1"}') == 403
+    assert status("viewer", "subjects/closed-value/versions", '{"schema": {"text": "\\"int\\""}}') == 403
+    assert status("shop", redrive, "{}") == 403
+    assert status("alice", redrive, "{}") == 200
+    assert len(site.records("closed")) == 2
+    site.expect_audit(resource="closed", change="produce 1 record to partition 0")
 
 
 def test_large_values_and_headers_are_shown_whole(site, visit):
@@ -231,7 +260,7 @@ def test_reset_offsets_and_delete_a_group(site, visit):
     for fields, offset, effect in [
         ({"Topic": "replayed", "Partitions": "0"}, "0", "replays 6"),
         ({"Reset to": "Latest offset"}, "10", "skips 4"),
-        ({"Reset to": "Timestamp", "Local time": "2020-01-01T00:00:01"}, "0", "replays 6"),
+        ({"Reset to": "Timestamp", "Time (UTC)": "2020-01-01T00:00:01"}, "0", "replays 6"),
         ({"Reset to": "Specific offset", "Offset": "7"}, "7", "skips 1"),
         ({"Reset to": "Shift from current", "Shift by": "-1,000"}, "0", "replays 6"),
         ({"Reset to": "Shift from current", "Shift by": "+3"}, "9", "skips 3"),

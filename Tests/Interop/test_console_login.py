@@ -5,8 +5,10 @@ import contextlib
 
 import pytest
 
+import nginx
 from browser import chromium, expect, violations
 from logins import PASSWORD
+from stores import free_ports
 from token_issuer import TokenIssuer
 from token_site import token_site
 
@@ -15,7 +17,7 @@ CONSOLE = {"auth.console.issuer": "corp", "auth.console.client_id": "console"}
 
 @pytest.fixture(scope="module")
 def browser():
-    with chromium() as browser:
+    with chromium(*nginx.BROWSER_FLAGS) as browser:
         yield browser
 
 
@@ -65,6 +67,18 @@ def test_the_console_logs_in_and_tails_across_an_expiry(browser, site):
         page.get_by_role("button", name="Log out").click()
         expect(page.locator("#connection")).to_contain_text("Authentication required")
         assert not site.issuer.leaks(page.evaluate("JSON.stringify(sessionStorage)"))
+
+
+def test_the_login_returns_to_the_path_of_a_proxy(binary, browser, tmp_path):
+    (port,) = free_ports(1)
+    with (
+        token_site(binary, tmp_path, CONSOLE | nginx.settings(port)) as site,
+        nginx.proxy(tmp_path / "nginx", port, site.first) as url,
+        console(browser, site, f"{url}#/topics", ignore_https_errors=True) as page,
+    ):
+        log_in(page)
+        expect(page.locator("#caller")).to_have_text("corp/ann")
+        assert page.url == f"{url}#/topics"
 
 
 def test_a_wrong_state_is_refused(browser, site):

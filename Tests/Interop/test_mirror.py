@@ -400,3 +400,7 @@ def test_the_console_shows_mirrors(source, target):
         assert violations(page) == []
         target.pause(topic)
         expect(page.locator("main")).to_contain_text("paused", ignore_case=True)
+        page.get_by_role("link", name="Topics", exact=True).click()
+        expect(page.locator("tr", has_text=topic).locator(".tag")).to_have_text("mirrored")
+        page.get_by_role("link", name=topic, exact=True).click()
+        expect(page.locator("main")).to_contain_text("A read-only copy, made by the mirror")
