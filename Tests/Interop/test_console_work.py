@@ -208,7 +208,7 @@ def test_dead_letters_are_sent_back(site, console):
     page = console.open("topics/dlq.mail/messages?offset=0").page
     console.click("Send back to mail")
     console.submit()
-    console.click("Send back the listed")
+    console.click("Send back all listed")
     expect(console.dialog).to_contain_text("3 records to mail")
     console.submit()
     expect(page.locator(".notice")).to_contain_text(re.compile("2 of 3 .* offset 1: .* is gone"))

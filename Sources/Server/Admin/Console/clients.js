@@ -10,18 +10,19 @@ import { ago, bytes, commas, count, number } from "./format.js";
 /**
  * @typedef {{server: number, protocol: string, address: string, principal: string, proof: string,
  *   tls_version: string, software: string, connect_time_ms: number, received_bytes: number,
- *   sent_bytes: number}} Connection
+ *   sent_bytes: number, client_id: string}} Connection
  * @typedef {{connections: Connection[], missing_servers: {server: number}[]}} ClientList
  */
 
 /** @type {import("./data-table.js").Column<Connection>[]} */
 const COLUMNS = [
-  ["Principal", ({ principal }) => principal],
+  ["Principal", ({ principal }) => principal, "principal"],
   ["Address", ({ address }) => address, "nowrap"],
   ["Protocol", ({ protocol }) => (protocol === "grpc" ? "gRPC" : "Kafka"), "nowrap"],
   ["Software", ({ software }) => software || "–", "extra"],
   ["Security", ({ tls_version: tls, proof }) => commas(tls ? `TLS ${tls}` : "plaintext", proof), "nowrap"],
   ["Server", ({ server }) => serverName(server), "nowrap"],
+  ["Client id", ({ client_id: id }) => id || "–"],
   ["Connected", (connection) => ago(connection.connect_time_ms), "number"],
   ["Bytes in", (connection) => bytes(connection.received_bytes), "number"],
   ["Bytes out", (connection) => bytes(connection.sent_bytes), "number"],

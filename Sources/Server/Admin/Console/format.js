@@ -105,6 +105,7 @@ export function ago(ms) {
 /** A setting of a topic for people: "604800000" is 7 days. */
 export function setting(name, value) {
   if (value === "-1") return "unlimited";
+  if (value === "-2" && name.startsWith("local.")) return `as ${name.slice("local.".length)}`;
   if (!/^\d+$/.test(value)) return value;
   if (name.endsWith(".ms")) return span(Number(value));
   if (name.endsWith("bytes")) {

@@ -92,10 +92,8 @@ class Messages {
       if (this.reader) this.remember();
     });
     this.download = button("Download JSONL", () => download(this.topic, this.shown));
-    this.sendBack = button(
-      "Send back the listed",
-      () => sendBack(this.topic, this.shown.filter(sourceOf), this.listener.onSentBack),
-    );
+    const sendListed = () => sendBack(this.topic, this.shown.filter(sourceOf), this.listener.onSentBack);
+    this.sendBack = button("Send back all listed", sendListed);
     this.tail = button("Live", () => this.toggle(), "main");
     this.pause = button("Pause", () => this.setPaused(!this.isPaused));
     this.older = button("Older", () => this.read("older"));
@@ -114,6 +112,8 @@ class Messages {
       input.addEventListener("change", () => this.load());
     }
     this.aside.addEventListener("keydown", (event) => event.key === "Escape" && this.choose(null));
+    // On a narrow screen the record is below the list.
+    this.list.node.addEventListener("click", () => this.aside.firstElementChild?.scrollIntoView({ block: "nearest" }));
     this.list.node.addEventListener("keydown", (event) => event.key === "Escape" && this.choose(null));
     view.append(
       h(

@@ -108,7 +108,7 @@ function latency() {
 }
 
 function errors() {
-  const part = new Part("Errors");
+  const part = new Part("Errors", { class: "low" });
   const chart = new TimeChart("Failed requests. Arrow keys show earlier values.", [
     { name: "failed", tone: "most", track: live.failures },
   ], perSecond);
@@ -138,7 +138,7 @@ function memory() {
     const tightest = highest(all, (budget) => fullness([budget])), waiting = total(all, "waiting");
     const place = ({ server }) => (servers.length > 1 ? ` on ${serverName(server)}` : "");
     meter.fillTo(fullness(fullest.budgets), waiting > 0 || fullness([tightest]) > 0.8 ? "low" : null);
-    say(amount, `${usage(fullest.budgets)}${place(fullest)}`);
+    say(amount, `${usage(fullest.budgets)} in budgets${place(fullest)}`);
     say(detail, `The fullest budget is ${tightest.setting}${place(tightest)}, with ${usage([tightest])}.`);
     part.say(waiting > 0 ? `Waiting for memory: ${number(waiting, "request")}.` : "No request waits for memory.");
   }];

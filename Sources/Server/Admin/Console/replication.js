@@ -147,7 +147,7 @@ class Picture {
 
 /** A partition: its leader, and how far each follower is. */
 function replicaRow({ partition }) {
-  return h("li", h("b", partition), h("span.way"));
+  return h("li", h("b", `Partition ${partition}`), h("span.way"));
 }
 
 function changeReplicas(row, { replicas }, name) {
@@ -198,6 +198,8 @@ export function replication(view, signal, query, state) {
   );
   const draw = () => {
     if (!state.servers.length || !state.partitions) return;
+    // A single server has no links to draw.
+    mark(picture.node, "hidden", state.servers.length === 1 && "");
     picture.show(state.servers, state.partitions);
     rows.show(state.partitions);
     const followers = state.partitions.flatMap(({ replicas }) =>

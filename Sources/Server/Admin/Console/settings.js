@@ -46,7 +46,7 @@ const HINTS = {
 
 /** @type {import("./data-table.js").Column<Setting>[]} */
 const COLUMNS = [
-  ["Setting", ({ name }) => [h("code", name), h("small", DESCRIPTIONS[name])]],
+  ["Setting", ({ name }) => [h("code", name), h("small.extra", DESCRIPTIONS[name])]],
   ["Value", ({ name, value, is_set: isSet }) =>
     isSet ? h("b", setting(name, value)) : [setting(name, value), h("small", "default")], "nowrap"],
 ];

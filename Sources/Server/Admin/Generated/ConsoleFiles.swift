@@ -712,7 +712,7 @@ export class Division {
 """#),
         ConsoleFile(
             path: "/console/clients.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""59d71de69de32170""#,
+            etag: #""383ac0853c0240d8""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The Kafka and gRPC connections of all servers.
@@ -726,18 +726,19 @@ import { ago, bytes, commas, count, number } from "./format.js";
 /**
  * @typedef {{server: number, protocol: string, address: string, principal: string, proof: string,
  *   tls_version: string, software: string, connect_time_ms: number, received_bytes: number,
- *   sent_bytes: number}} Connection
+ *   sent_bytes: number, client_id: string}} Connection
  * @typedef {{connections: Connection[], missing_servers: {server: number}[]}} ClientList
  */
 
 /** @type {import("./data-table.js").Column<Connection>[]} */
 const COLUMNS = [
-  ["Principal", ({ principal }) => principal],
+  ["Principal", ({ principal }) => principal, "principal"],
   ["Address", ({ address }) => address, "nowrap"],
   ["Protocol", ({ protocol }) => (protocol === "grpc" ? "gRPC" : "Kafka"), "nowrap"],
   ["Software", ({ software }) => software || "–", "extra"],
   ["Security", ({ tls_version: tls, proof }) => commas(tls ? `TLS ${tls}` : "plaintext", proof), "nowrap"],
   ["Server", ({ server }) => serverName(server), "nowrap"],
+  ["Client id", ({ client_id: id }) => id || "–"],
   ["Connected", (connection) => ago(connection.connect_time_ms), "number"],
   ["Bytes in", (connection) => bytes(connection.received_bytes), "number"],
   ["Bytes out", (connection) => bytes(connection.sent_bytes), "number"],
@@ -782,7 +783,7 @@ export function clients(view, { signal }) {
 """#),
         ConsoleFile(
             path: "/console/console.css", contentType: "text/css; charset=utf-8",
-            etag: #""5502676e4cc54f54""#,
+            etag: #""dafbbc67cd45523a""#,
             content: #"""
 /* SPDX-License-Identifier: Apache-2.0 */
 
@@ -962,7 +963,8 @@ table.shares .picture { width: 12%; }
 .data :is(th, td):nth-child(n) { width: auto; }
 .data thead th, .nowrap { white-space: nowrap; }
 .data tbody :is(th, td):not(.number, .nowrap) { min-width: 84px; }
-.data .number + :not(.number) { padding-left: 28px; }
+.data tbody th.principal:nth-child(n) { min-width: 116px; }
+.number + .extra:not(.number), .data .number + :not(.number) { padding-left: 28px; }
 .data small { max-width: 90ch; }
 .buttons { padding-right: 0; text-align: right; white-space: nowrap; }
 .buttons button + button { margin-left: 8px; }
@@ -989,6 +991,7 @@ figcaption b { display: inline-block; min-width: 4.5em; }
 .at { margin-left: auto; color: var(--soft); }
 .plot { position: relative; }
 .plot svg { display: block; width: 100%; height: 150px; }
+.part.low .plot svg { height: 64px; }
 .scale { position: absolute; top: 0; left: 0; padding-right: 6px; color: var(--soft); font-size: 12px; background: var(--ground); }
 [data-idle] .line { color: var(--line); }
 table:not(.restricted) .idle td { color: var(--soft); }
@@ -1122,7 +1125,7 @@ marker.away path { fill: var(--bad); }
 .link.moving:not(.away) path { stroke-dasharray: 9 5; animation: flow .7s linear infinite; }
 @keyframes flow { to { stroke-dashoffset: -14; } }
 @media (prefers-reduced-motion: reduce) { .link.moving path { animation: none !important; } }
-.replicas li { display: grid; grid-template-columns: 34px minmax(0, 1fr); padding: 5px 0; border-bottom: 1px solid var(--line); }
+.replicas li { display: grid; grid-template-columns: 120px minmax(0, 1fr); padding: 5px 0; border-bottom: 1px solid var(--line); }
 .way { display: flex; flex-wrap: wrap; gap: 0 8px; }
 .way span + span::before { content: "→ "; color: var(--soft); }
 .way .away { color: var(--bad); }
@@ -1151,6 +1154,7 @@ marker.away path { fill: var(--bad); }
   .reading.open { grid-template-columns: minmax(0, 1fr); }
   .reading.open .records { height: 260px; }
   aside { height: auto; }
+  aside > .title { scroll-margin-bottom: 55vh; }
 }
 
 @media (max-width: 640px) {
@@ -1165,12 +1169,29 @@ marker.away path { fill: var(--bad); }
   .extra { display: none; }
   th:first-child { width: auto; }
   .number { width: 84px; }
+  .tools { gap: 8px; margin-bottom: 14px; }
   .tools .main { margin-left: 0; }
+  .tools > select { flex: 1 1 auto; }
+  .tools input[type=number] { width: 80px; }
+  .filter { order: 1; }
+  .filter select { flex: 1 1 40%; }
+  .title { gap: 8px; }
+  .title .actions, div.line { gap: 6px; }
+  .title > button, .title .actions button, div.line button { padding: 6px 8px; font-size: 13px; }
+  div.line .words { width: 100%; }
+  .facts { gap: 10px 26px; }
+  .data table { font-size: 14px; }
+  .data thead th { white-space: normal; overflow-wrap: normal; }
+  .data code { font-size: 12px; }
+  .tester label { flex-basis: 200px; }
+  dialog { padding: 18px 16px; }
+  .pair.top { grid-template-columns: minmax(0, 1fr); }
+  .headings { font-size: 12px; }
   .machines li { grid-template-columns: 1fr; }
   .partitions li { grid-template-columns: 1fr auto; }
   .partitions li > div { grid-column: 1 / -1; grid-row: 2; }
   .records { --row: 50px; font-size: 12px; line-height: 24px; }
-  .headings, .records [role=option] { grid-template-columns: 168px 54px minmax(0, 1fr); grid-template-rows: 24px 24px; gap: 0 8px; padding: 1px 4px; }
+  .headings, .records [role=option] { grid-template-columns: 168px 56px minmax(0, 1fr); grid-template-rows: 24px 24px; gap: 0 8px; padding: 1px 4px; }
   .reading .value { grid-column: 2 / -1; }
 }
 
@@ -2127,7 +2148,7 @@ export function begin() {
 """#),
         ConsoleFile(
             path: "/console/format.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""7c8e544ac1317db0""#,
+            etag: #""6b4e24ee069e4d13""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Writes numbers, sizes and times for people, and reads what people write.
@@ -2236,6 +2257,7 @@ export function ago(ms) {
 /** A setting of a topic for people: "604800000" is 7 days. */
 export function setting(name, value) {
   if (value === "-1") return "unlimited";
+  if (value === "-2" && name.startsWith("local.")) return `as ${name.slice("local.".length)}`;
   if (!/^\d+$/.test(value)) return value;
   if (name.endsWith(".ms")) return span(Number(value));
   if (name.endsWith("bytes")) {
@@ -2932,7 +2954,7 @@ export async function logOut(usesPassword) {
 """#),
         ConsoleFile(
             path: "/console/messages.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""a597f41106718d6c""#,
+            etag: #""4e4624f76152753c""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The records of a topic: read them, search them, watch new ones arrive.
@@ -3028,10 +3050,8 @@ class Messages {
       if (this.reader) this.remember();
     });
     this.download = button("Download JSONL", () => download(this.topic, this.shown));
-    this.sendBack = button(
-      "Send back the listed",
-      () => sendBack(this.topic, this.shown.filter(sourceOf), this.listener.onSentBack),
-    );
+    const sendListed = () => sendBack(this.topic, this.shown.filter(sourceOf), this.listener.onSentBack);
+    this.sendBack = button("Send back all listed", sendListed);
     this.tail = button("Live", () => this.toggle(), "main");
     this.pause = button("Pause", () => this.setPaused(!this.isPaused));
     this.older = button("Older", () => this.read("older"));
@@ -3050,6 +3070,8 @@ class Messages {
       input.addEventListener("change", () => this.load());
     }
     this.aside.addEventListener("keydown", (event) => event.key === "Escape" && this.choose(null));
+    // On a narrow screen the record is below the list.
+    this.list.node.addEventListener("click", () => this.aside.firstElementChild?.scrollIntoView({ block: "nearest" }));
     this.list.node.addEventListener("keydown", (event) => event.key === "Escape" && this.choose(null));
     view.append(
       h(
@@ -3583,7 +3605,7 @@ export function mirrors(view, { signal }) {
 """#),
         ConsoleFile(
             path: "/console/overview.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""5906e714bfea8ff2""#,
+            etag: #""b9113bc619fbaef2""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The first page: is the cluster well, and if not, what helps.
@@ -3695,7 +3717,7 @@ function latency() {
 }
 
 function errors() {
-  const part = new Part("Errors");
+  const part = new Part("Errors", { class: "low" });
   const chart = new TimeChart("Failed requests. Arrow keys show earlier values.", [
     { name: "failed", tone: "most", track: live.failures },
   ], perSecond);
@@ -3725,7 +3747,7 @@ function memory() {
     const tightest = highest(all, (budget) => fullness([budget])), waiting = total(all, "waiting");
     const place = ({ server }) => (servers.length > 1 ? ` on ${serverName(server)}` : "");
     meter.fillTo(fullness(fullest.budgets), waiting > 0 || fullness([tightest]) > 0.8 ? "low" : null);
-    say(amount, `${usage(fullest.budgets)}${place(fullest)}`);
+    say(amount, `${usage(fullest.budgets)} in budgets${place(fullest)}`);
     say(detail, `The fullest budget is ${tightest.setting}${place(tightest)}, with ${usage([tightest])}.`);
     part.say(waiting > 0 ? `Waiting for memory: ${number(waiting, "request")}.` : "No request waits for memory.");
   }];
@@ -4880,7 +4902,7 @@ export function registerSchema(onRegistered, name, draft) {
 """#),
         ConsoleFile(
             path: "/console/replication.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""d1429958e947125b""#,
+            etag: #""950b1c3fd2152733""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // A picture of how records get from leaders to their followers.
@@ -5031,7 +5053,7 @@ class Picture {
 
 /** A partition: its leader, and how far each follower is. */
 function replicaRow({ partition }) {
-  return h("li", h("b", partition), h("span.way"));
+  return h("li", h("b", `Partition ${partition}`), h("span.way"));
 }
 
 function changeReplicas(row, { replicas }, name) {
@@ -5082,6 +5104,8 @@ export function replication(view, signal, query, state) {
   );
   const draw = () => {
     if (!state.servers.length || !state.partitions) return;
+    // A single server has no links to draw.
+    mark(picture.node, "hidden", state.servers.length === 1 && "");
     picture.show(state.servers, state.partitions);
     rows.show(state.partitions);
     const followers = state.partitions.flatMap(({ replicas }) =>
@@ -5749,7 +5773,7 @@ export async function identify() {
 """#),
         ConsoleFile(
             path: "/console/settings.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""2532672906f2eb14""#,
+            etag: #""fede9ffbbfe33faa""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Shows and changes the settings of a topic or a group.
@@ -5799,7 +5823,7 @@ const HINTS = {
 
 /** @type {import("./data-table.js").Column<Setting>[]} */
 const COLUMNS = [
-  ["Setting", ({ name }) => [h("code", name), h("small", DESCRIPTIONS[name])]],
+  ["Setting", ({ name }) => [h("code", name), h("small.extra", DESCRIPTIONS[name])]],
   ["Value", ({ name, value, is_set: isSet }) =>
     isSet ? h("b", setting(name, value)) : [setting(name, value), h("small", "default")], "nowrap"],
 ];
