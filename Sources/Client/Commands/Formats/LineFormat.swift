@@ -140,9 +140,10 @@ struct LineFormat: Sendable, Equatable {
             parts.partition = number
         case .milliseconds:
             guard let number = Int64(text()) else {
-                throw BadInput("invalid timestamp '\(text())': expected milliseconds")
+                throw BadInput("invalid timestamp '\(text())': expected milliseconds or seconds")
             }
-            parts.timestamp = Timestamp(milliseconds: number)
+            parts.timestamp = Timestamp(
+                milliseconds: EpochTime.milliseconds(secondsOrMilliseconds: number))
         case .time:
             let isNone = text() == RecordTemplate.noTime
             guard let time = isNone ? Timestamp.none : Timestamp(text: text()) else {

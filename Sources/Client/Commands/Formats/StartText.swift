@@ -5,7 +5,7 @@ internal import CordwoodClient
 internal import Faults
 
 /// A start position as typed: `start`, `end`, `-10`, `1234`, `@2026-01-31T10:00Z`, `@-15m`,
-/// `@1769853600000`.
+/// `@1769853600`.
 enum StartText: Sendable, Equatable {
     /// A position that does not depend on the current time.
     case position(StartPosition)
@@ -15,7 +15,7 @@ enum StartText: Sendable, Equatable {
     /// The forms of a position, for help texts.
     static let forms = """
         start, end, an offset, -10 (the last ten of each partition), or a time: @2026-01-31T10:00 (UTC \
-        unless it has a zone), @-15m or @MILLISECONDS.
+        unless it has a zone), @-15m, or @1769853600 (seconds or milliseconds since 1970).
         """
 
     /// Parses a position.
@@ -30,10 +30,8 @@ enum StartText: Sendable, Equatable {
                 self = .ago(milliseconds: milliseconds)
             } else if let time = Timestamp(text: String(text.dropFirst())) {
                 self = .position(.timestamp(time))
-            } else if let milliseconds = Int64(text.dropFirst()),
-                text.dropFirst().first?.isNumber == true
-            {
-                self = .position(.timestamp(Timestamp(milliseconds: milliseconds)))
+            } else if let date = EpochTime.date(in: String(text.dropFirst())) {
+                throw Fault(.invalidUsage, "invalid position '\(text)'", hint: "@\(date)")
             } else {
                 throw Self.refusal(text)
             }
