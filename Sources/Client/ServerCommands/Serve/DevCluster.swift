@@ -67,7 +67,8 @@ enum DevCluster {
 
     // MARK: Data
 
-    private static let folderPrefix = "server-"
+    /// The name of a server's folder in the data directory, without the server's number.
+    static let folderPrefix = "server-"
 
     /// Whether a name in the data directory is the folder of a server of a cluster.
     static func isFolder(_ name: String) -> Bool {
@@ -105,7 +106,7 @@ struct ClusterReadyMessage: Equatable {
         }
         return """
             \(style.green("✓")) \(servers.count) servers ready in \(HumanText.duration(time))    \
-            data in \(dataDirectory) (kept; --fresh wipes it)
+            data in \(dataDirectory)/\(DevCluster.folderPrefix)* (kept; --fresh wipes it)
             \(lines.joined())\(first.console(style))  \(hasTLS ? "" : "no TLS, ")no access rules: for development only
 
             \(first.nextSteps)

@@ -17,7 +17,8 @@ struct DevCommand: Verb {
         discussion: examples(
             "cordwood dev", "cordwood dev --servers 3 --tls",
             """
-            Listens on loopback only, and stores its data in ./.cordwood-dev. With --tls, it \
+            Listens on loopback only, and stores its data in ./.cordwood-dev. A single server and a \
+            cluster keep separate data there. With --tls, it \
             writes certificates to the tls subdirectory and prints commands that use them. \
             CORDWOOD_* variables apply; configuration files are ignored.
             """))
@@ -65,6 +66,9 @@ struct DevCommand: Verb {
         let certificates =
             tls ? try await DevCertificates.prepare(for: &loader, in: session) : nil
         let settings = try loader.load().settings
+        let note = DevelopmentData.note(
+            on: settings.dataDirectory, servers: servers, isFresh: fresh)
+        if let note { session.console.say("note: \(Listing.printable(note))") }
         guard servers == 1 else {
             return try await runCluster(like: settings, certificates, in: session)
         }

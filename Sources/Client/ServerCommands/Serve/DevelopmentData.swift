@@ -6,7 +6,7 @@ internal import Faults
 internal import Foundation
 internal import PosixDisk
 
-/// Deletes the data of development servers.
+/// Finds and deletes the data of development servers.
 enum DevelopmentData {
     /// The file that identifies a data directory.
     private static let mark = "store.id"
@@ -17,6 +17,32 @@ enum DevelopmentData {
         "meta", "groups", "partitions", "restoring",
     ]
     private static let ownSuffixes = ["", ".new", ".damaged", ".moved"]
+
+    /// Describes the data in a directory that a start with this many servers does not show.
+    ///
+    /// A single server keeps its data in the directory itself, and a cluster in folders below it.
+    ///
+    /// - Parameter isFresh: Whether the start deletes its own data.
+    static func note(on path: String, servers: Int, isFresh: Bool) -> String? {
+        func isUsed(_ path: String) -> Bool {
+            FileManager.default.fileExists(atPath: "\(path)/\(mark)")
+        }
+        let clusterSize = DevCluster.counts.last {
+            isUsed("\(path)/\(DevCluster.folderPrefix)\($0)")
+        }
+        if let clusterSize, servers == 1 {
+            return "\(path) also holds the topics of a cluster, which this single server does not "
+                + "have; use them with --servers \(clusterSize)"
+        }
+        if let clusterSize, clusterSize > servers, !isFresh {
+            return "\(path) holds a cluster of \(clusterSize) servers, and only \(servers) of them "
+                + "start; use --servers \(clusterSize), or --fresh"
+        }
+        guard servers > 1, isUsed(path) else { return nil }
+        return
+            "\(path) also holds the topics of a single server, which this cluster does not have; "
+            + "use them without --servers"
+    }
 
     /// Deletes the data of all servers of a cluster, or of none.
     ///

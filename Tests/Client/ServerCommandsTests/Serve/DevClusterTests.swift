@@ -15,6 +15,27 @@ struct DevClusterTests {
         ListenAddress(host: "127.0.0.1", port: port)
     }
 
+    @Test("a start names the data in its directory that it does not show")
+    func otherData() throws {
+        let files = FileManager.default
+        let path = files.temporaryDirectory.appending(path: "cordwood-dev-\(UUID())").path
+        defer { try? files.removeItem(atPath: path) }
+        func use(_ folder: String) throws {
+            try files.createDirectory(atPath: path + folder, withIntermediateDirectories: true)
+            try Data().write(to: URL(filePath: "\(path)\(folder)/store.id"))
+        }
+        func note(servers: Int, isFresh: Bool = false) -> String {
+            DevelopmentData.note(on: path, servers: servers, isFresh: isFresh) ?? ""
+        }
+        for number in 1...3 { try use("/server-\(number)") }
+        #expect(note(servers: 3).isEmpty)
+        #expect(note(servers: 1, isFresh: true).hasSuffix("use them with --servers 3"))
+        #expect(note(servers: 2).contains("a cluster of 3 servers, and only 2 of them start"))
+        #expect(note(servers: 2, isFresh: true).isEmpty)
+        try use("")
+        #expect(note(servers: 3).hasSuffix("use them without --servers"))
+    }
+
     // MARK: - Settings
 
     @Test("each server has a name, a folder, and ports ten above those of the one before")
@@ -79,7 +100,7 @@ struct DevClusterTests {
         let lines = Self.message.text(Style(isColoured: false)).split(separator: "\n")
         #expect(
             lines.prefix(4) == [
-                "✓ 2 servers ready in 48 ms    data in ./.cordwood-dev (kept; --fresh wipes it)",
+                "✓ 2 servers ready in 48 ms    data in ./.cordwood-dev/server-* (kept; --fresh wipes it)",
                 "  dev-1    grpc 127.0.0.1:8400    kafka 127.0.0.1:9092",
                 "  dev-2    grpc 127.0.0.1:8410",
                 "  no TLS, no access rules: for development only",
