@@ -159,9 +159,9 @@ public struct TopicSettings: Sendable, Equatable {
         guard let definition = TopicSettingDefinition.named(name) else {
             throw Fault(
                 .unknownSetting, "unknown topic setting \(TopicName.quoted(name))",
-                hint: "use one of: "
-                    + TopicSettingDefinition.all.filter(\.hasEffect).map(\.name).joined(
-                        separator: ", "))
+                hint: ForeignTopicSettings.hint(
+                    forUnknown: name,
+                    among: TopicSettingDefinition.all.filter(\.hasEffect).map(\.name)))
         }
         definition.field.write(try definition.plain(value), &self)
     }

@@ -5,7 +5,8 @@ public enum NearestName {
     /// The name nearest to one that does not exist, or `nil` if none is near.
     public static func find(_ name: String, among names: [String]) -> String? {
         // The name may be the end of a key without its prefix.
-        if let longer = names.first(where: { $0.hasSuffix(".\(name)") }) { return longer }
+        let longer = names.filter { $0.hasSuffix(".\(name)") }
+        if let shortest = longer.min(by: { $0.count < $1.count }) { return shortest }
         let distances = names.map { (name: $0, distance: distance(name, $0)) }
         guard let nearest = distances.min(by: { $0.distance < $1.distance }),
             nearest.distance <= max(2, name.count / 3)

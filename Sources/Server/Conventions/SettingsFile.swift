@@ -39,6 +39,12 @@ public struct SettingsFile {
         self.path = path
         self.names = names
         let text = try Self.read(path)
+        if let first = Self.properties(in: text).first {
+            throw Fault(
+                .configurationUnreadable,
+                "\(path):\(first.line): expected YAML, but found a line of the form key=value",
+                hint: "Write each setting as key: value.")
+        }
         do {
             guard let root = try Yams.compose(yaml: text) else { return }
             guard case .mapping(let mapping) = root else {
@@ -64,6 +70,23 @@ public struct SettingsFile {
 
     package func line(of name: String) -> Int? {
         keys.first { $0.name == name }?.line
+    }
+
+    /// The keys of a text in the format of Java's properties, such as Kafka's `server.properties`.
+    ///
+    /// The first line with content decides the format; the result is empty for any other text.
+    package static func properties(in text: String) -> [(name: String, line: Int)] {
+        let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+        var keys: [(name: String, line: Int)] = []
+        for (index, line) in lines.enumerated() where keys.count < keysMax {
+            let content = line.drop(while: \.isWhitespace)
+            if content.isEmpty || content.first == "#" { continue }
+            let name = content.prefix { $0.isLetter || $0.isNumber || "._-".contains($0) }
+            let rest = content[name.endIndex...].drop(while: \.isWhitespace)
+            if !name.isEmpty, rest.first == "=" { keys.append((String(name), index + 1)) }
+            if keys.isEmpty { break }
+        }
+        return keys
     }
 
     private mutating func collect(_ mapping: Yams.Node.Mapping, under prefix: String) throws(Fault)

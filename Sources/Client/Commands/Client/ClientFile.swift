@@ -78,7 +78,9 @@ package struct ClientFile {
         let known = contexts.flatMap { context in Self.names.map { "contexts.\(context).\($0)" } }
         let valid = Self.names + known
         if let key = file.unknownKeys(among: valid).first {
-            throw .unknownKey(key.name, in: "\(key.source)", among: valid)
+            throw .unknownKey(
+                key.name, in: "\(key.source)", among: valid,
+                hint: ForeignClientSettings.hint(for: key.name))
         }
         guard !contexts.contains(Self.defaultContext) else {
             throw Fault(

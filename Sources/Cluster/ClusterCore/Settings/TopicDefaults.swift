@@ -139,7 +139,7 @@ public struct TopicDefaults: Sendable, Equatable {
         guard !names.contains(name) else { return }
         throw Fault(
             .unknownSetting, "unknown topic default \(TopicName.quoted(name))",
-            hint: "use one of: " + names.joined(separator: ", "))
+            hint: ForeignTopicSettings.hint(forUnknown: name, among: names))
     }
 
     private static func check(_ entry: TopicOverride) throws(Fault) {

@@ -79,6 +79,7 @@ public struct SettingsLoader: Sendable {
             + settings.tokens.warnings(for: settings.administrators)
             + settings.tokens.prefixWarnings
             + (loaded.memoryWarning.map { [$0] } ?? [])
+            + PathList.warnings(forDataDirectory: settings.dataDirectory)
             + loaded.entries.filter { Self.hasPlaceholder($0.value) }.map {
                 "\($0.source): \($0.key) is '\($0.value)'. \(Self.placeholderNote)"
             }
@@ -98,7 +99,7 @@ public struct SettingsLoader: Sendable {
             do {
                 settingsFile = try SettingsFile(path: file, names: SettingsReference.keys)
             } catch {
-                faults.append(error)
+                faults += [error] + Self.unknownProperties(in: file)
             }
         }
         let keys = (settingsFile?.keys.map(\.name) ?? []) + Array(flags.keys)
@@ -122,6 +123,7 @@ public struct SettingsLoader: Sendable {
                     let text =
                         definition.isPath
                         ? try expanded(found.text) : String(trimming: found.text.utf8)
+                    if definition.isPath { try PathList.refuse(text) }
                     if definition.share == nil || text.lowercased() != "auto" {
                         try definition.write(text, &settings)
                         set.insert(definition.key)
@@ -269,11 +271,21 @@ extension SettingsLoader {
         return faults
     }
 
-    static func unknown(_ name: String, _ place: String, among names: [String]) -> Fault {
-        if let hint = NamedSection.all.compactMap({ $0.hint(for: name) }).first {
-            return Fault(.unknownKey, "\(place): unknown key \(name)", hint: hint)
+    /// The unknown keys of a file in the format of `server.properties`, each with its equivalent.
+    private static func unknownProperties(in path: String) -> [Fault] {
+        // The caller has reported a file that cannot be read.
+        guard let text = try? SettingsFile.read(path) else { return [] }
+        let names = SettingsReference.keys
+        return SettingsFile.properties(in: text).filter { !names.contains($0.name) }.map {
+            unknown($0.name, "\(path):\($0.line)", among: names)
         }
-        return .unknownKey(name, in: place, among: names)
+    }
+
+    static func unknown(_ name: String, _ place: String, among names: [String]) -> Fault {
+        let hint =
+            NamedSection.all.compactMap { $0.hint(for: name) }.first
+            ?? ForeignSettings.hint(for: name)
+        return .unknownKey(name, in: place, among: names, hint: hint)
     }
 
     /// Whether Kubernetes set a variable for a Service whose name begins with cordwood.

@@ -61,7 +61,7 @@ enum SettingsTable {
         .path(
             "data_dir", \.dataDirectory, isOptional: false,
             about: """
-                Directory for all of the server's data. It is created if missing, and only one \
+                One directory for all of the server's data. It is created if missing, and only one \
                 server can use it at a time. A dedicated disk is recommended.
                 """),
         .text(
