@@ -404,7 +404,7 @@ let package = Package(
             "Client/Commands",
             [
                 "CordwoodClient", "Certificates", "Conventions", "Sasl", "Telemetry", "Traces",
-                "ClusterCore", "AccessCore", "HostCore", "CommitLog", "PosixDisk", "Disk",
+                "ClusterCore", "AccessCore", "CommitLog", "PosixDisk", "Disk",
                 "Records", "Faults",
                 "Bytes", "LogAPI", "Schemas", "Issuers", "Tokens", "Encryption", "WebClient",
                 arguments, httpClient, nioCore, nioHTTP1, tls, logging,

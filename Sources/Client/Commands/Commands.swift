@@ -8,5 +8,5 @@
 //     Session: Output for data, Console for people, Input, the environment
 //
 // A verb is parsed from the arguments. It reaches its environment only through the `Session`, so
-// tests run verbs without a process. An error becomes an `ErrorReport` of three lines and a
+// tests run verbs without a process. An error becomes an `ErrorReport` and a
 // `ProgramStatus`. Standard output carries data only. `ServerCommands` has the root command.

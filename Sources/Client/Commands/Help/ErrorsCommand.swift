@@ -39,7 +39,7 @@ struct ErrorsExplainCommand: Verb {
         try await session.output.write(
             """
             \(known.text)  \(known.summary)
-              why: \(known.cause)
+              usual cause: \(known.cause)
               try: \(known.remedy)
               \(known.isRetryable ? "The same request can succeed later." : "The same request would fail again.")
 

@@ -39,7 +39,7 @@ extension Fault {
     /// Adds the position in the input to the hint.
     func stopping(at point: StoppingPoint) -> Fault {
         var fault = self
-        fault.hint = "\(hint ?? code.remedy) \(point.text)"
+        fault.hint = advice.map { "\($0) \(point.text)" } ?? point.text
         return fault
     }
 }

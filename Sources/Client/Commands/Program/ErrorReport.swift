@@ -4,22 +4,23 @@ internal import CommitLog
 internal import CordwoodClient
 package import Disk
 package import Faults
-internal import HostCore
 
-/// An error report for users: the failure, its cause and a remedy.
+/// An error report for users: the failure, and its reason and a remedy where they are known.
+///
+/// The reference texts of a code describe its usual occurrences, so the report never prints them.
 package struct ErrorReport: Equatable {
     var message: String
     /// The stable code, such as `CW-1002`.
     var code: String
-    package var why: String
-    package var remedy: String
+    /// Background that the message lacks, such as the usage of a command.
+    package var why: String?
+    package var remedy: String?
     package var status: ProgramStatus
 
     package init(_ fault: Fault) {
         message = fault.message
         code = fault.code.text
-        why = fault.code.cause
-        remedy = fault.hint ?? fault.code.remedy
+        remedy = fault.advice
         status = ProgramStatus(fault.code)
     }
 
@@ -27,13 +28,8 @@ package struct ErrorReport: Equatable {
         let known = ErrorCode(rawValue: error.code.rawValue)
         message = error.message
         code = "\(error.code)"
-        why =
-            known?.cause
-            ?? "The server is newer than this client and returned an unknown error code."
-        if error.hint == Fault.bucketHint {
-            why = "The bucket is unreachable, or refuses the request."
-        }
-        remedy = error.hint.isEmpty ? known?.remedy ?? "cordwood version" : error.hint
+        why = known == nil ? "The server is newer than this client, which lacks this code." : nil
+        remedy = error.hint.isEmpty ? nil : error.hint
         status = known.map(ProgramStatus.init) ?? .failed
     }
 
@@ -49,15 +45,14 @@ package struct ErrorReport: Equatable {
         }
     }
 
-    /// The report in three lines.
+    /// The report: a line for the message, and one each for the reason and the remedy.
     package func text(isColoured: Bool) -> String {
         let style = Style(isColoured: isColoured)
-        return """
-            \(style.red("error:")) \(Listing.printable(lines: message))  \(style.dim("[\(code)]"))
-              \(style.dim("why:")) \(why)
-              \(style.dim("try:")) \(Listing.printable(lines: remedy))
-
-            """
+        var text =
+            "\(style.red("error:")) \(Listing.printable(lines: message))  \(style.dim("[\(code)]"))\n"
+        if let why { text += "  \(style.dim("why:")) \(why)\n" }
+        if let remedy { text += "  \(style.dim("try:")) \(Listing.printable(lines: remedy))\n" }
+        return text
     }
 }
 
@@ -66,7 +61,7 @@ extension Fault {
     init(_ error: LogError) {
         switch error {
         case .offsetOutOfRange: self.init(.offsetOutOfRange, "\(error)")
-        case .damaged: self.init(.dataLoss, "\(error)")
+        case .damaged: self.init(.dataLoss, "\(error)", hint: ErrorCode.dataLoss.remedy)
         case .readOnly: self.init(.partitionReadOnly, "\(error)")
         case .diskFull: self.init(.diskFull, "\(error)")
         case .failed: self.init(.storageFailed, "\(error)")

@@ -223,8 +223,8 @@ final class ServerConnection: Sendable {
                     guard acceptance.isMarked else {
                         throw CordwoodError(
                             .unreachable,
-                            "no response from \(self.address) within \(self.connectTimeout)"
-                        )
+                            "no response from \(self.address) within \(self.connectTimeout)",
+                            hint: CordwoodError.silenceHint)
                     }
                     return false
                 }

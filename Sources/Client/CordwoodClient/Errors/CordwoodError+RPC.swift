@@ -59,20 +59,23 @@ extension CordwoodError {
         case .cancelled:
             self.init(.cancelled, "the call was cancelled")
         case .deadlineExceeded:
-            self.init(.deadlineExceeded, "the request to \(server) timed out")
+            self.init(
+                .deadlineExceeded, "the request to \(server) timed out",
+                hint: "Try again, or allow more time with --timeout. "
+                    + "A requested change may have taken effect already.")
         case .unavailable:
-            // The transport's words for a server that ends a connection without speaking HTTP/2.
-            let mayWantTLS = text.contains("connection preface")
             self.init(
                 .unreachable, "no response from \(server): \(text)",
-                hint: mayWantTLS ? "The server may require TLS: see docs/guides/security.md." : nil)
+                hint: Self.hint(forUnavailable: text))
         case .resourceExhausted:
             self.init(.batchTooLarge, "a message exceeds the size limit: \(text)")
         case .unknown where error.cause != nil, .internalError where error.cause != nil:
             // The transport sets a cause where it failed itself; a server's status has none.
             self.init(.unreachable, "the connection to \(server) failed: \(text)")
         default:
-            self.init(.unexpectedAnswer, "\(server) returned \(error.code): \(text)")
+            self.init(
+                .unexpectedAnswer, "\(server) returned \(error.code): \(text)",
+                hint: "Check the address, and the versions of client and server.")
         }
         transportText = text
     }
@@ -80,7 +83,9 @@ extension CordwoodError {
     /// Converts the error of one batch in a stream.
     init(_ error: Cordwood_V1_Error) {
         let code = Code(text: error.code) ?? .unexpectedAnswer
-        self.init(code, error.message, isRetryable: error.retryable)
+        self.init(
+            code, error.message, hint: error.hint.isEmpty ? nil : error.hint,
+            isRetryable: error.retryable)
         if !error.leaderAddress.isEmpty { leaderAddress = error.leaderAddress }
     }
 
@@ -107,6 +112,19 @@ extension CordwoodError {
     var isFromLostStream: Bool { transportText.contains("Stream unexpectedly closed") }
 
     private static let refusal = "connection refused"
+
+    /// The hint for a server that does not respond, for an unknown reason.
+    static let silenceHint = "Check the address, the network, and that the server is running."
+
+    /// The hint for the transport's description of a server that is unavailable.
+    private static func hint(forUnavailable text: String) -> String {
+        if text == refusal {
+            return "Start a server with `cordwood dev`, or specify its address with --server."
+        }
+        // The transport's words for a server that ends a connection without speaking HTTP/2.
+        guard text.contains("connection preface") else { return silenceHint }
+        return "The server may require TLS: see docs/guides/security.md."
+    }
 
     /// The message of the innermost cause: the transport nests its errors several levels deep.
     private static func text(of error: RPCError) -> String {

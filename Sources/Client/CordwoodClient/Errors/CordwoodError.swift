@@ -29,14 +29,16 @@ public struct CordwoodError: Error, Sendable, Equatable {
     /// The transport's words for its own failure; empty for a server's error, which may quote names.
     var transportText = ""
 
-    /// Creates an error; `hint` and `isRetryable` default to those of the code.
+    /// Creates an error; `isRetryable` defaults to that of the code.
+    ///
+    /// Without `hint`, the error has a hint only if one applies to every error with its code.
     public init(
         _ code: Code, _ message: String, hint: String? = nil, isRetryable: Bool? = nil,
         validOffsets: Range<Offset>? = nil
     ) {
         self.code = code
         self.message = message
-        self.hint = hint ?? code.fault?.remedy ?? ""
+        self.hint = hint ?? code.fault?.generalHint ?? ""
         self.isRetryable = isRetryable ?? code.fault?.isRetryable ?? false
         self.validOffsets = validOffsets
     }

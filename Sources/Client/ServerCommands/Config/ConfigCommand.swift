@@ -66,7 +66,7 @@ struct ConfigCheckCommand: Verb {
             let rows = faults.map { fault -> [Listing.Field] in
                 [
                     .text("code", fault.code.text), .text("message", fault.message),
-                    .text("hint", fault.hint ?? fault.code.remedy),
+                    .text("hint", fault.advice ?? ""),
                 ]
             }
             try await session.output.write(Listing(rows).text(as: output.format))

@@ -43,6 +43,16 @@ enum CommandReference {
     /// The width of the help texts, in columns.
     private static let columns = 88
 
+    private static let times = """
+        ## Times
+
+        A position such as `--from @TIME`, the input field `%d` and the JSON field `timestamp` take
+        a time such as `2026-01-31T10:00Z`, or a number since 1970. A number of 9 to 11 digits counts
+        seconds and may have decimals, 15 to 17 digits count microseconds, and longer numbers
+        nanoseconds. All other numbers count milliseconds. The input field `%T` takes seconds or
+        milliseconds. Fields whose names end in `_ms` always count milliseconds.
+        """
+
     static func markdown() -> String {
         var page = """
             <!-- Written by scripts/generate-docs from the commands' own help. -->
@@ -62,9 +72,12 @@ enum CommandReference {
         }
         page += """
 
-            An error is reported in three lines: the message with its [code](errors.md), the cause,
-            and a suggested fix. A closed pipe, as in `cordwood consume logs | head`, is not an
-            error, and neither is Ctrl-C with `consume --follow`.
+            An error is reported with its message and its [code](errors.md). The lines `why:` and
+            `try:` follow only if a reason or a remedy is known for this occurrence. A closed pipe, as
+            in `cordwood consume logs | head`, is not an error, and neither is Ctrl-C with
+            `consume --follow`.
+
+            \(times)
 
             ## Environment variables
 
@@ -115,7 +128,8 @@ enum CommandReference {
             SharedOptions("Connection options", ClientOptions.self, columns: columns),
             SharedOptions("Server options", SettingOptions.self, columns: columns),
         ]
-        var page = "\n## Shared options\n\nEvery command takes `-h`, `--help` and `--version`.\n"
+        var page =
+            "\n## Shared options\n\nEvery command takes `-h`, `--help` and `--version`, which prints the version of the program and takes no value.\n"
         for group in groups { page += group.markdown }
         for (path, command) in commands() {
             var help = CordwoodCommand.helpMessage(for: command, columns: columns)
@@ -188,7 +202,8 @@ enum ErrorReference {
 
             Error codes are stable and never reused. The server, client, command line and logs
             use the same codes. `cordwood errors explain CODE` prints an entry of this page. The
-            exit status applies to the `cordwood` command.
+            exit status applies to the `cordwood` command. An entry lists the usual causes of its
+            code; the message of an error states the actual one.
 
             """
         for (group, title) in groups {
@@ -200,7 +215,7 @@ enum ErrorReference {
 
                     \(code.summary)
 
-                    - Why: \(code.cause)
+                    - Usual cause: \(code.cause)
                     - Try: \(code.remedy)
                     - The same request can succeed later: \(code.isRetryable ? "yes" : "no")
                     - Exit status: \(ProgramStatus(code).rawValue)

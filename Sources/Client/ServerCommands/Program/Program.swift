@@ -30,13 +30,15 @@ public enum Program {
             return await show(help(for: arguments, session), session)
         }
         if type(of: verb).handlesSignals || !session.isProcess {
-            return await perform(verb, session)
+            return await perform(verb, arguments, session)
         }
-        return await Interruption.cancelling { await perform(verb, session) }
+        return await Interruption.cancelling { await perform(verb, arguments, session) }
     }
 
     /// Runs a verb, and reports its error.
-    static func perform(_ verb: any Verb, _ session: Session) async -> ProgramStatus {
+    static func perform(_ verb: any Verb, _ arguments: [String], _ session: Session) async
+        -> ProgramStatus
+    {
         let failure: any Error
         do {
             try verb.check()
@@ -53,8 +55,12 @@ public enum Program {
         // Errors after the cancellation are consequences of it.
         case _ where Task.isCancelled: return .interrupted
         default:
-            let report = ErrorReport(failure)
+            var report = ErrorReport(failure)
             guard report.status != .interrupted else { return .interrupted }
+            if (failure as? Fault)?.code == .invalidUsage, report.remedy == nil {
+                report.remedy =
+                    UsageError.resolve(arguments).path.joined(separator: " ") + " --help"
+            }
             session.console.write(report.text(isColoured: session.console.isColoured))
             return report.status
         }
@@ -64,11 +70,10 @@ public enum Program {
     private static func refuse(
         _ error: any Error, _ arguments: [String], _ session: Session
     ) async -> ProgramStatus {
-        guard CordwoodCommand.exitCode(for: error) != .success else {
+        guard let report = UsageError.report(error, arguments: arguments) else {
             let text = CordwoodCommand.fullMessage(for: error, columns: session.helpWidth)
             return await show(text + "\n", session)
         }
-        let report = UsageError.report(error, arguments: arguments)
         session.console.write(report.text(isColoured: session.console.isColoured))
         return report.status
     }

@@ -7,22 +7,35 @@ internal import Faults
 
 /// Reports invalid command lines, with more help than the parser gives.
 enum UsageError {
-    /// Creates the report for an error of the parser.
-    static func report(_ error: any Error, arguments: [String]) -> ErrorReport {
+    /// Creates the report for an error of the parser; `nil` if it asks to print help or the version.
+    static func report(_ error: any Error, arguments: [String]) -> ErrorReport? {
         // Errors from a verb's own validation are faults already.
         if let fault = error as? Fault { return ErrorReport(fault) }
         let (path, command, rest) = resolve(arguments)
         let name = path.joined(separator: " ")
-        if let word = rest.first, !word.hasPrefix("-"), !command.configuration.subcommands.isEmpty {
-            return unknown(word, after: name, among: names(of: command))
-        }
         var message = CordwoodCommand.message(for: error)
+        guard CordwoodCommand.exitCode(for: error) != .success else {
+            guard message == Version.number else { return nil }
+            return VersionOption.misuse(after: path, in: Array(rest)).map { ErrorReport($0) }
+        }
+        if let word = rest.first, !word.hasPrefix("-"), !command.configuration.subcommands.isEmpty {
+            var report = unknown(word, after: name, among: names(of: command))
+            report.remedy = ForeignCommands.equivalent(of: arguments) ?? report.remedy
+            return report
+        }
+        let equivalents = ForeignOptions.equivalents(
+            in: Array(rest), of: path, help: CordwoodCommand.helpMessage(for: command, columns: 80))
         if let line = message.split(separator: "\n").first { message = String(line) }
+        // The parser's guess by spelling would contradict a known equivalent.
+        if !equivalents.isEmpty, let guess = message.firstRange(of: " Did you mean") {
+            message.removeSubrange(guess.lowerBound...)
+        }
         if message.hasSuffix(".") { message.removeLast() }
         var report = ErrorReport(
             Fault(.invalidUsage, message.prefix(1).lowercased() + message.dropFirst()))
         report.why = "Usage: \(usage(of: command, path))"
-        report.remedy = "\(name) --help"
+        report.remedy =
+            equivalents.isEmpty ? "\(name) --help" : equivalents.joined(separator: "\n       ")
         return report
     }
 

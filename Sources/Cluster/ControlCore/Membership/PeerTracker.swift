@@ -54,7 +54,7 @@ final class PeerTracker {
             .dataLoss,
             "store.id or cluster.id in \(context.directory.path) was damaged or missing: "
                 + "according to the metadata log, this is not server \(identity.server) of its "
-                + "cluster")
+                + "cluster", hint: "See docs/durability.md#damage.")
     }
 
     /// Whether a removed server is still connected.

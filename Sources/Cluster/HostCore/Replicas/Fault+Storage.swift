@@ -8,11 +8,15 @@ package import Faults
 package import Records
 
 extension Fault {
+    /// The hint for a record or batch above the limit of its topic.
+    package static let batchSizeHint =
+        "Send smaller records or batches, or raise max.message.bytes of the topic."
+
     /// The fault for an invalid batch.
     package init(_ error: BatchError) {
         switch error {
         case .tooLarge:
-            self.init(.batchTooLarge, error.description)
+            self.init(.batchTooLarge, error.description, hint: Self.batchSizeHint)
         case .checksumMismatch:
             self.init(.corruptBatch, error.description)
         case .unsupportedCodec, .missingLibrary:
@@ -66,23 +70,28 @@ extension Fault {
                 .offsetOutOfRange,
                 "offset \(offset.rawValue) is out of range: \(name) holds offsets "
                     + "\(valid.lowerBound) to \(valid.upperBound)",
+                hint: offset.rawValue < valid.lowerBound
+                    ? "Use an offset in that range. The partition keeps no earlier records."
+                    : "Use an offset in that range. Later records have not been written yet.",
                 validOffsets: valid)
         case .damaged(let damage):
             self.init(
                 .dataLoss, "\(name): \(damage)",
                 hint: damage.offsets.isEmpty
-                    ? nil : "records from offset \(damage.offsets.upperBound) onward can be read",
+                    ? ErrorCode.dataLoss.remedy
+                    : "records from offset \(damage.offsets.upperBound) onward can be read",
                 validOffsets: damage.offsets)
         case .readOnly(let damages):
             let first = damages.first.map { ": \($0)" } ?? ""
             self.init(.partitionReadOnly, "\(name) is read-only\(first)")
         case .diskFull(let file):
-            self.init(.diskFull, "\(name): \(file)")
+            self.init(.diskFull, "\(name): \(file)", hint: ErrorCode.diskFull.remedy)
         case .failed(let file):
             self.init(
                 .storageFailed, "\(name): \(file)",
                 hint: file.isPassing
-                    ? "Try again in a moment: the server reopens the log as soon as it can." : nil)
+                    ? "Try again in a moment: the server reopens the log as soon as it can."
+                    : ErrorCode.storageFailed.remedy)
         case .file(let file):
             self.init(Self.code(of: file), "\(name): \(file)")
         case .unsupportedFormat(let path, let version):
@@ -116,7 +125,7 @@ extension Fault {
     /// The hint that is added to errors which the bucket has caused.
     ///
     /// These errors have no error code of their own, so the hint points the user to the bucket.
-    package static let bucketHint =
+    private static let bucketHint =
         "cordwood remote check, on the machine of a server, tests the bucket."
 
     /// The fault for a failed request to the bucket.

@@ -33,7 +33,7 @@ extension LogSnapshot {
                 // Omit the usual hint to resume reading after the damage: a replay cannot skip
                 // records.
                 guard case .damaged(let damage) = error else { throw Fault(error, of: name) }
-                throw Fault(.dataLoss, "\(name): \(damage)")
+                throw Fault(.dataLoss, "\(name): \(damage)", hint: StoreCheck.remedy)
             }
             if let segment = result.damagedIndex { damagedIndex(segment) }
             guard !result.batches.isEmpty else { return result.batches.nextOffset }
@@ -44,7 +44,9 @@ extension LogSnapshot {
                     records += try unsafe RecordBatch.decode(bytes)
                 }
             } catch {
-                throw Fault(.dataLoss, "\(name) contains a damaged record: \(error)")
+                throw Fault(
+                    .dataLoss, "\(name) contains a damaged record: \(error)",
+                    hint: StoreCheck.remedy)
             }
             // The first batch may begin before the offset.
             for record in records where record.offset >= offset { try body(record) }

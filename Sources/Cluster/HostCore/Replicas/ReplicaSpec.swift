@@ -266,9 +266,9 @@ package struct ReplicaSpec: Sendable, Equatable {
             return replica
         } catch {
             var fault = Fault(error, of: name)
-            // Remove the error's hint to resume reading after the damage: a log that does not open
+            // Replace the error's hint to resume reading after the damage: a log that does not open
             // cannot be read at any offset.
-            if case .damaged = error { fault.hint = nil }
+            if case .damaged = error { fault.hint = ErrorCode.dataLoss.remedy }
             // Report a lack of space, file descriptors or memory as temporary: the next attempt
             // opens the log afresh.
             if case .failed(let file) = error, file.isPassing {
@@ -322,7 +322,9 @@ package struct ReplicaSpec: Sendable, Equatable {
                 return hasCopies ? try files.list(path).isEmpty : false
             }
             guard isGone else { return false }
-            throw Fault(.dataLoss, "\(name): all files of the log are missing in \(path)")
+            throw Fault(
+                .dataLoss, "\(name): all files of the log are missing in \(path)",
+                hint: StoreCheck.remedy)
         }
         try onDisk { () throws(FileError) in try damaged.makeLogFolder() }
         return true

@@ -8,9 +8,13 @@ extension Fault {
     init(source code: KafkaErrorCode, about subject: String, needing right: String = "Read") {
         switch code {
         case .topicAuthorizationFailed, .groupAuthorizationFailed, .clusterAuthorizationFailed:
-            self.init(.accessDenied, "the source does not grant \(right) on \(subject)")
+            self.init(
+                .accessDenied, "the source does not grant \(right) on \(subject)",
+                hint: "Grant that permission to the mirror's user at the source.")
         case .unknownTopicOrPartition, .unknownTopicId:
-            self.init(.topicNotFound, "the source does not have \(subject)")
+            self.init(
+                .topicNotFound, "the source does not have \(subject)",
+                hint: "Check the topic at the source.")
         case .notLeaderOrFollower, .leaderNotAvailable, .fencedLeaderEpoch, .unknownLeaderEpoch,
             .offsetNotAvailable:
             self.init(.unreachable, "the source has no available leader of \(subject)")

@@ -39,7 +39,9 @@ package struct SourceTopicReader {
         guard let topic = context.state.topics.first(where: { $0.name == name }),
             let mirror = topic.mirror.flatMap({ context.mirror($0.source) })
         else {
-            throw Fault(.topicNotFound, "no mirror has the topic \(TopicName.quoted(name))")
+            throw Fault(
+                .topicNotFound, "no mirror has the topic \(TopicName.quoted(name))",
+                hint: "cordwood mirror status lists the topics.")
         }
         self.topic = topic
         self.mirror = mirror

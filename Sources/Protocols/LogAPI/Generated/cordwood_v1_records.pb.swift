@@ -143,6 +143,9 @@ public nonisolated struct Cordwood_V1_Error: Sendable {
   /// The gRPC address of the partition's leader, as host:port. Set for CW-3006 if a leader is known.
   public var leaderAddress: String = String()
 
+  /// The recommended action for this occurrence, for people. Empty if none is known.
+  public var hint: String = String()
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -282,7 +285,7 @@ nonisolated extension Cordwood_V1_TopicPartition: SwiftProtobuf.Message, SwiftPr
 
 nonisolated extension Cordwood_V1_Error: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".Error"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}code\0\u{1}message\0\u{3}grpc_code\0\u{1}retryable\0\u{3}leader_address\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}code\0\u{1}message\0\u{3}grpc_code\0\u{1}retryable\0\u{3}leader_address\0\u{2}P\u{1}hint\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -295,6 +298,7 @@ nonisolated extension Cordwood_V1_Error: SwiftProtobuf.Message, SwiftProtobuf._M
       case 3: try { try decoder.decodeSingularInt32Field(value: &self.grpcCode) }()
       case 4: try { try decoder.decodeSingularBoolField(value: &self.retryable) }()
       case 5: try { try decoder.decodeSingularStringField(value: &self.leaderAddress) }()
+      case 85: try { try decoder.decodeSingularStringField(value: &self.hint) }()
       default: break
       }
     }
@@ -316,6 +320,9 @@ nonisolated extension Cordwood_V1_Error: SwiftProtobuf.Message, SwiftProtobuf._M
     if !self.leaderAddress.isEmpty {
       try visitor.visitSingularStringField(value: self.leaderAddress, fieldNumber: 5)
     }
+    if !self.hint.isEmpty {
+      try visitor.visitSingularStringField(value: self.hint, fieldNumber: 85)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -325,6 +332,7 @@ nonisolated extension Cordwood_V1_Error: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.grpcCode != rhs.grpcCode {return false}
     if lhs.retryable != rhs.retryable {return false}
     if lhs.leaderAddress != rhs.leaderAddress {return false}
+    if lhs.hint != rhs.hint {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -89,6 +89,7 @@ extension Fault {
         var message = Cordwood_V1_Error()
         message.code = code.text
         message.message = self.message
+        message.hint = hint ?? ""
         message.grpcCode = Int32(clamping: code.status.rawValue)
         message.retryable = code.isRetryable
         message.leaderAddress = leaderAddress

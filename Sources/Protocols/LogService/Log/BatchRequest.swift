@@ -47,7 +47,9 @@ enum BatchRequest {
         case .empty: Fault(.invalidArgument, "the request has neither records nor a batch")
         case .both: Fault(.invalidArgument, "the request has both records and a batch")
         case .tooLarge(let size, let limit):
-            Fault(.batchTooLarge, "the batch has at least \(size) bytes, the limit is \(limit)")
+            Fault(
+                .batchTooLarge, "the batch has at least \(size) bytes, the limit is \(limit)",
+                hint: "Send smaller records or batches, or raise max.message.bytes of the topic.")
         }
     }
 }

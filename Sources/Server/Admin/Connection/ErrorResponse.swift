@@ -37,11 +37,11 @@ enum ErrorResponse {
         case let error as HTTPFault:
             return make(
                 error.status, error.fault.code.text, error.fault.message,
-                error.fault.hint ?? error.fault.code.remedy)
+                error.fault.advice ?? "")
         case let fault as Fault:
             return make(
                 fault.code == .accessDenied ? .forbidden : .badRequest, fault.code.text,
-                fault.message, fault.hint ?? fault.code.remedy)
+                fault.message, fault.advice ?? "")
         case let error as RPCError: return make(of: error)
         case is NIOTooManyBytesError:
             return make(

@@ -6,6 +6,7 @@ internal import ClusterCore
 internal import Conventions
 internal import Encryption
 internal import Faults
+internal import HostCore
 internal import LogService
 internal import Logging
 internal import Meters
@@ -51,10 +52,7 @@ struct NodeAdmin: Sendable {
             let fault = Listener.fault(error, listeningOn: address, flag: "--\(name)")
             logger.error(
                 "\(name) port disabled: cannot listen",
-                metadata: [
-                    "error": "\(fault.message)", "err_code": "\(fault.code.text)",
-                    "hint": "\(fault.hint ?? fault.code.remedy)",
-                ])
+                metadata: fault.logFields.mapValues { .string($0) })
             return nil
         }
     }

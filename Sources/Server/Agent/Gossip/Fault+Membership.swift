@@ -26,7 +26,13 @@ extension Fault {
                 }
             default: .invalidArgument
             }
-        self.init(code, error.message)
+        let hint: String? =
+            switch code {
+            case .memberNotFound: "See `cordwood members list`."
+            case .joinFailed: "Check the addresses, the gossip keys and cluster.name."
+            default: nil
+            }
+        self.init(code, error.message, hint: hint)
     }
 
     /// The fault for an error at the start of gossip.

@@ -37,7 +37,7 @@ struct GossipPlan: Sendable {
         let bind = try Listener.resolve(
             address, of: "gossip.bind",
             allowPlaintext: settings.listen.insecureAllowPlaintext || gossip.hasKeys,
-            protection: "keys")
+            protection: .keys)
         var serf = SerfNodeSettings(name: settings.nodeID, profile: .init(gossip.profile))
         serf.bindHost = bind.host
         serf.bindPort = UInt16(clamping: bind.port)

@@ -51,7 +51,7 @@ struct Addresses: Sendable {
             peers = try Listener.resolve(
                 address, of: "listen.peers.address",
                 allowPlaintext: node.allowsPlaintext(on: .servers) || node.gossip.hasKeys,
-                protection: "keys")
+                protection: .keys)
         }
     }
 

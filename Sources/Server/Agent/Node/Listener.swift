@@ -8,6 +8,20 @@ internal import Sockets
 
 /// Resolves addresses to listen on, and explains errors with them.
 enum Listener {
+    /// The protection that a port needs before other machines may reach it.
+    enum Protection: String {
+        case tls = "TLS"
+        case keys
+
+        /// The settings that turn the protection on.
+        var settings: String {
+            switch self {
+            case .tls: "tls.cert and tls.key"
+            case .keys: "gossip.keys.file"
+            }
+        }
+    }
+
     /// Resolves an address to listen on; blocks while a name is looked up.
     ///
     /// - Throws: ``Faults/ErrorCode/plaintextRefused`` for an address that other machines can
@@ -17,7 +31,8 @@ enum Listener {
     ///   - key: The setting that the address comes from.
     ///   - protection: The protection that the error message says is missing.
     static func resolve(
-        _ address: ListenAddress, of key: String, allowPlaintext: Bool, protection: String = "TLS"
+        _ address: ListenAddress, of key: String, allowPlaintext: Bool,
+        protection: Protection = .tls
     ) throws(Fault) -> ListenAddress {
         var resolved = address
         if address.host == "localhost" {
@@ -40,7 +55,10 @@ enum Listener {
         guard allowPlaintext || resolved.isLoopback == true else {
             throw Fault(
                 .plaintextRefused,
-                "\(address) can be reached from other machines, without \(protection)")
+                "\(address) can be reached from other machines, without \(protection.rawValue)",
+                hint:
+                    "Set \(protection.settings), or accept the risk with insecure_allow_plaintext=true "
+                    + "(cordwood serve --insecure-allow-plaintext).")
         }
         return resolved
     }
@@ -72,7 +90,7 @@ enum Listener {
         case EACCES:
             return Fault(
                 .invalidValue, "permission denied to listen on \(address)",
-                hint: "Use port 1024 or higher.")
+                hint: (1..<1024).contains(address.port) ? "Use port 1024 or higher." : nil)
         default:
             return Fault(
                 .internalError, "cannot listen on \(address): \(String(cString: strerror(code)))")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Faults
+internal import HostCore
 internal import Logging
 internal import Synchronization
 public import Telemetry
@@ -41,10 +42,7 @@ public final class SettingsReload: Sendable {
             for fault in faults {
                 logger.error(
                     "settings reload failed; keeping the current settings",
-                    metadata: [
-                        "error": "\(fault.message)", "err_code": "\(fault.code.text)",
-                        "hint": "\(fault.hint ?? fault.code.remedy)",
-                    ])
+                    metadata: fault.logFields.mapValues { .string($0) })
             }
             return
         }

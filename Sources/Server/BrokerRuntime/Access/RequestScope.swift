@@ -118,7 +118,7 @@ public struct RequestScope: Sendable {
     /// Throws ``Faults/ErrorCode/notAuthenticated`` if rules are in force and the caller has no name.
     public func requirePrincipal() throws(Fault) {
         guard !broker.access.knows(caller) else { return }
-        throw Fault(.notAuthenticated, "authentication required")
+        throw Fault.authenticationRequired
     }
 
     func denial(_ operation: Operation, _ what: String) -> Fault {

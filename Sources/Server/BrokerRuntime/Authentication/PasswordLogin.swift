@@ -119,6 +119,10 @@ public struct PasswordLogin: Sendable {
 extension Fault {
     /// The error of a request without credentials, where they are required.
     public static var authenticationRequired: Fault {
-        Fault(.notAuthenticated, "authentication required")
+        Fault(
+            .notAuthenticated, "authentication required",
+            hint:
+                "Present a certificate, a user with its password, or a token: see docs/guides/security.md."
+        )
     }
 }

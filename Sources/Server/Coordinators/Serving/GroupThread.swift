@@ -4,6 +4,7 @@ internal import Coordination
 internal import DequeModule
 internal import Faults
 internal import GroupCore
+internal import HostCore
 internal import Logging
 internal import Participation
 internal import PartitionRuntime
@@ -98,10 +99,7 @@ struct GroupThread {
             coordinator.endLoading(failure: error)
             logger.critical(
                 "cannot load consumer groups; consumers cannot join them",
-                metadata: [
-                    "error": "\(error.message)", "err_code": "\(error.code.text)",
-                    "hint": "\(error.code.remedy)",
-                ])
+                metadata: error.logFields.mapValues { .string($0) })
         }
     }
 

@@ -144,10 +144,7 @@ extension StorageEvent {
                 "err_code": "\(ErrorCode.dataLoss.text)", "hint": "\(ErrorCode.dataLoss.remedy)",
             ]
         case .openingFailed(let partition, let fault):
-            [
-                "partition": "\(partition.name)", "error": "\(fault.message)",
-                "err_code": "\(fault.code.text)", "hint": "\(fault.code.remedy)",
-            ]
+            fault.logFields.merging(["partition": partition.name]) { $1 }.mapValues { .string($0) }
         case .reopeningFailed(let partition, let fault),
             .asideNotRemoved(let partition, let fault), .lossNotMarked(let partition, let fault):
             [

@@ -359,7 +359,8 @@ public final class Partition: Sendable {
         guard size + BatchHeader.size <= batchSizeMax else {
             throw Fault(
                 .batchTooLarge,
-                "the record has \(size + BatchHeader.size) bytes, the limit is \(batchSizeMax)")
+                "the record has \(size + BatchHeader.size) bytes, the limit is \(batchSizeMax)",
+                hint: Fault.batchSizeHint)
         }
         let violation = limits.rules(at: disk.clock.time).violation(in: record)
         if let violation { throw Fault([violation]) }

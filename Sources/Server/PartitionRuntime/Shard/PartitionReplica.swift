@@ -365,7 +365,9 @@ final class PartitionReplica: ShardReplica {
         switch refusal {
         case .storageFailed:
             guard failure == nil, replica.isAlone else { return uncertainty }
-            return Fault(.storageFailed, "\(partition.name): the vote journal has failed")
+            return Fault(
+                .storageFailed, "\(partition.name): the vote journal has failed",
+                hint: "Check the device (dmesg), and restart the server.")
         case .notLeader, .staleTerm:
             if replica.isDamaged {
                 return Fault(.readOnly(log.recovery.damages), of: partition.name)

@@ -70,7 +70,8 @@ struct CordwoodErrorTests {
         #expect(error("no route").message == "no response from host:1: no route")
         let refused = error("connection reset (error set): Connection refused) (errno: 111)")
         #expect(refused.message == "no response from host:1: connection refused")
-        #expect(refused.hint == ErrorCode.unreachable.remedy)
+        #expect(refused.hint.contains("cordwood dev"))
+        #expect(error("no route").hint == CordwoodError.silenceHint)
     }
 
     @Test("details that are no details leave the status to speak")

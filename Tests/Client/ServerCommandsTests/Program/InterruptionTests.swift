@@ -43,6 +43,6 @@ extension Program {
     fileprivate static func run<Command: Verb>(
         _ command: Command.Type, in session: Session
     ) async -> ProgramStatus {
-        await perform(Command(), session)
+        await perform(Command(), [], session)
     }
 }

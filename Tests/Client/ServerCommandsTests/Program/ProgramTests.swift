@@ -47,7 +47,7 @@ struct ProgramTests {
     }
 
     @Test(
-        "wrong usage ends with 2 and three lines",
+        "wrong usage ends with 2, the message and something to try",
         arguments: [
             ["consume", "orders", "--folow"], ["consume"], ["consume", "orders", "-n", "many"],
             ["consume", "orders", "--from", "soon"], ["topic", "list", "-o", "xml"],
@@ -60,10 +60,9 @@ struct ProgramTests {
         let captured = CapturedSession()
         #expect(await Program.run(arguments, in: captured.session) == .usage)
         let lines = captured.console.split(separator: "\n")
-        #expect(lines.count == 3, "\(captured.console)")
         #expect(lines.first?.hasPrefix("error: ") == true)
         #expect(lines.first?.hasSuffix("  [CW-6003]") == true)
-        #expect(lines.dropFirst().first?.hasPrefix("  why: ") == true)
+        #expect(lines.dropFirst().dropLast().allSatisfy { $0.hasPrefix("  why: Usage: ") })
         #expect(lines.last?.hasPrefix("  try: ") == true)
         #expect(captured.output.isEmpty)
     }
