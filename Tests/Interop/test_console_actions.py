@@ -204,7 +204,8 @@ def test_search_encoding_and_redrive_obey_the_access_rules(site):
     assert status("shop", "topics/shop.dead/search") == 200
     assert [status(user, "topics/closed/search") for user in ("shop", "viewer")] == [403, 403]
     assert status("shop", "subjects/closed-value/encode", '{"json": "1"}') == 403
-    assert status("viewer", "subjects/closed-value/versions", '{"schema": {"text": "\\"int\\""}}') == 403
+    schema = json.dumps({"schema": {"text": '"int"'}})
+    assert status("viewer", "subjects/closed-value/versions", schema) == 403
     assert status("shop", redrive, "{}") == 403
     assert status("alice", redrive, "{}") == 200
     assert len(site.records("closed")) == 2

@@ -73,7 +73,8 @@ class Site:
 def site(binary, tmp_path_factory):
     directory, (port, plain) = tmp_path_factory.mktemp("work"), free_ports(2)
     server = Server(binary, directory, nginx.settings(port)).start()
-    root = f"server {{ listen 127.0.0.1:{plain}; location / {{ proxy_pass http://127.0.0.1:8480; }} }}"
+    location = "location / { proxy_pass http://127.0.0.1:8480; }"
+    root = f"server {{ listen 127.0.0.1:{plain}; {location} }}"
     with nginx.proxy(directory / "nginx", port, server, root) as url:
         yield Site(server, url, plain)
     assert server.stop() == 0
@@ -150,12 +151,15 @@ def test_a_record_is_encoded_with_the_schema_that_was_registered(site, console):
     page.get_by_role("link", name="View record").click()
     expect(page.locator("aside pre").first).to_contain_text('"day": "2026-03-01"')
 
-    consumer = confluent_kafka.Consumer({"bootstrap.servers": site.server.kafka, "group.id": "none",
-                                         "enable.auto.commit": False})
+    consumer = confluent_kafka.Consumer(
+        {"bootstrap.servers": site.server.kafka, "group.id": "none", "enable.auto.commit": False}
+    )
     consumer.assign([confluent_kafka.TopicPartition("typed", 0, 0)])
     record = consumer.poll(60)
     consumer.close()
-    ids = [site.api(f"subjects/typed-{side}/versions/1")["schema"]["id"] for side in ("key", "value")]
+    ids = [
+        site.api(f"subjects/typed-{side}/versions/1")["schema"]["id"] for side in ("key", "value")
+    ]
     key_tag, value_tag = (b"\0" + each.to_bytes(4, "big") for each in ids)
     assert (record.key(), record.value()) == (key_tag + b"\4u1", value_tag + PAYLOAD)
     assert site.search("typed", by="json", name="day", text="2026-03")[0] == [(0, 0)]
@@ -186,7 +190,9 @@ def test_a_new_version_starts_from_the_shown_one(site, console):
 
 def test_a_record_is_sent_again_byte_for_byte(site, console):
     headers = [("a=b", b"\xff\n"), ("null", None), (MARKUP, b"")]
-    site.create("again", {"key": b"", "value": b"one\r\ntwo", "headers": headers, "timestamp": 10**12})
+    site.create(
+        "again", {"key": b"", "value": b"one\r\ntwo", "headers": headers, "timestamp": 10**12}
+    )
     page = console.open("topics/again/messages?offset=0").page
     expect(page.locator(".headings")).to_contain_text(re.compile("Asia/(Kolkata|Calcutta)"))
     expect(page.locator("aside")).to_contain_text("2001-09-09 07:16:40.000 UTC+05:30")
@@ -204,7 +210,9 @@ def test_dead_letters_are_sent_back(site, console):
         return {"headers": [(f"__dlq.errors.{name}", text) for name, text in fields.items()]}
 
     site.create("mail", {"value": "a"}, {"key": "k", "value": "b", "headers": [("trace", "7")]})
-    site.create("dlq.mail", letter("mail", 1), letter("mail", 99), letter("mail", 0), {"value": "x"})
+    site.create(
+        "dlq.mail", letter("mail", 1), letter("mail", 99), letter("mail", 0), {"value": "x"}
+    )
     page = console.open("topics/dlq.mail/messages?offset=0").page
     console.click("Send back to mail")
     console.submit()
@@ -214,7 +222,9 @@ def test_dead_letters_are_sent_back(site, console):
     expect(page.locator(".notice")).to_contain_text(re.compile("2 of 3 .* offset 1: .* is gone"))
     first, second, *sent = site.records("mail")
     mark = {"name": "cordwood.redrive.group", "value": "bWFpbGVycw=="}
-    assert sent == [(key, value, [*headers, mark]) for key, value, headers in (second, second, first)]
+    assert sent == [
+        (key, value, [*headers, mark]) for key, value, headers in (second, second, first)
+    ]
     site.api("topics/dlq.mail/redrive?partition=0&offset=3", {}, status=400)
 
 
@@ -231,8 +241,14 @@ def test_a_setting_that_the_list_omits_is_added(site, console):
 
 
 def test_a_search_continues_where_its_limit_ended_it(site):
-    records = [{"value": f"Needle {n}" if n % 5 == 0 else "hay", "partition": n % 2 * 2,
-                "timestamp": 10**12 + n} for n in range(40)]
+    records = [
+        {
+            "value": f"Needle {n}" if n % 5 == 0 else "hay",
+            "partition": n % 2 * 2,
+            "timestamp": 10**12 + n,
+        }
+        for n in range(40)
+    ]
     site.create("hay", *records, partitions=4)
     needles = [(0, 0), (0, 5), (0, 10), (0, 15), (2, 2), (2, 7), (2, 12), (2, 17)]
     assert site.search("hay", text="needle") == (needles, [40])
@@ -240,8 +256,17 @@ def test_a_search_continues_where_its_limit_ended_it(site):
     assert site.search("hay", text="needle", partition=2, offset=7)[0] == needles[5:]
     assert site.search("hay", text="needle", timestamp_ms=10**12 + 30)[0] == [(0, 15), (2, 17)]
     assert site.search("hay", text="needle", offset=1000) == ([], [0])
-    for query in ["by=value", "match=like", "name=a", "limit=0", "from=0=x", "from=", "from=1&partition=2",
-                  "text=" + "x" * 1025, "txt=a"]:
+    for query in [
+        "by=value",
+        "match=like",
+        "name=a",
+        "limit=0",
+        "from=0=x",
+        "from=",
+        "from=1&partition=2",
+        "text=" + "x" * 1025,
+        "txt=a",
+    ]:
         site.api(f"topics/hay/search?{query}", status=400)
     site.api("topics/missing/search", status=404)
 
@@ -253,14 +278,20 @@ def test_a_search_of_large_records_is_bounded(site):
 
 
 def test_a_search_in_the_console_pauses_and_continues(site, console):
-    site.create("many", *({"value": f"{MARKUP} {n}", "partition": n % 2} for n in range(1500)), partitions=2)
+    site.create(
+        "many", *({"value": f"{MARKUP} {n}", "partition": n % 2} for n in range(1500)), partitions=2
+    )
     page = console.open("topics/many/messages").page
     expect(page.locator("[role=option]").first).to_be_visible()
     page.get_by_label("Search records").fill(MARKUP)
     page.keyboard.press("Enter")
-    expect(page.get_by_text("1,000 matches in 1,000 records. The search is paused.")).to_be_visible()
+    expect(
+        page.get_by_text("1,000 matches in 1,000 records. The search is paused.")
+    ).to_be_visible()
     console.click("Continue the search")
-    expect(page.get_by_text("1,500 matches in 1,500 records. The search is complete.")).to_be_visible()
+    expect(
+        page.get_by_text("1,500 matches in 1,500 records. The search is complete.")
+    ).to_be_visible()
     page.get_by_label("Search records").fill("> 7")
     expect(page.get_by_text("0 matches in 100 loaded records.")).to_be_visible()
 

@@ -44,9 +44,15 @@ const HINTS = {
   replicas: "2 tolerates no failure: a partition rejects writes while either server is down.",
 };
 
+/**
+ * A name that breaks into lines after its dots.
+ * @param {string} name
+ */
+const breakable = (name) => name.split(/(?<=\.)/).map((word) => [word, h("wbr")]);
+
 /** @type {import("./data-table.js").Column<Setting>[]} */
 const COLUMNS = [
-  ["Setting", ({ name }) => [h("code", name), h("small.extra", DESCRIPTIONS[name])]],
+  ["Setting", ({ name }) => [h("code", breakable(name)), h("small.extra", DESCRIPTIONS[name])]],
   ["Value", ({ name, value, is_set: isSet }) =>
     isSet ? h("b", setting(name, value)) : [setting(name, value), h("small", "default")], "nowrap"],
 ];

@@ -5773,7 +5773,7 @@ export async function identify() {
 """#),
         ConsoleFile(
             path: "/console/settings.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""fede9ffbbfe33faa""#,
+            etag: #""a65cb946771f8455""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Shows and changes the settings of a topic or a group.
@@ -5821,9 +5821,15 @@ const HINTS = {
   replicas: "2 tolerates no failure: a partition rejects writes while either server is down.",
 };
 
+/**
+ * A name that breaks into lines after its dots.
+ * @param {string} name
+ */
+const breakable = (name) => name.split(/(?<=\.)/).map((word) => [word, h("wbr")]);
+
 /** @type {import("./data-table.js").Column<Setting>[]} */
 const COLUMNS = [
-  ["Setting", ({ name }) => [h("code", name), h("small.extra", DESCRIPTIONS[name])]],
+  ["Setting", ({ name }) => [h("code", breakable(name)), h("small.extra", DESCRIPTIONS[name])]],
   ["Value", ({ name, value, is_set: isSet }) =>
     isSet ? h("b", setting(name, value)) : [setting(name, value), h("small", "default")], "nowrap"],
 ];
