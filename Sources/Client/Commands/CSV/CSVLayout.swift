@@ -1,66 +1,59 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The separator of a CSV file and the line of its header, as its beginning shows them.
-struct CSVLayout: Equatable {
+/// The separator of a CSV file and the place of its header, as its beginning shows them.
+struct CSVLayout {
     /// The bytes that are enough to tell.
     static let sampleSize = 64 << 10
-    private static let separators = Array(",;\t|".utf8)
-    /// The most rows of a title above the header.
-    private static let titleRowsMax = 8
 
-    var separator: UInt8
-    var headerLine: Int
+    let separator: UInt8
+    /// `nil` if the file has no header.
+    let headerLine: Int?
+    /// Whether the header has no cell for the first column.
+    let lacksRowNamesCell: Bool
+    /// The first rows below the header.
+    let firstRows: [CSVRows.Row]
 
-    /// A separator with which the file looks like a table.
-    private struct Candidate {
-        var layout: CSVLayout
-        /// Whether all rows have as many cells as the header, and not only most.
-        var isExact: Bool
-
-        /// Lower is more likely.
-        var rank: (Int, Int) { (isExact ? 0 : 1, layout.headerLine) }
-    }
-
-    /// Finds what the user has not stated; the header is the first row with several cells.
-    static func detect(
-        in sample: ArraySlice<UInt8>, isWhole: Bool, firstLine: Int, separator: UInt8?,
-        headerLine: Int?
-    ) throws(BadInput) -> CSVLayout {
-        func rows(_ separator: UInt8) -> [CSVRows.Row] {
-            var splitter = CSVRows(separator: separator, firstLine: firstLine)
-            return splitter.split(sample, isEnd: isWhole).filter { $0.line >= headerLine ?? 0 }
-        }
-        let tried = separator.map { [$0] } ?? separators
-        let found = tried.compactMap {
-            candidate(rows($0), separator: $0, mayHaveTitle: headerLine == nil)
-        }.sorted { $0.rank < $1.rank }
-        if found.count > 1, found[0].rank == found[1].rank {
-            let names = found.prefix(2).map { BadInput.quoted([$0.layout.separator]) }
-            throw BadInput(
-                "its separator may be \(names[0]) or \(names[1])", hint: "Name it with --separator."
-            )
-        }
-        if let best = found.first { return best.layout }
-        // A file of one column, or one with so many bad rows that the first of them is reported.
-        let widest =
-            tried.max { rows($0).first?.cells.count ?? 0 < rows($1).first?.cells.count ?? 0 }
-            ?? separators[0]
-        return CSVLayout(
-            separator: widest, headerLine: rows(widest).first?.line ?? headerLine ?? firstLine)
-    }
-
-    private static func candidate(_ rows: [CSVRows.Row], separator: UInt8, mayHaveTitle: Bool)
-        -> Candidate?
+    /// Finds what the user has not stated.
+    init(sample: ArraySlice<UInt8>, isWhole: Bool, firstLine: Int, options: CSVOptions.Reading)
+        throws(BadInput)
     {
-        let index = rows.prefix(mayHaveTitle ? titleRowsMax + 1 : 1).firstIndex {
-            $0.filledCount > 1
+        func split(_ separator: UInt8) -> [CSVRows.Row] {
+            var splitter = CSVRows(separator: separator, firstLine: firstLine)
+            return splitter.split(sample, isEnd: isWhole)
+                .dropLast(isWhole ? options.footerRowCount ?? 0 : 0)
+                .filter { $0.line >= options.headerLine ?? firstLine }
         }
-        guard let index, !rows[index].isMalformed else { return nil }
-        let data = rows[(index + 1)...]
-        let fitting = data.count { $0.cells.count == rows[index].cells.count && !$0.isMalformed }
-        guard data.isEmpty ? index == 0 : 2 * fitting >= data.count else { return nil }
-        return Candidate(
-            layout: CSVLayout(separator: separator, headerLine: rows[index].line),
-            isExact: fitting == data.count)
+        let separator =
+            if let stated = options.separator { stated } else { try CSVSeparator.detect(split) }
+        let rows = split(separator)
+        let search = HeaderSearch(rows)
+        let line: Int?
+        if options.hasNoHeader {
+            line = nil
+        } else if let stated = options.headerLine {
+            line = stated
+        } else if let names = options.names {
+            try Self.checkHeaderless(rows, search, names: names)
+            line = nil
+        } else {
+            // The first row of a file can be longer than the sample.
+            line = try search.headerLine() ?? firstLine
+        }
+        self.separator = separator
+        headerLine = line
+        lacksRowNamesCell = line != nil && search.lacksRowNamesCell
+        firstRows = Array(rows.drop { $0.line < line ?? 0 }.dropFirst(line == nil ? 0 : 1))
+    }
+
+    /// Throws if a file for which the user has named the columns seems to have a header.
+    private static func checkHeaderless(
+        _ rows: [CSVRows.Row], _ search: HeaderSearch, names: [String]
+    ) throws(BadInput) {
+        let folded = names.map { $0.lowercased() }
+        let repeating = rows.first { $0.cells.map(CellKind.folded) == folded }
+        guard let line = repeating?.line ?? search.confirmedLine else { return }
+        throw BadInput(
+            "line \(line) looks like a header",
+            hint: "Add --header-line \(line) to replace its names, or --no-header if it is data.")
     }
 }

@@ -10,6 +10,13 @@ struct CSVOptions: ParsableArguments, Sendable {
         var keyColumn: String?
         var separator: UInt8?
         var headerLine: Int?
+        var hasNoHeader = false
+        /// The names of all columns, instead of those in the header.
+        var names: [String]?
+        var omitted: [String] = []
+        /// `nil` if a row that looks like a footer is refused.
+        var footerRowCount: Int?
+        var guardsFormulas = true
     }
 
     @Option(help: ArgumentHelp("With csv, the column that holds the key.", valueName: "name"))
@@ -22,8 +29,14 @@ struct CSVOptions: ParsableArguments, Sendable {
         transform: Self.separator)
     var separator: UInt8?
 
+    @Flag(
+        help:
+            "With csv, neither add nor remove the apostrophe that keeps spreadsheets from running a cell as a formula."
+    )
+    var noFormulaGuard = false
+
     /// Whether any option is given.
-    var isUsed: Bool { keyColumn != nil || separator != nil }
+    var isUsed: Bool { keyColumn != nil || separator != nil || noFormulaGuard }
 
     private static func separator(_ text: String) throws -> UInt8 {
         let bytes = try optionValue { () throws(Fault) in try EscapedText.bytes(text) }

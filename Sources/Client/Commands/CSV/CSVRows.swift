@@ -11,6 +11,8 @@ struct CSVRows {
         var isMalformed = false
         /// The number of cells in quotes.
         var quotedCount = 0
+        /// Whether an empty row stands above it.
+        var followsGap = false
 
         var filledCount: Int { cells.count { $0.contains { $0 != UInt8(ascii: " ") } } }
     }
@@ -47,7 +49,8 @@ struct CSVRows {
             switch (state, byte) {
             case (.quoted, Self.quote): state = .afterQuote
             case (.quoted, _): cell.append(byte)
-            case (.cellStart, Self.quote):
+            // Some files have a space between the separator and the quote.
+            case (_, Self.quote) where state == .cellStart || state == .plain && cell == [0x20]:
                 state = .quoted
                 row.quotedCount += 1
             case (.afterQuote, Self.quote):
@@ -76,7 +79,9 @@ struct CSVRows {
     private mutating func endRow(in rows: inout [Row]) {
         endCell()
         // Spreadsheets quote no cell of an empty row, or all.
-        if row.filledCount > 0 || row.isMalformed || row.quotedCount == 1 { rows.append(row) }
-        (row, pendingCount) = (Row(line: line), 0)
+        let hasContent = row.filledCount > 0 || row.isMalformed || row.quotedCount == 1
+        if hasContent { rows.append(row) }
+        row = Row(line: line, followsGap: !hasContent)
+        pendingCount = 0
     }
 }

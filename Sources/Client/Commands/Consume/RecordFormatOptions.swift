@@ -46,7 +46,8 @@ struct RecordFormatOptions: ParsableArguments, Sendable {
         }
         if output != .csv, csv.isUsed || columns != nil {
             throw Fault(
-                .invalidUsage, "--columns, --key-column and --separator require -o csv",
+                .invalidUsage,
+                "--columns, --key-column, --separator and --no-formula-guard require -o csv",
                 hint: "Add -o csv.")
         }
         if let format { return .template(try Self.template(format)) }
@@ -57,12 +58,17 @@ struct RecordFormatOptions: ParsableArguments, Sendable {
         case .json: return .json
         case .jsonl: return .jsonl
         case .csv:
-            var names = columns?.split(separator: ",").map(String.init)
-            if let key = csv.keyColumn, names?.contains(key) == false { names?.insert(key, at: 0) }
+            var names = columns.map(ColumnNames.parse)?.filter { !$0.isEmpty }
+            if let key = csv.keyColumn,
+                names?.contains(where: { $0.lowercased() == key.lowercased() }) == false
+            {
+                names?.insert(key, at: 0)
+            }
             return .csv(
                 CSVWriter(
                     columns: names, keyColumn: csv.keyColumn,
-                    separator: csv.separator ?? UInt8(ascii: ",")))
+                    separator: csv.separator ?? UInt8(ascii: ","),
+                    guardsFormulas: !csv.noFormulaGuard))
         }
     }
 

@@ -10,7 +10,11 @@ struct InputFormatOptions: ParsableArguments, Sendable {
         case raw
         case jsonl
         case csv
+        case json
     }
+
+    /// The most rows of a footer, which are held in memory.
+    private static let footerRowsMax = 1000
 
     @Option(
         name: [.short, .long], help: ArgumentHelp("The format of the input.", valueName: "format"))
@@ -36,25 +40,59 @@ struct InputFormatOptions: ParsableArguments, Sendable {
             "Produce records without a value: one for --key, or else one for the key on each line.")
     var tombstone = false
 
+    @Option(
+        help: ArgumentHelp(
+            "The field of each JSON value that holds the key, such as id or customer.id.",
+            valueName: "name"))
+    var keyField: String?
+
     @Flag(help: "With -i jsonl, send each record to the partition that it names.")
     var keepPartitions = false
 
     @Option(
         help: ArgumentHelp(
-            "With -i csv, the line of the header. (default: the first with several cells)",
+            "With -i csv, the line of the header. (default: detected)",
             valueName: "number"))
     var headerLine: Int?
 
+    @Flag(help: "With -i csv, read the first row as data.")
+    var noHeader = false
+
+    @Option(
+        help: ArgumentHelp(
+            "With -i csv, the names of all columns, such as id,name: for a file without a header, or instead of those on --header-line.",
+            valueName: "names"))
+    var columns: String?
+
+    @Option(help: ArgumentHelp("With -i csv, the columns to leave out.", valueName: "names"))
+    var omitColumns: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "With -i csv, the number of last rows to skip, such as totals.", valueName: "count"))
+    var footerRows: Int?
+
     @OptionGroup var csv: CSVOptions
+
+    /// The field that holds the key; in a CSV file it is a column.
+    var field: KeyField? { input == .csv ? nil : keyField.map(KeyField.init) }
+
+    private var isJSON: Bool { input == .jsonl || input == .json }
+
+    private var csvReading: CSVOptions.Reading {
+        CSVOptions.Reading(
+            keyColumn: csv.keyColumn ?? keyField, separator: csv.separator, headerLine: headerLine,
+            hasNoHeader: noHeader, names: columns.map(ColumnNames.parse),
+            omitted: omitColumns.map(ColumnNames.parse) ?? [], footerRowCount: footerRows,
+            guardsFormulas: !csv.noFormulaGuard)
+    }
 
     /// The form of the input; throws for contradictory options.
     func form(hasKey: Bool) throws(Fault) -> InputForm {
         try check()
         switch input {
-        case .jsonl: return .jsonl(keepsPartitions: keepPartitions)
-        case .csv:
-            return .csv(
-                .init(keyColumn: csv.keyColumn, separator: csv.separator, headerLine: headerLine))
+        case .jsonl, .json: return .jsonl(keepsPartitions: keepPartitions)
+        case .csv: return .csv(csvReading)
         case .raw: break
         }
         if whole { return .whole }
@@ -71,9 +109,11 @@ struct InputFormatOptions: ParsableArguments, Sendable {
         return .lines(LineFormat(delimiter: bytes, isTombstone: tombstone), isText: tombstone)
     }
 
+    private typealias Rule = (isBroken: Bool, message: String, hint: String)
+
     private func check() throws(Fault) {
         let splits = format != nil || delimiter != nil
-        let rules: [(isBroken: Bool, message: String, hint: String)] = [
+        let rules: [Rule] = [
             (
                 whole && splits, "--whole does not split or parse the input",
                 "Omit --format and --delimiter."
@@ -90,17 +130,46 @@ struct InputFormatOptions: ParsableArguments, Sendable {
                 "Omit one of them."
             ),
             (
-                input != .jsonl && keepPartitions, "--keep-partitions requires -i jsonl",
+                !isJSON && keepPartitions, "--keep-partitions requires -i jsonl",
                 "Add -i jsonl."
             ),
+            (tombstone && keyField != nil, "a tombstone has no fields", "Omit --key-field."),
+        ]
+        guard let rule = (rules + csvRules).first(where: \.isBroken) else { return }
+        throw Fault(.invalidUsage, rule.message, hint: rule.hint)
+    }
+
+    private var csvRules: [Rule] {
+        let statesLayout = headerLine != nil || noHeader || footerRows != nil
+        let namesColumns = columns != nil || omitColumns != nil
+        let names = [columns, omitColumns, csv.keyColumn, keyField].compactMap { $0 }
+        return [
             (
-                input != .csv && (csv.isUsed || headerLine != nil),
-                "--key-column, --separator and --header-line require -i csv", "Add -i csv."
+                input != .csv && csv.keyColumn != nil, "--key-column requires -i csv",
+                "Add -i csv, or use --key-field for JSON."
+            ),
+            (
+                input != .csv && (csv.isUsed || statesLayout || namesColumns),
+                "the options for columns, rows and separators require -i csv", "Add -i csv."
+            ),
+            (
+                csv.keyColumn != nil && keyField != nil,
+                "the key is set by both --key-column and --key-field", "Omit one of them."
+            ),
+            (
+                noHeader && headerLine != nil, "--no-header contradicts --header-line",
+                "Omit one of them."
+            ),
+            (
+                names.flatMap(ColumnNames.parse).contains(""), "a name of a column is empty",
+                "Name every column, and leave some out with --omit-columns."
             ),
             (headerLine ?? 1 < 1, "--header-line must be positive", "The first line is 1."),
+            (
+                !(0...Self.footerRowsMax).contains(footerRows ?? 0),
+                "--footer-rows must be from 0 to \(Self.footerRowsMax)", "Empty rows do not count."
+            ),
         ]
-        guard let rule = rules.first(where: \.isBroken) else { return }
-        throw Fault(.invalidUsage, rule.message, hint: rule.hint)
     }
 }
 
@@ -115,6 +184,13 @@ enum InputForm {
     case tombstone
 
     var isLines: Bool { if case .lines = self { true } else { false } }
+
+    var isSingleRecord: Bool {
+        switch self {
+        case .whole, .tombstone: true
+        case .lines, .jsonl, .csv: false
+        }
+    }
 
     /// Whether the input gives the keys.
     var hasKey: Bool {

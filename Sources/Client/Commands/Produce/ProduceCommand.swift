@@ -20,10 +20,12 @@ package struct ProduceCommand: Verb {
             \(RecordPrinter.unterminatedHeader)). Order is preserved only within a partition; use \
             -p 0 to keep a file's lines in order.
 
-            -i jsonl reads the output of `cordwood consume -o jsonl`. -i csv makes each row a JSON \
-            object of strings, named by the header.
+            -i jsonl and -i json read the JSON that `cordwood consume`, `kcat -J` and `rpk topic \
+            consume` print. -i csv makes each row a JSON object of strings, named by the header. \
+            A file is checked completely before its first record is sent.
 
-            With --schema, each value is JSON as `cordwood consume --decode` prints it.
+            With --schema, each value is JSON as `cordwood consume --decode` prints it; dates and \
+            times may also be ISO 8601 text.
             A missing topic is created automatically on a local server, and with --create on a \
             remote one.
             """))
@@ -80,6 +82,12 @@ package struct ProduceCommand: Verb {
                 .invalidUsage, "the key is set by both \(form.source) and --key",
                 hint: "Omit one of them.")
         }
+        if reading.field != nil, key != nil || form.isLines && form.hasKey {
+            throw Fault(
+                .invalidUsage,
+                "the key is set by both --key-field and \(key == nil ? "--format" : "--key")",
+                hint: "Omit one of them.")
+        }
         if form.hasPartition, partition != nil {
             throw Fault(
                 .invalidUsage, "the partition is set by both \(form.source) and --partition",
@@ -98,19 +106,24 @@ package struct ProduceCommand: Verb {
         let began = ContinuousClock.now
         let summary = try await connection.withClient(in: session) { client in
             let encoder = try await encoding.encoder(client)
+            var feeder = RecordFeeder(
+                self, form: form, encoder: encoder, input: input, console: session.console)
+            try await feeder.check()
             let topic = try await ensureTopic(client, session)
             let count = topic.partitionCount
-            if file != nil, form.isLines, count > 1, partition == nil, key == nil {
+            if file != nil, form.isLines, count > 1, partition == nil, key == nil,
+                reading.keyField == nil
+            {
                 session.console.say(
                     "note: \(topic.name) has \(count) partitions; -p 0 keeps the lines in order")
             }
             if input.isTerminal, form.isLines {
                 session.console.remark("each line is a record; press Ctrl-D to finish")
             }
-            let feeder = RecordFeeder(
-                self, form: form, encoder: encoder, input: input, console: session.console)
+            let reminder = SchemaReminder(
+                topic: topic.name, client: client, console: session.console)
             return try await client.withProducer(topic.name, options(for: topic)) { producer in
-                try await feeder.feed(producer)
+                try await feeder.feed(producer, reminder: reminder)
             }
         }
         try await report(summary, in: .now - began, session)

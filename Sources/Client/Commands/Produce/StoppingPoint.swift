@@ -14,7 +14,7 @@ struct StoppingPoint: Equatable {
     var mayBeStored = false
     /// The file to resume from; `nil` if its lines cannot be counted.
     var file: String?
-    /// The number of blank lines that were skipped before the failed record.
+    /// The number of lines before the failed record on which no record begins.
     var skipped = 0
 
     var text: String {

@@ -12,19 +12,36 @@ public final class Input: Sendable {
     /// The size in bytes; `nil` if it is unknown.
     let byteCount: Int?
     private let source: @Sendable (Int) throws -> [UInt8]
+    /// Returns to the first byte; `nil` unless the input is a regular file.
+    private let restart: (@Sendable () throws -> Void)?
     private let calls = BlockingCalls(label: "input")
 
     /// Creates an input that reads up to the given number of bytes from `source`; none mean the
     /// end.
-    public init(
+    public convenience init(
         name: String, isTerminal: Bool = false, byteCount: Int? = nil,
         source: @escaping @Sendable (Int) throws -> [UInt8]
     ) {
+        self.init(
+            name: name, isTerminal: isTerminal, byteCount: byteCount, restart: nil, source: source)
+    }
+
+    private init(
+        name: String, isTerminal: Bool, byteCount: Int?, restart: (@Sendable () throws -> Void)?,
+        source: @escaping @Sendable (Int) throws -> [UInt8]
+    ) {
+        self.restart = restart
         self.name = name
         self.isTerminal = isTerminal
         self.byteCount = byteCount
         self.source = source
     }
+
+    /// Whether the input can be read twice.
+    var canRewind: Bool { restart != nil }
+
+    /// Returns to the first byte, if the input can be read twice.
+    func rewind() throws { try restart?() }
 
     /// Reads up to `count` bytes; none mean the end.
     func read(upTo count: Int) async throws -> [UInt8] {
@@ -51,9 +68,16 @@ public final class Input: Sendable {
     static func descriptor(_ number: Int32, name: String) -> Input {
         var status = stat()
         let isFile = fstat(number, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
+        let start = isFile ? lseek(number, 0, SEEK_CUR) : -1
+        let restart: @Sendable () throws -> Void = {
+            guard lseek(number, start, SEEK_SET) < 0 else { return }
+            throw Fault(
+                .inputUnreadable,
+                "\(name) cannot be read again: \(String(cString: strerror(errno)))")
+        }
         return Input(
             name: name, isTerminal: isatty(number) == 1,
-            byteCount: isFile ? Int(status.st_size) : nil
+            byteCount: isFile ? Int(status.st_size) : nil, restart: start >= 0 ? restart : nil
         ) { count in
             try Self.read(number, upTo: count, name: name)
         }

@@ -70,8 +70,8 @@ struct ExportImportTests {
         }
     }
 
-    @Test("keep everything about generated records as JSON lines")
-    mutating func jsonLines() async throws {
+    @Test("keep everything about generated records as JSON", arguments: ["jsonl", "json"])
+    mutating func json(_ format: String) async throws {
         let records = (0..<300).map { _ in
             Record(
                 key: content(), value: content(),
@@ -79,7 +79,7 @@ struct ExportImportTests {
                 timestamp: Timestamp(milliseconds: Int64(random.next() >> 14)))
         }
         let (before, after) = try await copy(
-            records, export: "-o jsonl", import: "-i jsonl --keep-partitions")
+            records, export: "-o \(format)", import: "-i \(format) --keep-partitions")
         #expect(before.joined().count == 300 && after == before)
     }
 
@@ -117,7 +117,7 @@ struct ExportImportTests {
         }
     }
 
-    @Test("name a bad line, and count the records before it")
+    @Test("name a bad line, and count the records before it in a pipe of lines")
     func badLines() async throws {
         try await withCordwood(topics: ["t"]) { server in
             let rows = await run(
@@ -125,7 +125,8 @@ struct ExportImportTests {
                 status: .failed)
             #expect(
                 rows.console.contains("line 5 of")
-                    && rows.console.contains("the 2 records before it"))
+                    && rows.console.contains("No records were stored."))
+            await run(server, "produce t -i csv", input: Array("a,b\n1,2\n\n3,4\n".utf8))
             let text = "{\"value\":{\"a\":5}}\n\n{\"id\":1}\n"
             let lines = await run(
                 server, "produce t -i jsonl", input: Array(text.utf8), status: .failed)
@@ -139,6 +140,67 @@ struct ExportImportTests {
             #expect(
                 await run(server, "consume t --from 2 -o csv --columns c,a").output
                     == "c,a\r\n,5\r\n6,\r\n")
+        }
+    }
+
+    @Test(
+        "store nothing of a bad file, and create no topic for it",
+        arguments: [
+            ("-i csv", "a,b\n1,2\n3,4\nTotal,6\n"),
+            ("-i jsonl", "{\"value\":1}\n{\"value\":"), ("-f %k,%v", "a,1\nb\n"),
+            ("-f %k,%v", "a,1\rb,2\r"), ("--key-field id", "{\"id\":1}\n{}\n"),
+        ])
+    func badFiles(_ options: String, _ content: String) async throws {
+        try await withFile(Array(content.utf8)) { path in
+            try await withCordwood { server in
+                let result = await run(
+                    server, "produce t --file \(path) \(options)", status: .failed)
+                #expect(result.console.contains("No records were stored."))
+                #expect(!result.console.contains("created"))
+            }
+        }
+    }
+
+    @Test("mark a missing last newline in raw lines only")
+    func unterminated() async throws {
+        try await withCordwood(topics: ["t"]) { server in
+            for options in [#"-f %k,%v\n"#, "--tombstone", ""] {
+                await run(server, "produce t --file - \(options)", input: Array("a,1".utf8))
+            }
+            await run(server, "produce t --file - --key-field a", input: Array(#"{"a":1}"#.utf8))
+            #expect(
+                await run(server, "consume t -f [%h]").output == "[][][cordwood.unterminated=][]")
+        }
+    }
+
+    @Test("key JSON by a field")
+    func keyFields() async throws {
+        try await withCordwood(topics: ["t"]) { server in
+            for (options, input) in [
+                ("--key-field ID", "\u{feff}{\"id\":7}\r\n\r\n{\"id\":null}\r\n"),
+                ("--key-field a.b", #"{"a":{"b":"x"}}"#),
+                (
+                    "--key-field id -i json",
+                    "[{\n  \"id\": 8\n}, {\"key\":\"k\",\"value\":{\"id\":9}}]"
+                ),
+            ] {
+                await run(server, "produce t \(options)", input: Array(input.utf8))
+            }
+            #expect(
+                await run(server, "consume t -f %k=%v;").output
+                    == #"7={"id":7};={"id":null};x={"a":{"b":"x"}};8={"id": 8};9={"id":9};"#)
+            await run(server, "produce t --key-field id -k a", status: .usage)
+        }
+    }
+
+    @Test("omit the apostrophe on request, and choose columns in any case")
+    func unguarded() async throws {
+        try await withCordwood(topics: ["t"]) { server in
+            let file = "tel,text\r\n+1 555,'=x\r\n"
+            await run(server, "produce t -i csv --no-formula-guard", input: Array(file.utf8))
+            #expect(await run(server, "consume t -o csv --no-formula-guard").output == file)
+            #expect(
+                await run(server, "consume t -o csv --columns TEL").output == "TEL\r\n'+1 555\r\n")
         }
     }
 
