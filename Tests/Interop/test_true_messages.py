@@ -5,9 +5,10 @@ import json
 import signal
 import subprocess
 
-from server import environment
+from server import environment, refusal_of
 
 SECONDS = 60
+PORTS = dict.fromkeys(("listen.grpc.address", "listen.kafka.address", "gossip.bind"), "127.0.0.1:0")
 
 PROPERTIES = """# The settings of a Kafka broker.
 node.id=1
@@ -88,8 +89,8 @@ def test_a_key_without_a_suggestion_has_no_hint(shared):
     assert said == "error: flag: unknown key zzzzzzzzzzzz  [CW-4001]\n"
 
 
-def test_a_list_of_data_directories_creates_nothing(shared, tmp_path):
-    assert "not a list" in failure(shared, "serve", "--set", f"data_dir={tmp_path}/a,{tmp_path}/b")
+def test_a_list_of_data_directories_creates_nothing(binary, tmp_path):
+    assert "not a list" in refusal_of(binary, {**PORTS, "data_dir": f"{tmp_path}/a,{tmp_path}/b"})
     assert not list(tmp_path.iterdir())
 
 
@@ -97,9 +98,7 @@ def test_dev_names_the_data_of_a_cluster_beside_its_own(binary, tmp_path):
     folder = tmp_path / ".cordwood-dev" / "server-3"
     folder.mkdir(parents=True)
     (folder / "store.id").touch()
-    ports = dict.fromkeys(
-        ("listen.grpc.address", "listen.kafka.address", "gossip.bind"), "127.0.0.1:0")
-    with subprocess.Popen([binary, "dev", "-o", "json"], cwd=tmp_path, env=environment(ports),
+    with subprocess.Popen([binary, "dev", "-o", "json"], cwd=tmp_path, env=environment(PORTS),
                           text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
         try:
             assert process.stdout.readline()
